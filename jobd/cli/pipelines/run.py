@@ -116,9 +116,9 @@ def show(session: Session, run_id: str, *, watching: bool, form: str) -> None:
     def lines(body: dict[str, Any]) -> list[str]:
         if is_screen(form):
             return run_screen(session.client, body)
-        fields = {
-            key: value for key, value in body.items() if key not in ("graph", "steps", "warnings")
-        }
+        fields = {key: value for key, value in body.items() if key not in ("graph", "steps")}
+        if form != "wide":  # they follow the steps
+            fields.pop("warnings", None)
         if rerun := latest_rerun(session.client, body):
             fields["latest_rerun"] = f"{rerun['id']} ({rerun['state']})"
         steps = [*table_lines(_OF_STEPS, body["graph"]), *warning_lines(body)]

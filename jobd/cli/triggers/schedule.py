@@ -152,11 +152,11 @@ def list_schedules(session: Session, limit: int, cursor: str | None, form: str) 
 def upcoming(session: Session, limit: int, form: str) -> None:
     """List the next scheduled runs across all schedules.
 
-    Unless you set --limit, the table shows at most three runs of each schedule.
+    Unless you set --limit, a terminal shows at most three runs of each schedule.
     """
     source = click.get_current_context().get_parameter_source("limit")
     body = None
-    if source is click.core.ParameterSource.DEFAULT and form in ("table", "wide"):
+    if source is click.core.ParameterSource.DEFAULT and is_screen(form):
         with suppress(InvalidInput):  # nodes before 0.7.0 reject the parameter
             body = session.client.call(Ops.list_upcoming(limit=limit, per_schedule=3))
     is_capped = body is not None

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import shlex
+from contextlib import redirect_stdout
 from datetime import datetime
 from pathlib import Path
 
 import pytest
 
 from jobd.client.endpoints import Ops
+from tests.integration.screens.pseudo_terminal import pseudo_terminal
 from tests.support.jobctl import InProcess
 
 FILE = """name: nightly
@@ -172,6 +174,10 @@ def test_a_failed_run_by_hand_says_that_its_files_are_the_saved_ones(
 def test_a_frequent_schedule_leaves_room_for_the_others(jobctl: InProcess) -> None:
     for name, cron in (("often", "* * * * *"), ("yearly", "0 0 1 1 *")):
         jobctl("job", "create", name, "--cron", cron, "--", "true", code=0)
-    listed = jobctl("schedule", "upcoming").text
+    assert jobctl("schedule", "upcoming").text.count("often") == 20, "a pipe gets all runs"
+    screen = bytearray()
+    with pseudo_terminal(screen, 80, "utf-8") as terminal, redirect_stdout(terminal):
+        jobctl("schedule", "upcoming")
+    listed = screen.decode()
     assert (listed.count("often"), listed.count("yearly")) == (3, 3)
     assert jobctl("schedule", "upcoming", "--limit", "20").text.count("often") == 20
