@@ -68,7 +68,7 @@ class StatusLine:
         _erase()
 
     def close(self) -> None:
-        """Take the line away for good."""
+        """Erase the status line, and stop drawing it."""
         if not self.closed.is_set():
             self.closed.set()
             _erase()

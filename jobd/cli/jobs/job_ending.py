@@ -37,7 +37,7 @@ class Arrival(NamedTuple):
 
 
 class Stay(NamedTuple):
-    """What jobctl knows because it has stayed with a job."""
+    """The facts that jobctl has learned while it waited for a job."""
 
     has_shown_log: bool = False
     has_shown_start: bool = False
