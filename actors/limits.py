@@ -262,6 +262,12 @@ SCHEDULE_QUEUE: Final = 256
 SCHEDULE_RECENT: Final = 16
 # The size of a spec as you send it. A larger spec is rejected with TooLarge (413).
 SPEC_FILE_BYTES: Final = 2 * CONTENT_BYTES
+# The files and folders that `jobctl apply`, `diff`, `plan` and `validate` search for specs, in
+# subfolders that are neither hidden nor ignored. With more, `-R` fails before any change. Without
+# `-R`, you get a warning, and `--prune` fails instead of deleting anything.
+SPEC_SEARCH_ENTRIES: Final = 100_000
+# The total size of the YAML and JSON files among them. More fails or warns in the same way.
+SPEC_SEARCH_BYTES: Final = 32 * 1024 * 1024
 # Values in a spec, including its input. More are rejected with TooLarge (413).
 SPEC_VALUES: Final = 128 * 1024
 # The size that YAML aliases, or a pipeline's `defaults`, add to a spec. Each key and each value

@@ -143,7 +143,7 @@ def apply(
     tree = read_tree(files, recursive=recursive)
     documents = in_order(tree.documents)
     marks = Applied(session, tree, set_name, adopts=adopts)
-    may_prune = partial(is_agreed, prunes=prunes, yes=yes)
+    may_prune = partial(is_agreed, tree, prunes=prunes, yes=yes)
     applied: list[dict[str, Any]] = []  # it is printed even if the rest fails
     try:
         list(each_of(documents, partial(_apply, session, marks, may_prune, applied)))

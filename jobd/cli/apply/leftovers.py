@@ -11,6 +11,7 @@ import click
 
 from actors.errors import PreconditionFailed
 from jobd.cli.apply.applied import Applied, name_of, operation_on
+from jobd.cli.apply.spec_tree import SpecTree
 from jobd.cli.base.client import Client
 from jobd.cli.base.deletion import warn_about_referrers
 from jobd.cli.base.failure import USAGE, Failure
@@ -90,12 +91,18 @@ def leftovers(client: Client, marks: Applied) -> list[str]:
     return found
 
 
-def is_agreed(gone: Sequence[str], *, prunes: bool, yes: bool) -> bool:
+def is_agreed(tree: SpecTree, gone: Sequence[str], *, prunes: bool, yes: bool) -> bool:
     """Name what the files no longer contain, and return whether to delete it. Raises Failure."""
     for id_ in gone:
         note(f"{id_} is no longer in the files{'' if prunes else '; `apply --prune` deletes it'}")
     if not (gone and prunes):
         return False
+    if not tree.is_complete:
+        raise Failure(
+            "nothing was deleted, because a spec may have moved to a folder that wasn't searched",
+            remedy="Follow the warning above, or delete each definition with `jobctl delete NAME`.",
+            exit_code=USAGE,
+        )
     if not yes and not sys.stdin.isatty():
         raise Failure(
             f"nothing was deleted: {len(gone)} to delete, but there is no terminal to ask for "

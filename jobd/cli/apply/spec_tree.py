@@ -14,8 +14,9 @@ from actors import limits
 from actors.errors import InvalidSpec, TooLarge
 from actors.model.spec_kind import KIND_BY_KEY
 from jobd.cli.apply.other_files import is_other_file
+from jobd.cli.apply.subfolders import find_subfolders
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.output import note, warn
 from jobd.cli.specs.documents import Document, divide, files_of, id_of, read_documents, values_of
 from jobd.files.local_paths import has_project, jobs_in, local_build, map_sources
 from jobd.files.sizes import some_of
@@ -38,14 +39,20 @@ class SpecTree(NamedTuple):
     documents: list[Document]
     left_out: list[Document]  # the specs in the other subfolders, which may be invalid
     other_files: list[str]  # the files of the included folders that have no specs
+    is_complete: bool  # no limit has ended the search of the subfolders
 
 
 def read_tree(given: Sequence[str], *, recursive: bool) -> SpecTree:
     """Read the specs of a command, and name the subfolders with other specs. Raises Failure."""
     tops = [Path(path) for path in given if path != "-" and Path(path).is_dir()]
-    found = {folder.resolve(): folder for top in tops for folder in _subfolders(top)}
+    found, excess = find_subfolders(tops)
+    if excess is not None:
+        if recursive:
+            raise Failure(excess.message, remedy=excess.remedy, exit_code=USAGE)
+        warn(excess.message)
+        note(f"  {excess.remedy}")
     named = {Path(path).resolve() for path in given}
-    subfolders = [folder for resolved, folder in found.items() if resolved not in named]
+    subfolders = [folder for folder in found if folder.resolve() not in named]
     specs = {folder: list(_likely_specs(folder)) for folder in (*tops, *subfolders) if subfolders}
     sent = {path for documents in specs.values() for spec in documents for path in _sent_by(spec)}
 
@@ -72,7 +79,7 @@ def read_tree(given: Sequence[str], *, recursive: bool) -> SpecTree:
         raise Failure(
             f"{error.filename} can't be read: {error.strerror}", exit_code=USAGE
         ) from None
-    return SpecTree(given, recursive, paths, documents, left_out, other_files)
+    return SpecTree(given, recursive, paths, documents, left_out, other_files, excess is None)
 
 
 def _other_files(paths: Sequence[str], named: set[Path]) -> list[str]:
@@ -82,23 +89,6 @@ def _other_files(paths: Sequence[str], named: set[Path]) -> list[str]:
     if others:
         note(f"jobctl: skipped the files that don't look like specs: {some_of(others)}")
     return others
-
-
-def _subfolders(top: Path) -> Iterator[Path]:
-    """Yield the folders below a folder that are neither hidden nor ignored. Links are skipped."""
-    rules = None
-    for parent, names, _ in os.walk(top):
-        visible = sorted(name for name in names if name[0] != "." and name != "node_modules")
-        names.clear()
-        for name in visible:
-            from jobd.files.ignore import IgnoreRules  # a flat folder needn't load Git's rules
-
-            rules = rules or IgnoreRules(top.resolve())
-            folder = Path(parent, name)
-            is_ignored = rules.reason_to_leave_out(folder.relative_to(top).as_posix(), True)
-            if not is_ignored and not folder.is_symlink():
-                names.append(name)
-                yield folder
 
 
 def _likely_specs(folder: Path) -> Iterator[Document]:

@@ -143,3 +143,25 @@ def test_recursion_names_and_skips_the_other_files_of_a_repository(folder, named
     # A file that is damaged beyond recognition keeps its definition.
     folder.apply(*named, "-R", *PRUNE, a=None, c=job("c", CRON), **{"etl/b": {"name": "b"}})
     assert folder.there() == {"schedule/b", "schedule/c"}
+
+
+@pytest.mark.parametrize(
+    "limit",
+    [
+        pytest.param("SPEC_SEARCH_ENTRIES", marks=pytest.mark.limits(SPEC_SEARCH_ENTRIES=5)),
+        pytest.param("SPEC_SEARCH_BYTES", marks=pytest.mark.limits(SPEC_SEARCH_BYTES=1000)),
+    ],
+)
+def test_subfolders_that_are_too_large_to_search_lose_no_definition(folder, limit):
+    folder.write(**{f"data/{number}/label": {"name": "x" * 400} for number in range(3)})
+    err = folder.apply("-R", a=job("a", CRON), b=job("b", CRON), c=job("c", CRON), code=64).err
+    assert limit in err and f"stopped in {folder.path}/data," in err
+    assert folder.there() == set()
+    assert limit in folder.apply(*PRUNE).err
+
+    folder.write(**{"b": None, "c": None, "etl/b": job("b", CRON)})
+    assert "nothing was deleted" in folder.apply(*PRUNE, code=64).err
+    assert folder.there() == {"schedule/a", "schedule/b", "schedule/c"}
+    (folder.path / ".jobdignore").write_text("data/\n")
+    assert limit not in folder.apply(*PRUNE).err
+    assert folder.there() == {"schedule/a", "schedule/b"}
