@@ -66,9 +66,11 @@ def _source_of(volume: Volume, container: Container, note: Callable[[str], None]
         _check_place(volume, nearest := _real(given), container)
         if not (isinstance(error, FileNotFoundError) and _may_create(volume, nearest)):
             raise
-        nearest.mkdir(parents=True, exist_ok=True)
-        keep_deletable(str(nearest))  # so that commands can share a cache that root has filled
-        note(f"created the directory {nearest} for the volume at {volume.target}")
+        _create(nearest)
+        note(
+            f"created the directory {nearest} for the volume at {volume.target}; only root and the "
+            "node's user can write to it, so for another user, change its owner or set `user: root`"
+        )
         source = _real(given, strict=True)
     _check_place(volume, source, container)
     return source
@@ -78,6 +80,14 @@ def _may_create(volume: Volume, source: Path) -> bool:
     """Return whether a missing source is a cache. Anywhere else, it is probably a typing error."""
     place = Path.home() if volume.source.startswith("~/") else Path.home() / ".cache"
     return not volume.read_only and source.is_relative_to(_real(place))
+
+
+def _create(source: Path) -> None:
+    source.mkdir(parents=True, exist_ok=True)
+    keep_deletable(str(source))  # so that commands can share a cache that root has filled
+    # Docker's mode lets an image's USER read a cache. Folders such as ~/.aws stay private.
+    if _real(Path.home() / ".cache") in source.parents:
+        source.chmod(0o755)
 
 
 def _check_place(volume: Volume, source: Path, container: Container) -> None:

@@ -117,7 +117,18 @@ def test_a_missing_cache_is_created(home):
     mounted("~/.ollama:/a", f"{home}/.cache/huggingface:/b", note=notes.append)
     assert (home / ".ollama").is_dir()
     assert (home / ".cache/huggingface").is_dir()
-    assert notes[0] == f"created the directory {home}/.ollama for the volume at /a"
+    assert notes[0].startswith(f"created the directory {home}/.ollama for the volume at /a; ")
+    assert "`user: root`" in notes[0]
+
+
+def test_the_user_of_any_image_can_read_a_new_cache_but_no_other_new_folder(home):
+    umask = os.umask(0o077)  # that of a job supervisor
+    try:
+        mounted("~/.cache/huggingface:/a", "~/.aws:/b")
+    finally:
+        os.umask(umask)
+    for path, mode in {".cache/huggingface": 0o755, ".cache": 0o700, ".aws": 0o700}.items():
+        assert (home / path).stat().st_mode & 0o777 == mode, path
 
 
 def test_the_nodes_user_can_write_to_the_folders_that_others_make_in_a_new_cache(home):
