@@ -147,7 +147,10 @@ def _problem(view: View, source: FileSource) -> str:
         return "only a step of a pipeline can use another step; name a job instead"
     job = view.get(keys.job(source.job))
     if job is not None and job.record.state not in TERMINAL:
-        return f"job {source.job} has not finished; wait for it, or use a pipeline"
+        return (
+            f"job {source.job} has not finished; run `jobctl job wait {source.job}` first, or make "
+            "both jobs steps of a pipeline, which continues while your machine is off"
+        )
     if next(_of_job(view, source), None) is None:
         whose = "job" if source.task is None else f"task {source.task} of job"
         gone = why_deleted(view, source.job, "artifacts")

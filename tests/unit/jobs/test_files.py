@@ -80,7 +80,7 @@ def test_a_later_attempt_replaces_the_result_which_no_job_can_use_before_the_end
     given = Given()
     job_id = given.accept(artifacts=KEPT)
     leave(given, job_id, A, "preempted")
-    with pytest.raises(InvalidSpec, match="has not finished"):
+    with pytest.raises(InvalidSpec, match=f"has not finished.*`jobctl job wait {job_id}`"):
         given.accept(files=(FileSource(job=job_id),))
     leave(given, job_id, B)
     assert (is_referenced(given.state, A), is_referenced(given.state, B)) == (False, True)
