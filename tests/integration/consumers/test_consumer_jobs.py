@@ -209,6 +209,29 @@ def test_a_redrive_exits_with_0_only_if_its_records_succeed(node: NodeProcess) -
     assert redrive("--follow") == (0, b"bad\nbad\n")  # although their first batch has failed
 
 
+@pytest.mark.parametrize(
+    ("policy", "command"),
+    [
+        ("dead_letter", "stream redrive {0} {0}"),
+        ("skip", "stream reset {0} {0} --to PARTITION=OFFSET"),
+        ("pause", "resume trigger/{0}"),
+    ],
+)
+def test_a_retry_names_the_command_that_repeats_records(node, policy, command) -> None:
+    name, jobctl = f"retry-{policy}", Jobctl(node.data)
+    produce(node, name, partitions=2)
+    node.call("POST", f"/streams/{name}/records", {"records": [{"data": "bad", "partition": 0}]})
+    consume(node, name, {"on_failure": policy}, code=FAILS_ON_BAD, retry={"max_attempts": 1})
+    until(lambda: (node.call("GET", f"/triggers/{name}")["health"] or {}).get("failed_work"))
+    node.call("POST", f"/streams/{name}/records", {"records": [{"data": 1, "partition": 1}]})
+    processed(node, name, 1)
+    command = command.format(name)
+    assert f"`jobctl {command}`" in jobctl("retry", f"trigger/{name}", code=64).err
+    node.call("PUT", f"/kv/fixed/{name}", True)
+    jobctl(*command.replace("PARTITION=OFFSET", "0=0").split(), code=0)
+    assert processed(node, name, 2) == [1, "bad"]
+
+
 def test_a_bad_record_is_skipped_or_pauses_its_partition(node: NodeProcess) -> None:
     produce(node, "skips", 0, "bad", 2)
     consume(node, "skips", {"on_failure": "skip"}, code=FAILS_ON_BAD)
