@@ -32,7 +32,7 @@ from actors.core.cluster.adoption import is_replaced
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.node_state import is_draining
 from actors.core.job.checkpoint import resumed_on, saved_on
-from actors.core.job.copies import copies_of, fallback
+from actors.core.job.copies import copies_of, fallback, oldest_held
 from actors.core.job.displace import takes_jobs
 from actors.core.job.end_causes import cause_of
 from actors.core.job.moves import can_send, keeps_copies
@@ -193,14 +193,15 @@ def _from_copy(
     return replace(start, copy_age_ms=max(1, earlier[-1].ended_ms - copy.taken_ms), busy=copy.busy)
 
 
-def checkpoint_warning(job: Job) -> str:
+def checkpoint_warning(view: View, job_id: str, job: Job) -> str:
     """Return the warnings about work that a job has had to repeat or can't continue, or ""."""
     is_stuck = job.state == "pending" and job.last and cause_of(job.last[-1]) == "unmoved"
     unmoved = job.last[-1].detail if is_stuck else ""
-    return "; ".join(filter(None, (_fresh_start_warning(job), unsaved_warning(job), unmoved)))
+    warnings = (_fresh_start_warning(view, job_id, job), unsaved_warning(job), unmoved)
+    return "; ".join(filter(None, warnings))
 
 
-def _fresh_start_warning(job: Job) -> str:
+def _fresh_start_warning(view: View, job_id: str, job: Job) -> str:
     if (start := job.fresh_start) is None:
         return ""
     attempt = f"attempt {start.n}" + (f" of task {start.task}" if job.tasks > 1 else "")
@@ -221,13 +222,24 @@ def _fresh_start_warning(job: Job) -> str:
         text += f"; that copy was {age} old when the attempt before it ended"
     if start.busy:
         text += f"; it is partial, and lacks the latest version of {start.busy}"
-    if start.busy and job.state != "succeeded":
-        first = "" if job.state in TERMINAL else "cancel it and "
+    if _can_undo_partial_start(view, job_id, job, start):
+        first = "" if job.state in TERMINAL else "cancel the job and "
         text += (
-            f". If the job also has a quiet copy, you can {first}run "
-            "`jobctl job retry JOB --resume --older-copy`"
+            f". To continue from the older, complete copy, {first}run "
+            f"`jobctl job retry {job_id} --resume --older-copy`"
         )
     return text
+
+
+def _can_undo_partial_start(view: View, job_id: str, job: Job, start: FreshStart) -> bool:
+    if not start.busy or job.state == "succeeded":
+        return False
+    older = oldest_held(view, copies_of(view, job_id, job))
+    if older is None or older.busy:
+        return False
+    # A copy from after that start builds on the partial copy, so it would undo nothing.
+    earlier_ends_ms = [attempt.ended_ms for attempt in job.last if attempt.n < start.n]
+    return older.taken_ms <= max(earlier_ends_ms, default=job.submitted_ms)
 
 
 def unsaved_warning(record: Job | Task) -> str:

@@ -56,6 +56,12 @@ def fallback(view: View, job_id: str, job: Job, lost: str) -> str:
     return next((each for each in sets if set(holders_of(view, each)) - {lost}), "")
 
 
+def oldest_held(view: View, copies: Copies) -> StateCopy | None:
+    """Return the copy that `--older-copy` chooses: the oldest that a node still holds."""
+    held = [copy for copy in copies.kept if holders_of(view, copy.set)]
+    return min(held, key=lambda copy: copy.taken_ms, default=None)
+
+
 def last_copy(view: View, attempt: str) -> str:
     """Return the set on which an attempt's next partial copy builds, or ""."""
     work = load(view, *keys.attempt_parts(attempt)[:2])

@@ -14,7 +14,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import name_of
-from actors.core.files.references import holders_of
 from actors.core.job.checkpoint import (
     custody_of,
     directory_of,
@@ -24,7 +23,7 @@ from actors.core.job.checkpoint import (
     saved,
 )
 from actors.core.job.checkpoint_wait import is_member
-from actors.core.job.copies import fallback
+from actors.core.job.copies import fallback, oldest_held
 from actors.core.job.evict import is_partly_evicted
 from actors.core.job.keeping import why_deleted
 from actors.core.job.moves import why_immovable
@@ -80,10 +79,10 @@ def _has_lost_only_sent_files(view: View, old: Work) -> bool:
 
 def _with_older(view: View, old_id: str, copies: Copies) -> Copies:
     """Choose the older of a job's copies. Raises Conflict."""
-    if not (held := [each for each in copies.kept if holders_of(view, each.set)]):
+    if (older := oldest_held(view, copies)) is None:
         remedy = "Leave out --older-copy. A job has copies once it has run for its `copy_every`."
         raise Conflict(f"job {old_id} has no copies of its checkpoint", remedy=remedy)
-    return Copies(copies.kept, restores=min(held, key=lambda e: e.taken_ms).set, is_chosen=True)
+    return Copies(copies.kept, restores=older.set, is_chosen=True)
 
 
 def resumed_spec(view: View, old_id: str) -> JobSpec | None:

@@ -136,7 +136,7 @@ async def of_queue(gateway: Gateway, now_ms: int) -> AsyncIterator[Item]:
     for state in ("running", "waiting", "pending"):
         for key, job in await newest_jobs(gateway, JobList(state=[state]), now_ms):
             of_job = gateway.view, keys.last(key), job
-            texts = unused_gpu_warning(*of_job), checkpoint_warning(job), copy_warning(*of_job)
+            texts = unused_gpu_warning(*of_job), checkpoint_warning(*of_job), copy_warning(*of_job)
             if detail := "; ".join(filter(None, texts)):
                 yield Item(key, display_name(job), "has a warning", detail, level="warning")
             elif is_queued(job) or job.tasks > 1:  # a fan-out runs even if no task can start

@@ -306,7 +306,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job], *, reads_tasks: bool) ->
         output_warning(view, job_id, job) if reads_outputs else "",
         unused_gpu_warning(view, job_id, job),
         job.move_warning,
-        checkpoint_warning(job),
+        checkpoint_warning(view, job_id, job),
         copy_warning(view, job_id, job),
         last.image.warning if last and last.image else "",
     )

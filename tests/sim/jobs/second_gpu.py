@@ -149,7 +149,8 @@ class Training(Given):
         self.disks.add(node)
 
     def _check(self) -> None:
-        told = checkpoint_warning(self.job(self.id)).partition(" started from ")[0]
+        warning = checkpoint_warning(self.state, self.id, self.job(self.id))
+        told = warning.partition(" started from ")[0]
         need(told == (f"attempt {self.fresh_n}" if self.fresh_n else ""), "warns", told)
         folder = KeptFolder(
             job_folder(self.id, 0), 0, is_uncollected=False, seen_ms=0, is_left=True

@@ -105,17 +105,22 @@ def moved(level, tasks):
     given.lose_node()
     given.commit(session.open_session(given.state, "n1", 1, "second", given.now))
     given.finish(given.claim(job_id, node="n1", session_revision=given.state.revision))
-    return given.job(job_id)
+    return given, job_id
+
+
+def warning_of(given, job_id):
+    return checkpoint_warning(given.state, job_id, given.job(job_id))
 
 
 @pytest.mark.parametrize(("tasks", "attempt"), [(1, "attempt 2"), (2, "attempt 2 of task 0")])
 def test_the_warning_outlasts_the_attempt(tasks, attempt):
     expected = f"{attempt} started from scratch on node second, because node first,"
-    assert checkpoint_warning(moved(8, tasks)).startswith(expected)
+    assert warning_of(*moved(8, tasks)).startswith(expected)
 
 
 def test_a_cluster_with_an_older_node_can_store_the_claim():
-    assert encode(moved(7, 1))[0] <= 7
+    given, job_id = moved(7, 1)
+    assert encode(given.job(job_id))[0] <= 7
 
 
 @pytest.mark.parametrize(
@@ -124,7 +129,7 @@ def test_a_cluster_with_an_older_node_can_store_the_claim():
         (False, None, []),
         (True, None, ["attempt 2 started from scratch, because", "lost in its pool"]),
         (True, "", ["started from the last copy of its checkpoint, because", "was 90s old"]),
-        (True, "mlflow.db", ["lacks the latest version of mlflow.db", "--older-copy"]),
+        (True, "mlflow.db", ["lacks the latest version of mlflow.db"]),
     ],
 )
 def test_a_checkpoint_that_a_pool_has_lost_leaves_a_warning(lacks_state, copy, parts):
@@ -138,12 +143,38 @@ def test_a_checkpoint_that_a_pool_has_lost_leaves_a_warning(lacks_state, copy, p
     given.now += 90_000
     given.finish(attempt, "lost", "node_lost", cause="vanished", lacks_state=lacks_state)
     given.now += 60_000
-    second = given.claim(job_id)
-    warning = checkpoint_warning(given.job(job_id))
+    given.claim(job_id)
+    warning = warning_of(given, job_id)
     assert bool(warning) == lacks_state and all(part in warning for part in parts), warning
     assert (encode(given.job(job_id))[0] == 9) == lacks_state
+
+
+def make_copy(given, attempt, letter, busy=""):
+    given.now += 1000
+    given.commit(hold(given.state, Summary(letter * 64, 1, 1), NODE, given.now))
+    made = StateCopy(letter * 64, given.now, letter, busy=busy)
+    given.commit(record_copy(given.state, attempt, made, given.now))
+
+
+@pytest.mark.parametrize("older", ["quiet", "partial", "absent", "replaced"])
+def test_the_older_copy_is_offered_only_if_it_avoids_the_partial_start(older):
+    given = Given()
+    given.set_level(9)
+    first = given.claim(job_id := given.accept(checkpoint=Checkpoint(copy_every_ms=1000)))
+    if older != "absent":
+        make_copy(given, first, "a", busy="db" if older == "partial" else "")
+    make_copy(given, first, "b", busy="db")
+    given.finish(first, "lost", "node_lost", cause="vanished", lacks_state=True)
+    given.now += 60_000
+    second = given.claim(job_id)
+    if older == "replaced":
+        make_copy(given, second, "c")
+        make_copy(given, second, "d")
+    warning = warning_of(given, job_id)
+    assert ("--older-copy" in warning) == (older == "quiet")
+    assert (f"cancel the job and run `jobctl job retry {job_id} " in warning) == (older == "quiet")
     given.finish(second)
-    assert "--older-copy" not in checkpoint_warning(given.job(job_id))
+    assert "--older-copy" not in warning_of(given, job_id)
 
 
 def test_the_records_of_an_earlier_release_still_open():

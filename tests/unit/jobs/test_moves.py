@@ -141,7 +141,8 @@ def test_a_copy_of_an_earlier_release_counts_as_quiet():
 def test_a_failed_move_leaves_the_job_with_its_state_for_a_while():
     given = Drained()
     given.finish(given.claim_on("n1"), "preempted", "interrupted", cause="unmoved", detail="full")
-    assert (given.place(), checkpoint_warning(given.job(given.id))) == (NODE, "full")
+    assert given.place() == NODE
+    assert checkpoint_warning(given.state, given.id, given.job(given.id)) == "full"
     assert saved(given.state, given.id) == {NODE: (0,)}
     given.now += 300_000
     assert given.place() is None
