@@ -78,6 +78,7 @@ class ModuleSet:
             "path": f"/{name}",
             "used": code.used,
             "usedLater": code.used_later,
+            "handlesRejections": code.handles_rejections,
             "hasExports": code.has_exports,
             "readsArguments": "process.argv[1]" in own_source,
             "needsProcess": self._need_process(),

@@ -60,7 +60,8 @@ class Statements(Enums):
     def module(self) -> None:
         """Go past all."""
         while self.kind != Kind.END:
-            self.starts.append(self.start)
+            if not self.is_name("catch"):  # which belongs to the block before it
+                self.starts.append(self.start)
             self.statement()
 
     def block(self, *, is_body: bool = False) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
 from actors.core.typescript.javascript import edited
@@ -18,7 +18,7 @@ _DEFINITION: Final = re.compile(
     r"""(?:export\s+)?(?:default\s+)?
     (?: (?:async\s+)?(?:function|class)\b[\s*]*(?P<declared>[\w$]+)
       | (?:const|let|var)\s+(?P<assigned>[\w$]+)\s*=\s*(?:async\b\s*)?
-        (?:function\b|(?:\([^()]*\)|[\w$]+)\s*=>) )""",
+        (?:function\b|(?:\([^()]*\)|[\w$]+)\s*=>|[{\[]) )""",
     re.VERBOSE,
 )
 _EXPORT: Final = re.compile(r"export\b")
@@ -34,6 +34,11 @@ _NO_USE_AFTER: Final = re.compile(
     re.VERBOSE,
 )
 _META: Final = "import.meta"
+_BEFORE_TIMER: Final = ("clearInterval(", "clearTimeout(")
+_PROPERTY_PATH: Final = re.compile(r"[\w$]+(?:\.[\w$]+)*")
+_HANDLER: Final = re.compile(r"\.(?:then|catch|allSettled)\(")
+
+_Uses = dict[str, list[Reference]]  # by the definition that contains them
 
 
 class Watched(NamedTuple):
@@ -43,13 +48,15 @@ class Watched(NamedTuple):
     used: tuple[str, ...] = ()
     used_later: tuple[str, ...] = ()  # from another function, which may outlast the top-level code
     has_exports: bool = False
+    handles_rejections: bool = False  # on its way to such a use
 
 
-def watched(source: str, names: Collection[str], hook: str) -> Watched:
+def watched(source: str, names: Sequence[str], hook: str) -> Watched:
     """Rewrite code so that it calls the methods of the global object `hook`.
 
     Each use of one of these top-level names goes through `use`, and `import.meta` through `meta`.
-    In a script that uses such a name, each `catch` block calls `caught`.
+    The `catch` blocks on the way to such a use call `caught`. At its end, the code passes the
+    timers that these functions clear to `clears`.
     JavaScript that this parser can't read stays as it is, because only the engine judges it.
     """
     module = Statements(source)
@@ -58,7 +65,7 @@ def watched(source: str, names: Collection[str], hook: str) -> Watched:
     except (Unexpected, TypeScriptError, RecursionError):
         return Watched(source)
     uses = _uses_by_definition(module)
-    reached = [use for use in _reached(uses) if use.name in names]
+    reached = [use for use in _reached(uses, [_TOP_LEVEL]) if use.name in names]
     has_exports = any(_EXPORT.match(source, start) for start in module.starts)
     edits = set()
     for group in uses.values():
@@ -69,35 +76,83 @@ def watched(source: str, names: Collection[str], hook: str) -> Watched:
             elif source.startswith(_META, use.at):
                 edits.add(Edit(use.at, use.at + len(_META), f"{hook}.meta({_META})"))
     reached = [use for use in reached if _may_lead_to_call(use, source)]
-    if reached and not has_exports:
-        edits.update(Edit(at, at, f"{hook}.caught();") for at in module.catch_bodies)
+    way = _way_to_entry(module, uses, names) if reached and not has_exports else set()
+    for at in module.catch_bodies:
+        if _statement_at(module, at) in way:
+            edits.add(Edit(at, at, f"{hook}.caught();"))
+    handlers = (_statement_at(module, found.start()) for found in _HANDLER.finditer(source))
+    if reached and (timers := _cleared_timers(module, _reached(uses, names))):
+        edits.add(Edit(len(source), len(source), f"\n;{hook}.clears({', '.join(timers)});"))
     return Watched(
         edited(source, list(edits)),
         used=tuple(use.name for use in reached),
         used_later=tuple(use.name for use in reached if use.scope.of_vars() is not module.scope),
         has_exports=has_exports,
+        handles_rejections=not way.isdisjoint(handlers),
     )
 
 
-def _uses_by_definition(module: Statements) -> dict[str, list[Reference]]:
-    """Group the uses of top-level names by the top-level function or class that contains them."""
+def _statement_at(module: Statements, at: int) -> int:
+    """Return the start of the top-level statement around a position."""
+    return module.starts[max(bisect_right(module.starts, at) - 1, 0)]
+
+
+def _uses_by_definition(module: Statements) -> _Uses:
+    """Group the uses of top-level names by the function, class, object or array that has them."""
     uses = defaultdict(list)
     for reference in module.references:
-        start = module.starts[bisect_right(module.starts, reference.at) - 1]
+        start = _statement_at(module, reference.at)
         is_local = reference.declared_in() is not module.scope
-        if is_local or _EXPORT_OF_NAMES.match(module.source, start):
-            continue
-        if definition := _DEFINITION.match(module.source, start):
-            uses[definition["declared"] or definition["assigned"]].append(reference)
-        else:
-            uses[_TOP_LEVEL].append(reference)
-    return uses
+        if not is_local and not _EXPORT_OF_NAMES.match(module.source, start):
+            uses[_defined_at(module, start)].append(reference)
+    return dict(uses)
 
 
-def _reached(uses: dict[str, list[Reference]]) -> list[Reference]:
-    """Return the uses in the top-level code, and in all the definitions that it leads to."""
+def _defined_at(module: Statements, start: int) -> str:
+    if definition := _DEFINITION.match(module.source, start):
+        return definition["declared"] or definition["assigned"]
+    return _TOP_LEVEL
+
+
+def _way_to_entry(module: Statements, uses: _Uses, names: Sequence[str]) -> set[int]:
+    """Return the top-level statements that lead to the entry, and the definitions that they use.
+
+    An error that is caught elsewhere, such as that of an optional setting, hasn't skipped the call.
+    """
+    entry = next((name for name in names if name in module.scope.values), names[0])
+    callers = _callers_of(entry, uses)
+    top_level = [(_statement_at(module, use.at), use.name) for use in uses[_TOP_LEVEL]]
+    statements = {start for start, name in top_level if name in callers}
+    helpers = {name for start, name in top_level if start in statements}
+    helpers.update(use.name for use in _reached(uses | {entry: []}, helpers))
+    helpers.discard(entry)
+    return statements | {start for start in module.starts if _defined_at(module, start) in helpers}
+
+
+def _callers_of(name: str, uses: _Uses) -> set[str]:
+    """Return a name, and all the definitions that lead to it."""
+    users = defaultdict(list)
+    for definition, group in uses.items():
+        for use in group:
+            users[use.name].append(use._replace(name=definition))
+    return {name, *(user.name for user in _reached(users, [name]))}
+
+
+def _cleared_timers(module: Statements, uses: list[Reference]) -> list[str]:
+    """Return an expression for each of these uses that is the argument of a `clear…` function."""
+    timers = []
+    for use in uses:
+        is_cleared = module.source.endswith(_BEFORE_TIMER, 0, use.at)
+        path = _PROPERTY_PATH.match(module.source, use.at)
+        if is_cleared and path and use.name in module.scope.values:
+            timers.append(path[0].replace(".", "?."))
+    return timers
+
+
+def _reached(uses: _Uses, definitions: Iterable[str]) -> list[Reference]:
+    """Return the uses in these definitions, and in all the definitions that they lead to."""
     unvisited = dict(uses)
-    pending = [_TOP_LEVEL]
+    pending = list(definitions)
     reached = []
     while pending:
         found = unvisited.pop(pending.pop(), [])

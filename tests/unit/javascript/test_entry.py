@@ -4,6 +4,7 @@ import pytest
 
 from actors.backends.javascript.messages import Log, Run
 from actors.backends.javascript.script import Script
+from tests.unit.javascript import released_scripts
 from tests.unit.javascript.scripts import MEMORY, ran
 
 JOB = {"id": "j"}
@@ -163,18 +164,37 @@ def test_an_entry_that_the_script_only_stores_gets_its_context(code):
     assert (result.output, result.log) == (3, "")
 
 
-@pytest.mark.parametrize(("use", "warnings"), [("const jobs = { run }", 1), ("setTimeout(run)", 0)])
-def test_an_interval_that_holds_up_the_entry_gets_a_warning(use, warnings):
-    code = f"setInterval(() => {{}}, 1000); function run() {{}}\n{use}"
+@pytest.mark.parametrize("script", released_scripts.SCRIPTS)
+def test_a_script_that_leaves_the_call_to_jobd_ends_as_released(script):
+    result = ran(script)
+    printed = [line for line in result.log.splitlines() if not line.startswith("warning: ")]
+    assert (result.end.how, result.output, printed) == ("done", 3, ["ran"])
+
+
+@pytest.mark.parametrize(
+    ("use", "end_s", "warns"),
+    [
+        ("const jobs = { run }", 2, False),
+        ("setTimeout(run)", 2, False),
+        ("new Set().add(run)", 6, True),
+        ("setTimeout(run, 9000)", 10, True),
+    ],
+)
+def test_an_interval_holds_up_the_entry_for_at_most_five_seconds(use, end_s, warns):
+    code = f"""let calls = 0;
+        const beat = setInterval(() => calls && clearInterval(beat), 2000);
+        function run() {{ if (++calls > 1) throw Error("twice") }}
+        {use}"""
     sent, now = [], 0
     script = Script(sent.append, lambda: now, MEMORY)
-    script.begin(Run("main.js", {"main.js": code}, b'{"function": null}'))
-    while now < 20:
+    end = script.begin(Run("main.js", {"main.js": code}, b'{"function": null}'))
+    while end is None and now < 20:
         now = script.due()
-        assert script.on_time() is None
+        end = script.on_time()
     script.close()
+    assert (round(now), end and end.how) == (end_s, "done")
     log = b"".join(message.text for message in sent if isinstance(message, Log))
-    assert log.count(b"set `function: run`") == warnings
+    assert (b"run() hasn't started" in log) == warns
 
 
 def test_a_skipped_call_gets_a_warning():

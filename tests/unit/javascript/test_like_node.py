@@ -90,6 +90,10 @@ AFTER_A_FAILURE = [  # each with the exit code and the output that Node.js gives
     ("refuse().then(() => main()).catch(() => log('unready'))", 0, "unready"),
     ("refuse().then(main, () => log('unready'))", 0, "unready"),
     ("try { await refuse(); await main() } catch { log('unready') }", 0, "unready"),
+    ("async function go(work) { try { await refuse(); work() } catch {} }\ngo(main)", 0, ""),
+    ("async function go() { try { await refuse() } catch { return } main() }\ngo()", 0, ""),
+    ("async function go() { await refuse(); main() }\ngo().catch(() => {})", 0, ""),
+    ("const done = refuse().then(main); done.catch(() => {})", 0, ""),
     ("if (process.env.NO_SUCH_KEY) main(); else process.exitCode = 2", 2, ""),
     (ON_EXIT + "main()", 1, "1 exit 1"),
     (ON_EXIT + "await main()", 1, "1 exit 1"),
@@ -116,6 +120,12 @@ SCRIPTS = [
         "a",
     ),
     ("function main() { log(++calls); if (calls < 3) setTimeout(main, 1) }\nmain()", 0, "1 2 3"),
+    (
+        "const beat = setInterval(() => {}, 1); pause().then(() => log('a')).then(main);"
+        "function main() { log(++calls); clearInterval(beat) }",
+        0,
+        "a 1",
+    ),
     ("function main() { const client = {}; return client.self = client }\nmain()", 0, ""),
     ("let run = 0; run++; ++run; run += 1; [run] = [run]; for (run of [run]) log(run)", 0, "3"),
     ("main: for (;;) { log('a'); break main }", 0, "a"),
@@ -143,6 +153,12 @@ DIFFERENCES = {  # by the example in the reference: the script, and its ends in 
         "export function run(ctx) { log(++calls) }\nsetTimeout(() => run())",
         (0, "1"),
         (0, "1 2"),
+    ),
+    "function main() { clearInterval(poll) }": (
+        "const poll = setInterval(() => main(log('ready')), 500);"
+        "function main() { clearInterval(poll); log(++calls) }",
+        (0, "ready 1"),
+        (0, "1"),
     ),
     "typeof process": ("log(typeof process)", (0, "object"), (0, "undefined")),
     "await new Promise(() => {})": (

@@ -75,6 +75,9 @@
   const hooks = {
     use: (run) => (wanted === null && !isOnlyCaller ? host.web("own_calls").use(run) : run),
     caught: () => host.web("own_calls").caught(),
+    clears: (...timers) => {
+      host.code.timersOfEntry = timers;
+    },
     meta: (meta) => {
       if (wanted !== null) return meta;
       // JobD imports a module that has exports, so its code for a direct start must not run.
@@ -122,7 +125,7 @@
       globalThis.process = host.node.process;
     }
     if (host.code.needsModule) defineModule();
-    if (wanted === null && host.code.used.length > 0) host.web("own_calls").watchHandlers();
+    if (wanted === null && host.code.handlesRejections) host.web("own_calls").watchHandlers();
   };
 
   const callEntry = async (exports) => {
@@ -134,7 +137,7 @@
     if (typeof run !== "function") return host.send("n", exportedFunctions(exports).join("\n"));
     if (GENERATORS[run[toStringTag]])
       throw new TypeError(`${run.name} is a generator, so calling it runs nothing; remove the \`*\``);
-    const mayBeOwn = wanted === null && host.isLoaded("own_calls");
+    const mayBeOwn = wanted === null && (host.code.used.length > 0 || host.isLoaded("own_calls"));
     if (mayBeOwn && !(await host.web("own_calls").isLeftToJobd(name, run, takeOwnResult))) return;
     isOnlyCaller = !mayBeOwn;
     const result = await run(makeContext());

@@ -7,10 +7,11 @@
   const { Promise, Proxy } = globalThis;
   const { apply } = Reflect;
   const NAMES_CONTEXT = /^(?:[^(=]*\(\s*|async )?(?:ctx|context)\b/; // as a function's first parameter
-  const SILENT_WAIT_MS = 5000;
+  const INTERVAL_WAIT_MS = 5000;
   const entries = new Map(); // by function, and by its proxy
   let calledByJobd;
   let hasCaught = false;
+  let hasHandledRejection = false;
 
   const caught = () => {
     hasCaught = true;
@@ -19,11 +20,10 @@
   // `catch` blocks call `caught` themselves. This does the same for the handlers of promises.
   const { then } = Promise.prototype;
   const watchHandlers = () => {
-    if (host.code.hasExports) return; // its errors don't affect the decision
     Promise.prototype.then = function (onResult, onError) {
       if (typeof onError !== "function") return apply(then, this, [onResult]);
       const handle = (error) => {
-        caught();
+        hasHandledRejection = true;
         return onError(error);
       };
       return apply(then, this, [onResult, handle]);
@@ -63,16 +63,21 @@
     return entry.proxy;
   };
 
-  // An interval may be polling before it calls the function, or waiting for the function to clear
-  // it. Only the author knows which, and a wrong guess would run the function twice.
+  // Waiting for a timer that the function clears would be a deadlock. Any other interval may be
+  // polling before it calls the function, or until the function has run, so its time is limited.
   const waitForScript = async (name, entry) => {
-    const reminder = host.after(SILENT_WAIT_MS, () => {
+    const { ignore } = host.web("timers");
+    const isOfEntry = (timer) => host.code.timersOfEntry?.includes(timer.id);
+    ignore(isOfEntry);
+    const limit = host.after(INTERVAL_WAIT_MS, () => {
       if (entry.calls > 0) return;
-      host.warnOnce(`${name}() hasn't started. Your script may still call it, so JobD is waiting for the script's timers and calls to end. To have JobD call it at once, set \`function: ${name}\` in the job's spec.`);
+      ignore((timer) => timer.isInterval || isOfEntry(timer));
+      host.warnOnce(`${name}() hasn't started. Unless your script calls it, JobD does so once nothing but intervals is pending. To prevent that, rename the function. To have it called at once, set \`function: ${name}\` in the job's spec.`);
     });
-    host.inBackground(reminder);
+    host.inBackground(limit);
     await host.idle();
-    host.stop(reminder);
+    host.stop(limit);
+    ignore(undefined);
   };
 
   // Return whether JobD has to call the function. If not, `onResult` gets the script's own result.
@@ -80,7 +85,7 @@
     const { used, usedLater, hasExports } = host.code;
     const takesContext = run.length > 0;
     const isAlias = entries.get(run)?.proxy === run; // as in `export const run = main`
-    const isHandedOn = entries.has(run) && !isAlias;
+    const isHandedOn = entries.has(run) && used.includes(name) && !isAlias;
     const mayCallLater = isHandedOn || usedLater.includes(name);
     const entry = entries.get(use(run));
     entry.onResult = onResult;
@@ -96,7 +101,8 @@
     if (!used.includes(name)) return true;
     const isPlainScript = !hasExports && !takesContext;
     const hasFailed = (host.node?.process.exitCode & 255) !== 0;
-    if (isPlainScript && (hasCaught || hasFailed)) {
+    const hasGivenUp = hasCaught || hasFailed || (hasHandledRejection && mayCallLater);
+    if (isPlainScript && hasGivenUp) {
       host.warnOnce(`the script ended after an error, without calling ${name}(). To have JobD always call it, set \`function: ${name}\` in the job's spec.`);
       return false;
     }

@@ -8,6 +8,14 @@
   const FIRST = 70_001;
   const pending = new Map(); // by number: the host's timer, and whether it holds up the job
   let next = FIRST;
+  let isIgnored; // a test for the timers that don't hold up the job for now, despite their `hasRef`
+
+  const holdsUp = (timer) => timer.hasRef && !isIgnored?.(timer);
+
+  const ignore = (test) => {
+    isIgnored = test;
+    for (const timer of pending.values()) host.inBackground(timer.current, !holdsUp(timer));
+  };
 
   const callable = (callback) => {
     if (typeof callback !== "function") throw new TypeError("a timer needs a function to call");
@@ -15,11 +23,12 @@
   };
 
   const start = (ms, callback, isInterval) => {
-    const [id, timer] = [next, { hasRef: true }];
+    const id = next;
+    const timer = { id, isInterval, hasRef: true };
     const what = host.withStack(isInterval ? "an interval" : "a timer");
     const arm = () => {
       timer.current = host.after(ms, fire, what);
-      if (!timer.hasRef) host.inBackground(timer.current, true);
+      if (!holdsUp(timer)) host.inBackground(timer.current, true);
     };
     const fire = () => {
       if (isInterval) arm(); // first, so that the callback can clear it
@@ -42,7 +51,7 @@
     const timer = pending.get(id);
     if (timer !== undefined) {
       timer.hasRef = hasRef;
-      host.inBackground(timer.current, !hasRef);
+      host.inBackground(timer.current, !holdsUp(timer));
     }
     return id;
   };
@@ -67,6 +76,7 @@
 
   const bound = (callback, args) => () => callback(...args);
   return {
+    ignore,
     setTimeout: (callback, ms, ...args) => start(ms, bound(callable(callback), args), false),
     setInterval: (callback, ms, ...args) => start(ms, bound(callable(callback), args), true),
     setImmediate: (callback, ...args) => start(0, () => callable(callback)(...args), false),

@@ -1,0 +1,20 @@
+"""The scripts that must end as they did in 0.6.0 really end that way in that release."""
+
+import json
+import subprocess
+
+from tests.environments.upgrade.releases import checkout_of
+from tests.unit.javascript.released_scripts import SCRIPTS
+
+RUN_ALL = """
+import json, sys
+from tests.unit.javascript.scripts import ran
+print(json.dumps([(r.end.how, r.output, r.log) for r in map(ran, json.load(sys.stdin))]))
+"""
+
+
+def test_the_release_calls_the_entry_of_each_script_once():
+    release = checkout_of("0.6.0")
+    command = [release / ".venv/bin/python", "-c", RUN_ALL]
+    ends = subprocess.check_output(command, cwd=release, input=json.dumps(SCRIPTS).encode())
+    assert json.loads(ends) == [["done", 3, "ran\n"]] * len(SCRIPTS)

@@ -1,0 +1,47 @@
+"""Scripts that mention their entry but leave the call to JobD. Each printed `ran` in 0.6.0.
+
+The stage `upgrade` checks that with the release itself.
+"""
+
+_RUN = "function run() { STOP; console.log('ran'); return 3 }"
+_LATE = "() => { throw Error('too late') }"
+_STORES = [
+    "const jobs = { run }",
+    "const jobs = [run]",
+    "const actions = { again: () => run() }",
+    "export { run }; export const jobs = { run }",
+]
+_HANDS_ON = [
+    "const jobs = { run }; Object.keys(jobs)",
+    "new Map().set('job', run)",
+    "globalThis.job = run",
+    "addEventListener('error', () => run())",
+    "if (globalThis.isDirect) run().catch(console.error)",
+]
+# Each pair has top-level code, and the statement with which the entry stops that code.
+_TIMERS = [
+    (f"const beat = setInterval({_LATE}, 2000)", "clearInterval(beat)"),
+    (f"const limit = setTimeout({_LATE}, 2000); const tidy = () => clearTimeout(limit)", "tidy()"),
+    (f"const state = {{}}; state.limit = setTimeout({_LATE}, 2000)", "clearTimeout(state.limit)"),
+]
+_LOOP = (
+    "let left = 99; const tick = () => { if (--left == 0) throw 1; left > 0 && setTimeout(tick) };"
+    "tick()",
+    "left = 0",
+)
+_OTHER_ERRORS = [
+    ("try { JSON.parse('') } catch {}", ""),
+    ("function settings() { try { JSON.parse('') } catch {} }\nsettings()", "settings()"),
+    ("await Promise.reject().catch(() => {})", ""),
+]
+
+
+def _script(use: str, start: str, stop: str) -> str:
+    return f"{start};\n{_RUN.replace('STOP', stop)}\n{use}"
+
+
+SCRIPTS = [
+    *[_script(use, *other) for use in _STORES + _HANDS_ON for other in _TIMERS + _OTHER_ERRORS],
+    *[_script(use, *_LOOP) for use in _STORES],
+    _script("", "const again = setTimeout(() => run(console.log(1)), 2000)", "clearTimeout(again)"),
+]
