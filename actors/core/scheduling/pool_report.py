@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.pool_lease import standbys
 from actors.core.placement import NodeRoom, PoolRoom, feasible
+from actors.core.scheduling.reasons import new_reason
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.spec import JobSpec
@@ -62,7 +63,7 @@ def pool_reasons(view: View, nodes: Collection[NodeRoom], spec: JobSpec) -> list
     assert name is not None, "only a job that names a pool waits for one"
 
     def reason(code: str, message: str, **data: Any) -> dict[str, Any]:
-        return {"code": code, "message": message, "pool": name, **data}
+        return new_reason(code, message, pool=name, **data)
 
     if name not in (known := pool_names(view, nodes)):
         others = f"the pools are: {', '.join(known)}" if known else "the cluster has no pools"
