@@ -233,17 +233,23 @@ def _operation(path: str, route: Route, refs: dict[Any, Any]) -> dict[str, Any]:
         "x-jobd-problems": codes,
     }
     if route.body is not None:
-        schema = refs.get(route.body if route.content is None else route.content, _BINARY)
-        example = {"example": route.example} if route.example is not None else {}
-        raw = route.body is bytes and route.content is None
         operation["requestBody"] = {
             "required": route.content is not None or _has_required(route.body),
-            "content": {
-                type_: {"schema": {} if raw and type_ == JSON else schema} | example
-                for type_ in route.accepts
-            },
+            "content": {type_: _request_content(route, type_, refs) for type_ in route.accepts},
         }
     return operation
+
+
+def _request_content(route: Route, media_type: str, refs: dict[Any, Any]) -> dict[str, Any]:
+    if route.content is not None:
+        schema = refs.get(route.content, _BINARY)
+    elif route.body is bytes and media_type == JSON:
+        schema = {}  # any JSON value
+    else:
+        schema = refs.get(route.body, _BINARY)
+    if route.example is None:
+        return {"schema": schema}
+    return {"schema": schema, "example": route.example}
 
 
 def _has_required(body: Any) -> bool:

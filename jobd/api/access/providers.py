@@ -125,7 +125,7 @@ async def delete_provider(call: Call[ChangeQuery, None]) -> Reply:
     return Reply()
 
 
-def _provider(body: ProviderBody) -> Provider:
+def _check_provider(body: ProviderBody) -> None:
     url = parse_url(body.issuer)
     is_secure = url.scheme == "https" or is_loopback(url.host)
     if not is_secure or "?" in url.text or "/.well-known/" in url.text:
@@ -133,23 +133,30 @@ def _provider(body: ProviderBody) -> Provider:
             "the issuer must be an https:// URL without a query or /.well-known/",
             remedy="Copy `issuer` from the provider's discovery document.",
         )
-    if bool(body.client_id) == bool(body.audience) or (body.audience and body.client_secret):
+    is_for_people, is_for_ci = bool(body.client_id), bool(body.audience)
+    if is_for_people == is_for_ci or (is_for_ci and body.client_secret):
         raise InvalidInput(
             "a provider needs either `client_id` or `audience`, and only a client has a secret",
             remedy="Use `client_id` for people, and `audience` for a CI system.",
         )
-    if body.request_scopes is not None and not body.client_id:
+    if body.request_scopes is not None and not is_for_people:
         raise InvalidInput("`request_scopes` needs a `client_id`", remedy="Remove it for CI.")
     if body.client_auth and not body.client_secret:
         raise InvalidInput("`client_auth` needs a `client_secret`", remedy="Give both or neither.")
     if body.ca:
         _check_ca(body.ca)
+
+
+def _provider(body: ProviderBody) -> Provider:
+    _check_provider(body)
+    is_for_people = bool(body.client_id)
+    default_ttl = "12h" if is_for_people else "1h"  # a working day, or one run of a workflow
     return Provider(
         issuer=body.issuer,
         audience=body.client_id or body.audience,
-        for_people=bool(body.client_id),
+        for_people=is_for_people,
         rules=tuple(map(_rule, body.rules)),
-        ttl_ms=ttl_ms_of(body.ttl or ("12h" if body.client_id else "1h")),
+        ttl_ms=ttl_ms_of(body.ttl or default_ttl),
         secret=body.client_secret.secret if body.client_secret else "",
         ca=body.ca,
         request_scopes=None if body.request_scopes is None else tuple(body.request_scopes),

@@ -88,10 +88,13 @@ def problem_of(
     code = code or error.code
     status, title = STATUS[code]
     accepted: bool | Literal["unknown"] | None = None
+    idempotency_key = job_id = ""
     if isinstance(error, errors.OutcomeUnknown):
         accepted = "unknown"
+        idempotency_key, job_id = error.idempotency_key, error.job_id
     elif isinstance(error, errors.NoQuorum):
         accepted = False
+    problems = error.problems if isinstance(error, errors.InvalidSpec) else ()
     return ProblemDetails(
         type=f"urn:jobd:problem:{code}",
         title=title,
@@ -99,13 +102,9 @@ def problem_of(
         detail=error.message.encode(errors="replace").decode(),  # a header may be no UTF-8
         instance=instance,
         remedy=error.remedy,
-        errors=(
-            [Place(*problem) for problem in error.problems]
-            if isinstance(error, errors.InvalidSpec)
-            else []
-        ),
+        errors=[Place(*problem) for problem in problems],
         accepted=accepted,
-        idempotency_key=error.idempotency_key if isinstance(error, errors.OutcomeUnknown) else "",
-        job_id=error.job_id if isinstance(error, errors.OutcomeUnknown) else "",
+        idempotency_key=idempotency_key,
+        job_id=job_id,
         revision=error.revision if isinstance(error, errors.PreconditionFailed) else 0,
     )

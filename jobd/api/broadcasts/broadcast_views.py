@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
 
@@ -37,11 +38,10 @@ def broadcast_view(view: View, group_id: str, record: Broadcast) -> BroadcastVie
 
 def broadcast_detail(view: View, group_id: str, record: Broadcast) -> BroadcastDetail:
     """Return a broadcast with its nodes and its result."""
-    nodes, digest, strategy = (
-        list(_nodes(view, record)),
-        record.result_digest,
-        record.reduce.strategy,
-    )
+    digest, strategy = record.result_digest, record.reduce.strategy
+    nodes: dict[str, list[NodeResult]] = defaultdict(list)
+    for node in _nodes(view, record):
+        nodes["pending" if node.state == "running" else node.state].append(node)
     so_far = Combined()
     if strategy == "merge" or (strategy in BUILT_IN and not digest):
         with suppress(InvalidInput, TooLarge):  # its end will say so
@@ -52,10 +52,10 @@ def broadcast_detail(view: View, group_id: str, record: Broadcast) -> BroadcastD
         result=msgspec.Raw(content.text_of(view, digest)) if digest else None,
         conflicts=list(so_far.conflicts),
         reducer_job=record.reducer_job or None,
-        ok=[node for node in nodes if node.state == "ok"],
-        failed=[node for node in nodes if node.state == "failed"],
-        missing=[node for node in nodes if node.state == "missing"],
-        pending=[node for node in nodes if node.state in ("pending", "running")],
+        ok=nodes["ok"],
+        failed=nodes["failed"],
+        missing=nodes["missing"],
+        pending=nodes["pending"],
     )
 
 

@@ -100,17 +100,20 @@ def other_view(
     session = entry.record if entry is not None else None
     record = _record(view, node)
     addresses = {"cluster": record.address, "http": record.http}
+    version, executed, conditions = record.version, 0, []
     if heartbeat is not None:
         addresses |= heartbeat.addresses
+        version, executed = heartbeat.version, heartbeat.executed
+        conditions = _told(heartbeat.conditions, heartbeat.details)
     return NodeView(
         **_placed(view, node, session, free or _taken(heartbeat)),
-        version=heartbeat.version if heartbeat is not None else record.version,
+        version=version,
         role=role,
         incarnation=session.incarnation if session is not None else 0,
         uptime_s=None,
         heard_ms=heard_ms,
-        executed=heartbeat.executed if heartbeat is not None else 0,
-        conditions=_told(heartbeat.conditions, heartbeat.details) if heartbeat is not None else [],
+        executed=executed,
+        conditions=conditions,
         addresses=_reachable(addresses, record),
     )
 

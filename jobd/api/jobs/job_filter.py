@@ -114,25 +114,22 @@ def _job_filter(query: JobList, now_ms: int) -> tuple[_Wanted, str, str]:
     part, prefix = query.q, query.id_prefix or ""
 
     def wanted(job_id: str, job: Job) -> bool:
+        if states and job.state not in states:
+            return False
+        if types and job.type not in types:
+            return False
+        if names and job.name not in names:
+            return False
+        is_in_period = job.submitted_ms >= since_ms and (
+            not until_ms or job.submitted_ms < until_ms
+        )
         return (
-            (not states or job.state in states)
-            and (not types or job.type in types)
-            and (not names or job.name in names)
-            and job.submitted_ms >= since_ms
-            and (not until_ms or job.submitted_ms < until_ms)
+            is_in_period
             and job_id.startswith(prefix)
-            and (
-                part is None
-                or part in job.name
-                or job_id.startswith(part)
-                or short_id(job_id) == part
-            )
+            and (part is None or _is_found_by(part, job_id, job))
             and query.run in (None, job.run)
             and query.step in (None, job.step)
-            and all(
-                name in job.labels and (None in values or job.labels[name] in values)
-                for name, values in labels.items()
-            )
+            and _has_labels(job, labels)
         )
 
     return wanted, *_bounds(prefix, since_ms, until_ms)
@@ -170,6 +167,20 @@ def _bounds(prefix: str, since_ms: int, until_ms: int) -> tuple[str, str]:
 
 def _id_at(time_ms: int) -> str:
     return make_id(min(max(time_ms, 0), 2**48 - 1), 0)
+
+
+def _is_found_by(text: str, job_id: str, job: Job) -> bool:
+    return text in job.name or job_id.startswith(text) or short_id(job_id) == text
+
+
+def _has_labels(job: Job, labels: dict[str, set[str | None]]) -> bool:
+    for name, values in labels.items():
+        if name not in job.labels:
+            return False
+        takes_any_value = None in values
+        if not takes_any_value and job.labels[name] not in values:
+            return False
+    return True
 
 
 def _labels(texts: list[str]) -> dict[str, set[str | None]]:

@@ -179,19 +179,9 @@ def _fields(gateway: Gateway, name: str, entry: Entry[TriggerRecord]) -> dict[st
     webhook, target = record.webhook, record.target
     fields: dict[str, Any] = {
         "name": name,
-        "kind": "event" if record.events is not None else "webhook",
-        "event": shown(record.events) if record.events is not None else None,
-        "webhook": (
-            WebhookView(
-                path=webhook.path,
-                scheme=webhook.scheme,
-                secrets=list(webhook.secrets),
-                wait_ms=webhook.wait_ms,
-                filter=dict(webhook.where),
-            )
-            if webhook is not None
-            else None
-        ),
+        "kind": "webhook",
+        "event": None,
+        "webhook": None,
         "starts": f"{target.kind}/{target.name}" if target is not None else None,
         "emits": record.emits or None,
         "health": health_view(gateway.view, keys.trigger(name)),
@@ -203,18 +193,29 @@ def _fields(gateway: Gateway, name: str, entry: Entry[TriggerRecord]) -> dict[st
         "refused_at": stamp_or_none(record.refused_ms),
         "last": record.last or None,
         "last_at": stamp_or_none(record.last_ms),
-        "after": event_id(record.after[0], 0) if record.events is not None else None,
+        "after": None,
         "created_at": stamp(record.created_ms),
         "updated_at": stamp(record.updated_ms),
         "revision": entry.revision,
     }
-    if record.events is not None and target is not None:
-        fields["waits"] = shortage(gateway.view, target) or None
+    if webhook is not None:
+        fields["webhook"] = WebhookView(
+            path=webhook.path,
+            scheme=webhook.scheme,
+            secrets=list(webhook.secrets),
+            wait_ms=webhook.wait_ms,
+            filter=dict(webhook.where),
+        )
+    if record.events is not None:
+        after = event_id(record.after[0], 0)
+        fields |= {"kind": "event", "event": shown(record.events), "after": after}
+        if target is not None:
+            fields["waits"] = shortage(gateway.view, target) or None
     if record.is_manual:
         fields |= {"kind": "event", "event": SourceView(["manual"], {}), "manual": True}
     if record.stream is not None:
         fields |= _stream_fields(gateway.view, record.stream, paused=record.paused)
-    if (server := find_server(gateway.view, name) if record.serve else None) is not None:
+    if record.serve and (server := find_server(gateway.view, name)) is not None:
         event = SourceView([f"server/{name}"], {})
         fields |= {"kind": "event", "event": event, "serve": server_view(gateway.view, server)}
     return fields

@@ -6,7 +6,7 @@ from actors.core.job.usual_node.nodes import usual_of
 from actors.core.store.view import View
 from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
-from actors.model.usual_node import UsualNode
+from actors.model.health import SeparateFailure
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.views.health_views import FailedWork, WorkHealth
 
@@ -17,32 +17,44 @@ def health_view(view: View, key: str) -> WorkHealth | None:
     entry = view.get(keys.health(subject))
     if entry is None:
         return None
-    health, problem, last = entry.record, entry.record.problem, entry.record.last
-    usual = usual_of(view, subject)
-    if usual is None or usual.is_retired:
-        usual = UsualNode()
-    is_elsewhere = usual.node in usual.absent or usual.unfit
+    health = entry.record
+    state, problem, work = "healthy", None, None
+    if health.problem:
+        state, problem = health.problem.state, health.problem.detail
+        work = health.problem.work or None
+    usual_node, moved = _usual_node(view, subject)
     return WorkHealth(
-        state=problem.state if problem else "healthy",
-        problem=problem.detail if problem else None,
-        work=problem.work or None if problem else None,
+        state=state,
+        problem=problem,
+        work=work,
         since=stamp_or_none(health.since_ms),
-        last_result=last.state if last else None,
-        last_result_at=stamp(last.at_ms) if last else None,
+        last_result=health.last.state if health.last else None,
+        last_result_at=stamp(health.last.at_ms) if health.last else None,
         last_success_at=stamp_or_none(health.success_ms),
         failures=health.failures,
-        failed_work=[
-            FailedWork(
-                work=each.finding.work or None,
-                input=each.input or None,
-                problem=each.finding.detail,
-                at=stamp(each.finding.at_ms),
-            )
-            for each in reversed(health.separate)
-        ],
-        usual_node=usual.name or None,
-        moved=usual.move.detail if usual.move and is_elsewhere else None,
+        failed_work=[_failed_work(failure) for failure in reversed(health.separate)],
+        usual_node=usual_node,
+        moved=moved,
     )
+
+
+def _failed_work(failure: SeparateFailure) -> FailedWork:
+    return FailedWork(
+        work=failure.finding.work or None,
+        input=failure.input or None,
+        problem=failure.finding.detail,
+        at=stamp(failure.finding.at_ms),
+    )
+
+
+def _usual_node(view: View, subject: str) -> tuple[str | None, str | None]:
+    """Return the name of the work's usual node, and why the work runs elsewhere at present."""
+    usual = usual_of(view, subject)
+    if usual is None or usual.is_retired:
+        return None, None
+    is_elsewhere = usual.node in usual.absent or usual.unfit
+    moved = usual.move.detail if usual.move and is_elsewhere else None
+    return usual.name or None, moved
 
 
 def state_of_started(view: View, key: str, started: str) -> str | None:

@@ -75,37 +75,60 @@ def job_view(view: View, job_id: str, entry: Entry[Job], *, reads_tasks: bool = 
 def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = True) -> JobDetail:
     """Return a job with its details."""
     job = entry.record
-    spec = view.get(keys.spec(job_id))
-    members = view.scan(keys.tasks_of(job_id)) if job.tasks > 1 else ()
-    states = [task.record.state for _, task in members]
     shown = _fields(view, job_id, entry, reads_tasks=True)
     shown["revision"] = revision_of(view, job_id, entry)
-    ports = spec.record.backend.get("ports", ()) if spec is not None else ()
-    node = view.get(keys.node(shown["node"])) if ports and job.state == "running" else None
-    kept = {} if isinstance(view, PastJob) else saved(view, job_id)
-    if not isinstance(view, PastJob) and (earlier := where_earlier(view, job_id, job)):
-        shown["warning"] += f"; {earlier}"
-    with_files = _with_leftovers(view, job_id, job)
+    shown["spec"] = {}
+    if (stored := view.get(keys.spec(job_id))) is not None:
+        spec = stored.record
+        shown["changes"] = _changes_view(spec)
+        if has_spec:
+            shown["spec"] = _shown_spec(whole(view, spec))
+        if spec.checkpoint:
+            shown |= _copies(view, job_id, job, spec)
+        if job.state == "running":
+            shown["addresses"] = _addresses(view, spec, shown["node"])
+    if not isinstance(view, PastJob):  # the history doesn't know where checkpoints are
+        kept = saved(view, job_id)
+        shown["checkpoints"] = [CheckpointView(where, list(tasks)) for where, tasks in kept.items()]
+        if earlier := where_earlier(view, job_id, job):
+            shown["warning"] += f"; {earlier}"
     return JobDetail(
         **shown,
-        spec=_shown_spec(whole(view, spec.record)) if spec is not None and has_spec else {},
-        checkpoints=[CheckpointView(where, list(tasks)) for where, tasks in kept.items()],
+        **_task_fields(view, job_id, job),
+        **_leftover_fields(view, job_id, job),
         has_saved=_has_saved(view, job_id),
         resumed_by=resumed_by(view, job_id, job) or None,
-        left_files=[
-            _left_view(work, *each) for work in with_files for each in left_files(view, work)
-        ],
-        file_warnings=[text for work in with_files for text in _file_warnings(work)],
         date=_date(view, job),
         definition=starter_of(view, job.cause) or None,
-        changes=_changes_view(spec.record) if spec is not None else None,
         commits=job.commits or {},
         image=image_view(_last_image(view, job_id, job)),
-        **(_copies(view, job_id, job, spec.record) if spec and spec.record.checkpoint else {}),
-        task_states=dict(Counter(states)) if states else {},
-        failed_task=_failed_task(states) if job.state in ("failed", "expired") else None,
-        addresses=addresses_of(ports, node.record) if node is not None else [],
     )
+
+
+def _addresses(view: View, spec: JobSpec, node_id: str) -> list[str]:
+    """Return the addresses of the ports that a running job publishes."""
+    ports = spec.backend.get("ports", ())
+    if not ports:
+        return []
+    node = view.get(keys.node(node_id))
+    return addresses_of(ports, node.record) if node is not None else []
+
+
+def _task_fields(view: View, job_id: str, job: Job) -> dict[str, Any]:
+    if job.tasks <= 1:
+        return {"task_states": {}, "failed_task": None}
+    states = [task.record.state for _, task in view.scan(keys.tasks_of(job_id))]
+    failed_task = _failed_task(states) if job.state in ("failed", "expired") else None
+    return {"task_states": dict(Counter(states)), "failed_task": failed_task}
+
+
+def _leftover_fields(view: View, job_id: str, job: Job) -> dict[str, Any]:
+    files: list[LeftFilesView] = []
+    warnings: list[str] = []
+    for work in _with_leftovers(view, job_id, job):
+        files += [_left_view(work, left, until_ms) for left, until_ms in left_files(view, work)]
+        warnings += _file_warnings(work)
+    return {"left_files": files, "file_warnings": warnings}
 
 
 def _date(view: View, job: Job) -> str | None:
@@ -299,22 +322,11 @@ def _progresses(view: View, job_id: str, job: Job, after: int) -> Iterator[tuple
 
 def _fields(view: View, job_id: str, entry: Entry[Job], *, reads_tasks: bool) -> dict[str, Any]:
     job = entry.record
-    last = job.last[-1] if job.last else None
-    ended, spec = job.state in TERMINAL, view.get(keys.spec(job_id))
-    reads_outputs = ended and (reads_tasks or job.tasks == 1)
-    warnings = (
-        output_warning(view, job_id, job) if reads_outputs else "",
-        unused_gpu_warning(view, job_id, job),
-        job.move_warning,
-        checkpoint_warning(view, job_id, job),
-        copy_warning(view, job_id, job),
-        last.image.warning if last and last.image else "",
-    )
-    return {
+    fields: dict[str, Any] = {
         "id": job_id,
         "name": job.name,
         "display_name": display_name(job),
-        "sentence": sentence_of(view, job_id, job, spec.record) if spec is not None else job.state,
+        "sentence": job.state,
         "type": job.type,
         "state": job.state,
         "reason": job.reason,
@@ -326,28 +338,56 @@ def _fields(view: View, job_id: str, entry: Entry[Job], *, reads_tasks: bool) ->
         "submitted_at": stamp(job.submitted_ms),
         "since": stamp(job.since_ms),
         "started_at": stamp_or_none(job.started_ms),
-        "finished_at": stamp(job.since_ms) if ended else None,
-        "due_at": stamp_or_none(job.due_ms) if job.state == "scheduled" else None,
+        "finished_at": None,
+        "due_at": None,
         "node": node_of_job(view, job_id, job),
-        "exit_code": last.exit_code if last is not None and ended else None,
-        "signal": last.signal if last is not None and ended else None,
+        "exit_code": None,
+        "signal": None,
         "cancel_requested": job.cancel_ms > 0,
-        "held": job.is_held and not ended,
+        "held": job.is_held,
         "timeout": duration_text(job.timeout_ms) if job.timeout_ms else None,
-        "warning": "; ".join(filter(None, warnings)) or None,
+        "warning": _warning(view, job_id, job, reads_tasks=reads_tasks),
         "metrics": metric_views(job.metrics),
         "archived": isinstance(view, PastJob),
         "retry_of": job.retry_of,
         "cause": cause_view(job.cause),
         "run": job.run or None,
         "step": job.step or None,
-        "broadcast": job.cause.id if job.cause and job.cause.kind == "broadcast" else None,
-        "batch": _batch_view(spec.record.batch) if spec is not None and spec.record.batch else None,
         "revision": entry.revision,
-        "command": command_summary(spec.record) if spec is not None else "",
-        "pool": spec.record.placement.pool if spec is not None else None,
-        "origin": origin_view(spec.record.origin) if spec is not None else None,
     }
+    if job.state == "scheduled":
+        fields["due_at"] = stamp_or_none(job.due_ms)
+    elif job.state in TERMINAL:
+        fields["finished_at"] = fields["since"]
+        fields["held"] = False
+        if job.last:
+            fields["exit_code"] = job.last[-1].exit_code
+            fields["signal"] = job.last[-1].signal
+    if job.cause and job.cause.kind == "broadcast":
+        fields["broadcast"] = job.cause.id
+    if (stored := view.get(keys.spec(job_id))) is not None:
+        spec = stored.record
+        fields["sentence"] = sentence_of(view, job_id, job, spec)
+        fields["batch"] = _batch_view(spec.batch) if spec.batch else None
+        fields["command"] = command_summary(spec)
+        fields["pool"] = spec.placement.pool
+        fields["origin"] = origin_view(spec.origin)
+    return fields
+
+
+def _warning(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> str | None:
+    """Return all of a job's warnings in one line."""
+    reads_outputs = job.state in TERMINAL and (reads_tasks or job.tasks == 1)
+    image = job.last[-1].image if job.last else None
+    warnings = (
+        output_warning(view, job_id, job) if reads_outputs else "",
+        unused_gpu_warning(view, job_id, job),
+        job.move_warning,
+        checkpoint_warning(view, job_id, job),
+        copy_warning(view, job_id, job),
+        image.warning if image else "",
+    )
+    return "; ".join(filter(None, warnings)) or None
 
 
 def origin_view(origin: Origin | None) -> OriginView | None:
