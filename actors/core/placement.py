@@ -344,8 +344,13 @@ def fits(spec: JobSpec, room: NodeRoom) -> bool:
         room.slots_for(spec).free <= 0
         or spec.resources.beyond(node.free)
         or _wrong_node(spec, node)
-        or (room.waits and room.held_back.covers(spec))
-        or (spec.files and _without_data(spec, room))
+    ):
+        return False
+    if room.waits and room.held_back.covers(spec):
+        return False
+    # Each of these is rare, so a cheap test comes before the call.
+    if (
+        (spec.files and _without_data(spec, room))
         or (spec.devices and _without_devices(spec, room))
         or (room.conditions and _out_of_space(spec, room))
     ):

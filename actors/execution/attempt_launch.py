@@ -63,7 +63,11 @@ class LaunchBuilder:
         """Return the launch. Raises Unavailable while the encryption key is on its way."""
         job_id, index, n = keys.attempt_parts(attempt)
         entry = self._view.get(keys.job(job_id))
-        trace = entry.record.trace if entry is not None else ""
+        trace = run = step = nominal = date = ""
+        if entry is not None:
+            trace, run, step = entry.record.trace, entry.record.run, entry.record.step
+            nominal = nominal_time(self._view, entry.record.cause)
+            date = date_of(self._view, entry.record)
         claim = self._view.get(attempt)
         gpus = claim.record.gpus if claim is not None else ()
         made = launch(
@@ -77,10 +81,10 @@ class LaunchBuilder:
             fence=fence,
             node=self._node_name,
             trace=job.attempt_span(job.job_span(job_id, trace), attempt),
-            run=entry.record.run if entry is not None else "",
-            step=entry.record.step if entry is not None else "",
-            nominal=nominal_time(self._view, entry.record.cause) if entry is not None else "",
-            date=date_of(self._view, entry.record) if entry is not None else "",
+            run=run,
+            step=step,
+            nominal=nominal,
+            date=date,
             gpus=[grant.uuid for grant in gpus],
             gpu_indexes=cuda_indexes(gpus, self._cards()) if gpus else (),
             job_types=self._job_types,
@@ -89,19 +93,18 @@ class LaunchBuilder:
             made = replace(made, timeout_ms=entry.record.timeout_ms)
         made = self._with_submission(made, job_id, now_ms)
         if self._job_types[spec.type].has_token:
-            made = replace(
-                made, token=job_token(self._view, attempt, is_isolated=bool(made.isolation))
-            )
+            token = job_token(self._view, attempt, is_isolated=bool(made.isolation))
+            made = replace(made, token=token)
         if spec.server is not None and claim is not None:
             environment = made.environment | {"JOBD_PORT": str(claim.record.port)}
             made = replace(made, environment=environment)
         if entry is not None:
             made = with_reuse(made, self._view, spec, entry.record.principal, gpus)
-        if entry is not None and self._workspaces is not None and is_call(spec):
-            top = str(self._workspaces.store.path(attempt))
-            made = with_value_folders(made, self._view, spec, entry.record, top)
-        if spec.durable and entry is not None:
-            made = with_calls(made, self._view, job_id, spec, entry.record.fails)
+            if self._workspaces is not None and is_call(spec):
+                top = str(self._workspaces.store.path(attempt))
+                made = with_value_folders(made, self._view, spec, entry.record, top)
+            if spec.durable:
+                made = with_calls(made, self._view, job_id, spec, entry.record.fails)
         if batch is not None:
             made = batch.given_to(made)
         return made

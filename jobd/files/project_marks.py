@@ -40,11 +40,12 @@ def own_values(spec: dict[str, Any]) -> dict[str, Any]:
     variables, listed = dict(spec["environment"]), spec.get("dependencies", ())
     marks = set(variables.pop(FROM_PROJECT, "").split()) or _guessed_marks(spec)
     variables.setdefault(PROJECT_PYTHON, "")  # even without a version, the job keeps its Python
-    return {
-        "dependencies": [each for each in listed if _mark(each) not in marks],
-        "environment": dict(each for each in variables.items() if _mark(*each) not in marks),
-        "python": None if _mark(spec.get("python")) in marks else spec.get("python"),
-    }
+    dependencies = [requirement for requirement in listed if _mark(requirement) not in marks]
+    environment = {name: text for name, text in variables.items() if _mark(name, text) not in marks}
+    python = spec.get("python")
+    if _mark(python) in marks:
+        python = None
+    return {"dependencies": dependencies, "environment": environment, "python": python}
 
 
 def _guessed_marks(spec: dict[str, Any]) -> set[str]:

@@ -36,9 +36,11 @@ def setting_aside(
         raise
     finally:
         kept = [path for path in versions if status_of(folder / place / path)]
-        if own := [path for path in kept if path not in downloads]:
+        own = [path for path in kept if path not in downloads]
+        earlier = {path: downloads[path] for path in kept if path in downloads}
+        if own:
             warn(f"the job's files replace {some_of(own)}; your version is now in {place}")
-        if earlier := {path: downloads[path] for path in kept if path in downloads}:
+        if earlier:  # only downloads are rotated, because the user's own work has no other copy
             _rotate(received, place, earlier)
             warn(
                 f"the job's files replace {with_jobs(earlier)}; the old version is now in {place} "

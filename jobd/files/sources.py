@@ -264,19 +264,7 @@ def _normal(folder: str) -> str:
 
 def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     """Read a source and return its file set. Raises InvalidInput, TooLarge."""
-    if source.has_only_folders:
-        selection = Selection([], {}, [])
-    elif source.name or source.is_temporary:
-        selection = Selection(list(walk(source.path, source.name)), {}, [])
-    elif source.build is not None:
-        selection = select_context(source.path, source.build)
-    elif source.is_own_package:
-        selection = select_modules(source.path)
-    else:
-        selection = with_linked_files(
-            source.path, select_folder(source.path, is_addition=source.is_addition)
-        )
-    selection = with_outputs(source.path, selection.besides(source.additions), source.outputs)
+    selection = with_outputs(source.path, _select(source).besides(source.additions), source.outputs)
     if source.has_modules:
         files = ((each.path, Path(each.source)) for each in selection.found)
         list(read_modules((name, file) for name, file in files if file.is_file()))
@@ -291,26 +279,50 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
         remember(packed, source.path.parent if source.name else source.path)
     for skipped in packed.skipped:
         selection.left_out.setdefault("not a regular file", []).append(skipped.path)
-    if dangling := Links(packed.entries).dangling():
-        selection.warnings.append(f"the targets of these links aren't sent: {some_of(dangling)}")
-    executable = {entry.path for entry in packed.entries if entry.is_executable}
-    executable |= {entry.path for entry in packed.entries if entry.path.endswith(SHELL_SUFFIXES)}
-    programs = (each for each in selection.found if each.path in executable)
-    if scripts := [each.path for each in programs if has_windows_line_ending(Path(each.source))]:
-        selection.warnings.append(
-            "Linux can't execute scripts with Windows line endings (CR LF), so save these with LF: "
-            + some_of(scripts)
-        )
-    if databases := [each.path for each in selection.found if not source.name and _is_sqlite(each)]:
-        selection.warnings.append(
-            f"jobs get a copy of the database {some_of(databases)}, so their writes won't reach "
-            f"yours; use a database server, or leave the file out with {ignore_file}"
-        )
+    selection.warnings.extend(_warnings(source, selection, packed, ignore_file))
     prepared = Prepared(source, packed, selection.left_out, selection.warnings)
     if source.is_temporary or source.is_own_package:
         return prepared
     times = {each.path: each.stat.st_mtime_ns for each in selection.found}
     return prepared._replace(times=encode_times([times[each.path] for each in packed.entries]))
+
+
+def _select(source: Source) -> Selection:
+    if source.has_only_folders:
+        return Selection([], {}, [])
+    if source.name or source.is_temporary:
+        return Selection(list(walk(source.path, source.name)), {}, [])
+    if source.build is not None:
+        return select_context(source.path, source.build)
+    if source.is_own_package:
+        return select_modules(source.path)
+    selection = select_folder(source.path, is_addition=source.is_addition)
+    return with_linked_files(source.path, selection)
+
+
+def _warnings(source: Source, selection: Selection, packed: Packed, ignore_file: str) -> list[str]:
+    """Warn of the files that won't work in a job as they do here."""
+    warnings = []
+    if dangling := Links(packed.entries).dangling():
+        warnings.append(f"the targets of these links aren't sent: {some_of(dangling)}")
+    executable = {entry.path for entry in packed.entries if entry.is_executable}
+    executable |= {entry.path for entry in packed.entries if entry.path.endswith(SHELL_SUFFIXES)}
+    programs = (file for file in selection.found if file.path in executable)
+    scripts = [file.path for file in programs if has_windows_line_ending(Path(file.source))]
+    if scripts:
+        warnings.append(
+            "Linux can't execute scripts with Windows line endings (CR LF), so save these with LF: "
+            + some_of(scripts)
+        )
+    if source.name:  # a database that is sent by its name is meant to be a copy
+        return warnings
+    databases = [file.path for file in selection.found if _is_sqlite(file)]
+    if databases:
+        warnings.append(
+            f"jobs get a copy of the database {some_of(databases)}, so their writes won't reach "
+            f"yours; use a database server, or leave the file out with {ignore_file}"
+        )
+    return warnings
 
 
 def _check_links(found: list[Found], ignore_file: str) -> None:

@@ -155,10 +155,12 @@ async def _seat(
     topics = [topic for topic in wanted if view.get(keys.topic(topic)) is not None]
     before = seats_of(view, name, id_)
     _check_room(session, name, set(topics) - {each.found.group.topic for each in before})
+    last_round = max([seated.seat.round for seated in before], default=0)
+    missing = [topic for topic in wanted if topic not in topics]
     seat = Seat(
-        round=1 + max([each.seat.round for each in before], default=0),
+        round=last_round + 1,
         topics=len(topics),
-        missing=tuple([topic for topic in wanted if topic not in topics]),
+        missing=tuple(missing),
         client=(session.header.client_id or "")[:_NAME_CHARS],
         host=session.remote,
         protocol=request.protocols[0].name[:_NAME_CHARS],

@@ -161,34 +161,42 @@ def _new_results(
     view: View, subject: str, health: HealthRecord, work: SubjectWork, now_ms: int
 ) -> tuple[HealthRecord, list[_Result]]:
     """Take the uncounted results. A revision can't tell alone, since a rerun rewrites its run."""
-    known = {each.work for each in (*health.recent, *(each.finding for each in health.separate))}
-    from_ms = failed_from_ms = health.created_ms
-    if len(health.recent) == limits.SCHEDULE_RECENT:
-        from_ms = min(each.at_ms for each in health.recent)
-        failed_from_ms = max(failed_from_ms, from_ms - _COMMIT_MS)
-    if max(from_ms, failed_from_ms) > now_ms + _COMMIT_MS:
-        from_ms = failed_from_ms = 0
-    new = {
-        key: entry
-        for key, entry in work.finished.items()
-        if entry.revision > health.counted
-        and key not in known
-        and entry.record.since_ms >= (failed_from_ms if entry.record.state in FAILURES else from_ms)
-    }
+    known = {finding.work for finding in health.recent}
+    known.update(failure.finding.work for failure in health.separate)
+    from_ms, failed_from_ms = _counted_from(health, now_ms)
     level = view.get(keys.LEVEL)
     is_first = subject.startswith(_NEW_SUBJECTS) and not health.separate_count
     upgraded = level.revision if level and is_first else 0
-    results = [
-        result if entry.revision > upgraded else (result[0], result[1]._replace(is_news=False))
-        for key, entry in new.items()
-        if (result := _result(view, subject, key, entry.record))
-    ]
-    recent = (
-        *health.recent,
-        *(HealthFinding(each.state, each.at_ms, work=each.work) for each, _ in results),
-    )
-    counted = max((entry.revision for entry in new.values()), default=health.counted)
-    return replace(health, recent=recent[-limits.SCHEDULE_RECENT :], counted=counted), results
+    results: list[_Result] = []
+    recent, counted = list(health.recent), health.counted
+    for key, entry in work.finished.items():
+        if entry.revision <= health.counted or key in known:
+            continue
+        earliest_ms = failed_from_ms if entry.record.state in FAILURES else from_ms
+        if entry.record.since_ms < earliest_ms:
+            continue
+        counted = max(counted, entry.revision)
+        result = _result(view, subject, key, entry.record)
+        if result is None:
+            continue
+        finding, origin = result
+        if entry.revision <= upgraded:  # it ended before hooks and apps had health
+            origin = origin._replace(is_news=False)
+        results.append((finding, origin))
+        recent.append(HealthFinding(finding.state, finding.at_ms, work=finding.work))
+    newest = tuple(recent[-limits.SCHEDULE_RECENT :])
+    return replace(health, recent=newest, counted=counted), results
+
+
+def _counted_from(health: HealthRecord, now_ms: int) -> tuple[int, int]:
+    """Return the earliest end of a result that can still be new, and that of a failure."""
+    from_ms = failed_from_ms = health.created_ms
+    if len(health.recent) == limits.SCHEDULE_RECENT:  # older results may have left the list
+        from_ms = min(finding.at_ms for finding in health.recent)
+        failed_from_ms = max(failed_from_ms, from_ms - _COMMIT_MS)
+    if max(from_ms, failed_from_ms) > now_ms + _COMMIT_MS:  # the clock has been set back
+        return 0, 0
+    return from_ms, failed_from_ms
 
 
 def _result(view: View, subject: str, key: str, work: Job | Run) -> _Result | None:

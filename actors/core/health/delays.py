@@ -118,11 +118,12 @@ def _nodes_for(view: View, rooms: Sequence[NodeRoom], job_id: str, spec: JobSpec
     """Return the nodes that run a job, or else those that it waits for."""
     if running := {entry.record.node for _, entry in view.scan(keys.attempts_of(job_id))}:
         return running
+    if away_with_files := holders_for(view, spec).away:
+        return set(away_with_files)
     known = (keys.last(key) for key, _ in view.scan(keys.NODES))
-    return set(holders_for(view, spec).away) or {
-        *(node for node in known if obstacles(view, node, spec) == []),
-        *(room.capacity.node for room in rooms if not _lasting(spec, room)),
-    }
+    fit_by_record = {node for node in known if obstacles(view, node, spec) == []}
+    fit_by_heartbeat = {room.capacity.node for room in rooms if not _lasting(spec, room)}
+    return fit_by_record | fit_by_heartbeat
 
 
 def _lasting(spec: JobSpec, room: NodeRoom) -> list[str]:

@@ -189,7 +189,8 @@ def filled_in(spec: JobSpec, deployed: Deployed) -> JobSpec:
     if function.task and not (call.version or has_successor):
         template = replace(template, input_schema=None)
     filled = with_input(_allowing_tags(template, given), given)
-    own_files = (each for each in spec.files if each.target == ARGUMENT_FILES)
+    argument_files = (file for file in spec.files if file.target == ARGUMENT_FILES)
+    added_files = [file for file in argument_files if file not in template.files]
     keyed = spec if spec.idempotency_key is not None else filled
     return replace(
         filled,
@@ -200,7 +201,7 @@ def filled_in(spec: JobSpec, deployed: Deployed) -> JobSpec:
         priority=template.priority if call.priority is None else call.priority,
         idempotency_key=keyed.idempotency_key,
         idempotency_ttl_ms=keyed.idempotency_ttl_ms,
-        files=(*template.files, *(each for each in own_files if each not in template.files)),
+        files=(*template.files, *added_files),
         app_call=replace(
             call,
             version=version,

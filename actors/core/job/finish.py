@@ -427,19 +427,23 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
         detail = "; ".join(filter(None, (detail, "its checkpoint is unchanged")))
     if note := adoption_note(view, attempt):
         detail = f"{detail} ({note})" if detail else note
+    started_ms = attempt.started_ms
+    if ending.ran_ms is not None:  # the process may have started long after the claim
+        started_ms = max(started_ms, now_ms - ending.ran_ms)
+    cause = storable(view, ending.cause)
     return Summary(
         n=n,
         outcome=ending.outcome,
         reason=ending.reason,
         node=node_of(view, attempt),
-        started_ms=max(attempt.started_ms, 0 if ending.ran_ms is None else now_ms - ending.ran_ms),
+        started_ms=started_ms,
         ended_ms=now_ms,
         exit_code=ending.exit_code,
         signal=ending.signal,
         detail=detail,
         cpu_ms=ending.cpu_ms,
         max_rss_bytes=ending.max_rss_bytes,
-        cause=(cause := storable(view, ending.cause)),
+        cause=cause,
         percent=ending.percent if cause else 0,
         lacks_state=ending.lacks_state and level_of(view) >= PARTIAL_SCHEMA,
         image=ending.used_image if level_of(view) >= USED_IMAGE_SCHEMA else None,

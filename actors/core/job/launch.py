@@ -207,23 +207,29 @@ def with_build_files(launched: Launch, directory: str, chunks: str) -> Launch:
 
 def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: bool) -> Launch:
     """Return a launch for a pool, in which it may wait for the rest of its `schedule_timeout`."""
-    work = load(view, *keys.attempt_parts(attempt)[:2])
-    assert work is not None, "an attempt has its job and spec (I-h)"
+    job_id, task_index, n = keys.attempt_parts(attempt)
+    work = load(view, job_id, task_index)
+    assert work is not None, "an attempt has its job and spec"
     gpu, timeout_ms = work.spec.gpu, work.spec.schedule_timeout_ms
-    left_ms = waits_since_ms(work.record, work.job) + timeout_ms - now_ms
+    start_within_ms = 0  # no limit
+    if timeout_ms:
+        deadline_ms = waits_since_ms(work.record, work.job) + timeout_ms
+        start_within_ms = max(deadline_ms - now_ms, 1)
+    secret_paths = [file.secret_path for file in work.spec.secret_files]
+    datasets = [
+        PoolDataset(use.dataset, use.set, use.folder, use.copy) for use in work.spec.datasets
+    ]
     pool = replace(
         launched.pool or InPool(),
         gpus=gpu.count if gpu is not None else 0,
-        start_within_ms=max(left_ms, 1) if timeout_ms else 0,
+        start_within_ms=start_within_ms,
         is_adopted=adopts,
         has_other_secrets=adopts and has_newer_secret(view, attempt),
         level=level_of(view),
         copy_every_ms=copy_every_ms(work.spec),
-        continues=keys.attempt_parts(attempt)[2] > 1 or bool(work.job.resumes),
-        secret_paths=tuple([each.secret_path for each in work.spec.secret_files]),
-        datasets=tuple(
-            [PoolDataset(e.dataset, e.set, e.folder, e.copy) for e in work.spec.datasets]
-        ),
+        continues=n > 1 or bool(work.job.resumes),
+        secret_paths=tuple(secret_paths),
+        datasets=tuple(datasets),
     )
     return replace(launched, pool=pool)
 

@@ -119,10 +119,12 @@ class LogSummary(msgspec.Struct):
     def findings(self, *, with_curves: bool, with_recent: bool = False) -> AttemptMetrics:
         """Return a copy of the findings so far, with the main metric first."""
         curves = sorted(self.curves.items(), key=lambda each: self._place(each[0]))
+        metrics = [metric_of(name, [point.value for point in points]) for name, points in curves]
+        copies = {name: points.copy() for name, points in curves} if with_curves else {}
         return AttemptMetrics(
             self.progress,
-            tuple(metric_of(name, [each.value for each in points]) for name, points in curves),
-            {name: points.copy() for name, points in curves if with_curves},
+            tuple(metrics),
+            copies,
             self.is_truncated,
             self.recent.copy() if with_recent else [],
         )

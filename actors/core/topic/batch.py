@@ -270,7 +270,13 @@ def _records(body: bytes, base: int, first_ms: int, offset: int, most: int) -> l
     rows = []
     at, stop, last_stamp, timestamp = 0, len(body), 0, first_ms
     while at < stop:
-        at = at + 2 if body[at] < 128 else at + 3 if body[at + 1] < 128 else _read(body, at)[1] + 1
+        # Skip the record's length and its byte of attributes. Short varints are read in line.
+        if body[at] < 128:
+            at += 2
+        elif body[at + 1] < 128:
+            at += 3
+        else:
+            at = _read(body, at)[1] + 1
         if (stamp := body[at]) < 128:
             at += 1
         else:

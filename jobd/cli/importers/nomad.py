@@ -260,11 +260,7 @@ def _task(made: Imported, name: str, job: Values, group: Values, task: Values) -
     made.look(name, "task.", task, TASK)
     made.look(name, "config.", config, _TAKES[driver])
     made.look(name, "resources.", resources, RESOURCES)
-    meta = {**mapping(job.get("Meta")), **mapping(group.get("Meta")), **mapping(task.get("Meta"))}
-    environment = {
-        **{key: text_of(value) for each in meta for key, value in _meta(each, meta[each])},
-        **{str(key): text_of(value) for key, value in mapping(task.get("Env")).items()},
-    }
+    environment = _environment(job, group, task)
     known = {
         **environment,
         "NOMAD_JOB_ID": str(job.get("ID")),
@@ -285,17 +281,28 @@ def _task(made: Imported, name: str, job: Values, group: Values, task: Values) -
         runs = _exec(made, name, driver, _filled(config, known), task)
     gpu = _gpu(made, name, listing(resources.get("Devices")))
     signal = str(task.get("KillSignal") or "").removeprefix("SIG")
+    default_signal = "TERM" if driver == "docker" else "INT"
+    environment = {key: known[key] for key in sorted(read)} | environment
+    count = whole(group.get("Count"))
     return {
         **runs,
         "user": task.get("User"),
-        "environment": _filled({key: known[key] for key in sorted(read)} | environment, known),
-        "kill_signal": signal or ("TERM" if driver == "docker" else "INT"),
+        "environment": _filled(environment, known),
+        "kill_signal": signal or default_signal,
         "kill_grace_ms": whole(task.get("KillTimeout")) // _NS_PER_MS or _GRACE_MS,
         "resources": _resources(resources, driver) | gpu,
         "priority": whole(job.get("Priority")) or None,
-        "tasks": whole(group.get("Count")) if whole(group.get("Count")) > 1 else None,
+        "tasks": count if count > 1 else None,
         "retry": _retry(made, name, group, task),
     }
+
+
+def _environment(job: Values, group: Values, task: Values) -> dict[str, str]:
+    """Return the variables that Nomad makes of `meta`, overridden by the task's own."""
+    meta = {**mapping(job.get("Meta")), **mapping(group.get("Meta")), **mapping(task.get("Meta"))}
+    from_meta = {key: text_of(value) for name in meta for key, value in _meta(name, meta[name])}
+    own = {str(key): text_of(value) for key, value in mapping(task.get("Env")).items()}
+    return from_meta | own
 
 
 def _meta(key: str, value: Any) -> Iterator[tuple[str, Any]]:
