@@ -1,15 +1,15 @@
 """Check the style rules that no linter covers. `tidy.py [ROOT]` prints each violation.
 
-T1 size        a function has at most 60 lines; a file over 600 lines only gets a hint
-T2 docstring   every module has a docstring, except an empty `__init__.py` in the tests
-T3 dead        every module is an entry point, or can be loaded by the product, a script or a
-               simulation; imports from other tests don't count
-T4 promises    a comment that promises future work names its issue: TODO(#12)
-T5 changelog   the newest version in CHANGELOG.md is the version in pyproject.toml
-T6 places      no file names a machine-specific path, a path outside the repository or a registry
-               host
-T7 top level   the top level contains only the entries that the architecture names
-T8 helpers     no module imports a name from another `test_*.py` file
+size        a function has at most 60 lines; a file over 600 lines only gets a hint
+docstring   every module has a docstring, except an empty `__init__.py` in the tests
+dead        every module is an entry point, or can be loaded by the product, a script or a
+            simulation; imports from other tests don't count
+promises    a comment that promises future work names its issue: TODO(#12)
+changelog   the newest version in CHANGELOG.md is the version in pyproject.toml
+places      no file names a machine-specific path, a path outside the repository or a registry
+            host
+top level   the top level contains only the entries that the architecture names
+helpers     no module imports a name from another `test_*.py` file
 """
 
 from __future__ import annotations
@@ -113,7 +113,7 @@ def sources(root: Path) -> list[Source]:
 
 
 def hints(files: Iterable[Source]) -> Iterator[str]:
-    """T1: yield the modules that may have more than one job."""
+    """Yield the modules that may have more than one job."""
     for source in files:
         lines = source.text.count("\n")
         if source.path.suffix == ".py" and lines > FILE_LINES:
@@ -121,7 +121,7 @@ def hints(files: Iterable[Source]) -> Iterator[str]:
 
 
 def long_functions(source: Source) -> Iterator[str]:
-    """T1: yield the functions that are too long."""
+    """Yield the functions that are too long."""
     for node in source.statements:
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
             length = (node.end_lineno or node.lineno) - node.lineno + 1
@@ -133,7 +133,7 @@ def long_functions(source: Source) -> Iterator[str]:
 
 
 def docstring(source: Source) -> Iterator[str]:
-    """T2: yield a module without a docstring."""
+    """Yield a module without a docstring."""
     if source.top == "tests" and not source.text.strip():
         return
     if ast.get_docstring(source.tree) is None:
@@ -166,7 +166,7 @@ def names_in_a_string(source: Source, module: str) -> bool:
 
 
 def dead(modules: list[Source], pyproject: str) -> Iterator[str]:
-    """T3: yield product modules that nothing but tests can load."""
+    """Yield product modules that nothing but tests can load."""
     loaded = set(re.findall(r'= "([\w.]+)(?::\w+)?"', pyproject))  # entry points, the backend
     loaders = [each for each in modules if each.top != "tests" or each.path.parts[1] == "sim"]
     for source in loaders:
@@ -180,13 +180,13 @@ def dead(modules: list[Source], pyproject: str) -> Iterator[str]:
 
 
 def promises(source: Source) -> Iterator[str]:
-    """T4: yield promises that no issue holds."""
+    """Yield promises that no issue holds."""
     for found in source.matches(PROMISES):
         yield f"{source.at(found.start())}: {found[0]} without an issue: write {found[0]}(#N)"
 
 
 def places(source: Source) -> Iterator[str]:
-    """T6: yield what is true on one machine only."""
+    """Yield what is true on one machine only."""
     for found in source.matches(PLACES):
         yield f"{source.at(found.start())}: {found[0]} belongs to a machine, not to the project"
     depth = len(source.path.parts) - 1
@@ -196,7 +196,7 @@ def places(source: Source) -> Iterator[str]:
 
 
 def changelog(texts: dict[str, str]) -> Iterator[str]:
-    """T5: yield a difference between the changelog's newest version and the package's."""
+    """Yield a difference between the changelog's newest version and the package's."""
     version = tomllib.loads(texts["pyproject.toml"])["project"]["version"]
     found = re.search(r"^## \[?(\d+\.\d+\.\d+)", texts.get("CHANGELOG.md", ""), re.MULTILINE)
     newest = found[1] if found else "none"
@@ -205,14 +205,14 @@ def changelog(texts: dict[str, str]) -> Iterator[str]:
 
 
 def top_level(files: Iterable[Source]) -> Iterator[str]:
-    """T7: yield what stands at the top level and should not."""
+    """Yield what stands at the top level and should not."""
     for top in sorted({source.top for source in files}):
         if top not in TOP_LEVEL and not top.startswith("."):
             yield f"{top}: the top level is fixed by the architecture"
 
 
 def borrowed_helpers(source: Source) -> Iterator[str]:
-    """T8: yield the imports that load a whole module of tests for one of its helpers."""
+    """Yield the imports that load a whole module of tests for one of its helpers."""
     for found in TEST_IMPORT.finditer(source.text):
         if found[1] != source.module:  # a test may load itself in a child process
             yield f"{source.at(found.start())}: move the helper from {found[1]} to its own module"

@@ -10,13 +10,13 @@ lost in a power failure are appended again from the consensus log, which keeps i
 
 Rules:
 
-E1. A frame holds all events of one revision, so a torn write never leaves part of a commit.
-E2. A frame's checksum covers its revision and payload. Revisions ascend.
-E3. A segment's `floor` is the last event before it. The oldest floor shows which events are gone.
-E4. `flush` appends an empty frame after the data that it made durable. Bad bytes before such a
-    frame are damage and raise `Corrupt`. Bad bytes after the last one are a torn tail and are cut.
-E5. Only events that are durable or that this process wrote are served: `open` rewrites and syncs
-    everything after the last flush, as in rule L4 of `segment_log`.
+- A frame holds all events of one revision, so a torn write never leaves part of a commit.
+- A frame's checksum covers its revision and payload. Revisions ascend.
+- A segment's `floor` is the last event before it. The oldest floor shows which events are gone.
+- `flush` appends an empty frame after the data that it made durable. Bad bytes before such a frame
+  are damage and raise `Corrupt`. Bad bytes after the last one are a torn tail and are cut.
+- Only events that are durable or that this process wrote are served: `open` rewrites and syncs
+  everything after the last flush, as `segment_log` does.
 """
 
 from __future__ import annotations
@@ -198,7 +198,7 @@ class EventSegments:
                 self._newest_ms = events[-1].time_ms
 
     def _settle(self, active: _Segment) -> None:
-        """Make durable what an earlier process had not flushed, or could not (E5)."""
+        """Rewrite and sync the unflushed events, which may exist only in the page cache."""
         if active.flushed < active.end:
             tail = active.file.read_at(active.flushed, active.end - active.flushed)
             active.file.write_at(active.flushed, tail)
@@ -218,7 +218,7 @@ class EventSegments:
         return _Segment(path, file, (revision, k), file.size())
 
     def _cut(self, segment: _Segment, end: int) -> None:
-        """Drop a torn tail, unless something behind it was durable (E4)."""
+        """Drop a torn tail. Bad bytes before a flush are damage, because they were durable."""
         tail = segment.file.read_at(end, segment.end - end)
         for match in _MARK.finditer(tail, 1):
             if _frame_at(tail, match.start(), end) is not None:

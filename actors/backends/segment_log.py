@@ -7,14 +7,14 @@ a file to be filled with zeros.
 
 Ordering rules:
 
-L1. A segment gets its name only once its header is durable, so a named file has a complete header.
-L2. A group is acknowledged after the single fdatasync that covers its records and its mirror copy.
-L3. After a failed fsync, or a write error other than a full disk, the log rejects further use,
-    because the state of the page cache is unknown (Rebello et al., "Can Applications Recover from
-    fsync Failures?", ATC 2020). A full disk leaves no partial write, and the next append retries.
-L4. Nothing is served before it is durable. After a kill or a failed fsync, the last group may be
-    only in the page cache, where it looks complete but can be lost in a power failure. A failed
-    fsync may even mark its pages clean, so that only rewriting the group gets it to the disk.
+- A segment gets its name only once its header is durable, so a named file has a complete header.
+- A group is acknowledged after the single fdatasync that covers its records and its mirror copy.
+- After a failed fsync, or a write error other than a full disk, the log rejects further use,
+  because the state of the page cache is unknown (Rebello et al., "Can Applications Recover from
+  fsync Failures?", ATC 2020). A full disk leaves no partial write, and the next append retries.
+- Nothing is served before it is durable. After a kill or a failed fsync, the last group may be only
+  in the page cache, where it looks complete but can be lost in a power failure. A failed fsync may
+  even mark its pages clean, so that only rewriting the group gets it to the disk.
 """
 
 from __future__ import annotations
@@ -134,7 +134,7 @@ class SegmentLog:
         self._settle(found)
 
     def _settle(self, found: Recovered) -> None:
-        """Make durable what was read (L4): the last group is written once more, then synced."""
+        """Rewrite and sync the last group, which may exist only in the page cache."""
         header, image = found.header, found.image
         group_at = header.records_at
         for number in (0, 1):

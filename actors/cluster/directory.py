@@ -1,10 +1,10 @@
 """The directory, which maps the names of user actors to their addresses.
 
 Rules:
-D1  A name belongs to one actor. It is released when the actor stops or its process is lost.
-D2  A process can register only its own actors, and release only its own names.
-D3  The directory holds at most `NAMES` names, and `NAMES_PER_PROCESS` for each process. It is kept
-    in memory, so processes register again after the node restarts.
+- A name belongs to one actor. It is released when the actor stops or its process is lost.
+- A process can register only its own actors, and release only its own names.
+- The directory holds at most `NAMES` names, and `NAMES_PER_PROCESS` for each process. It is kept in
+  memory, so processes register again after the node restarts.
 """
 
 from __future__ import annotations

@@ -1,27 +1,27 @@
 """Job placement: filter nodes, rank them and place jobs, by the same pure functions everywhere.
 
 Rules:
-P1  CPU and memory are never overcommitted. A node's free capacity is its total minus the requests
-    of its attempts and reservations, regardless of their actual use.
-P2  A job that requests no resources takes one slot and reserves nothing. If an executor offers its
-    own slots, its jobs use only those.
-P3  All schedulers compute the same ranking. The node of rank k acts k x 200 ms after the first.
-P4  Jobs are placed best first. A job that fits no node now is skipped, and `explain` reports why.
-P5  A job that has waited long for GPUs reserves capacity on the node that lacks the least, so that
-    later jobs can't take what is freed there. It does so in every other period of its wait, each
-    twice as long as the last. So finishing jobs make room for it, but a job that never finishes
-    can't keep a GPU idle forever.
-P6  Of the nodes that fit, those that hold a job's files rank first. A job never waits for them.
-P7  A job that names a pool fits only on the pool's holder. It takes a slot of the pool, and nothing
-    of the node. The pool's free resources are not known: the pool itself makes the job wait.
-P8  A job fits only on a node that holds all of its datasets, and offers all of its devices.
-P9  A server for which a running job waits takes no slot, because its callers may hold them all.
-P10 A call with `reuse` can take over the GPUs of an idle worker of its kind, unless they are booked
-    for other work. Nodes that have such a worker rank first.
+- CPU and memory are never overcommitted. A node's free capacity is its total minus the requests of
+  its attempts and reservations, regardless of their actual use.
+- A job that requests no resources takes one slot and reserves nothing. If an executor offers its
+  own slots, its jobs use only those.
+- All schedulers compute the same ranking. The node of rank k acts k x 200 ms after the first.
+- Jobs are placed best first. A job that fits no node now is skipped, and `explain` reports why.
+- A job that has waited long for GPUs reserves capacity on the node that lacks the least, so that
+  later jobs can't take what is freed there. It does so in every other period of its wait, each
+  twice as long as the last. So finishing jobs make room for it, but a job that never finishes can't
+  keep a GPU idle forever.
+- Of the nodes that fit, those that hold a job's files rank first. A job never waits for them.
+- A job that names a pool fits only on the pool's holder. It takes a slot of the pool, and nothing
+  of the node. The pool's free resources are not known: the pool itself makes the job wait.
+- A job fits only on a node that holds all of its datasets, and offers all of its devices.
+- A server for which a running job waits takes no slot, because its callers may hold them all.
+- A call with `reuse` can take over the GPUs of an idle worker of its kind, unless they are booked
+  for other work. Nodes that have such a worker rank first.
 
-With P5, if jobs finish within a time t, a large request starts within about 5t. Behind a job that
-never finishes, small requests wait at most half of the time. Planning ahead isn't possible, because
-users don't know how long their jobs will run.
+With reservations, if jobs finish within a time t, a large request starts within about 5t. Behind a
+job that never finishes, small requests wait at most half of the time. Planning ahead isn't
+possible, because users don't know how long their jobs will run.
 """
 
 from __future__ import annotations
@@ -106,17 +106,17 @@ class Slots(msgspec.Struct, frozen=True):
 
 
 class _AwaitedServer(ServerJob, frozen=True):
-    """Marks a spec while it is placed (P9). It is never stored."""
+    """Marks a server that takes no slot, as its callers may hold them all. It is never stored."""
 
 
 def without_slot(spec: JobSpec) -> JobSpec:
-    """Return a server's spec as it is placed while a running job waits for the server (P9)."""
+    """Return a server's spec as it is placed while a running job waits for the server."""
     assert spec.server is not None, "only a server is awaited"
     return replace(spec, server=_AwaitedServer(*astuple(spec.server)))
 
 
 def takes_slot(spec: JobSpec) -> bool:
-    """Return whether a job counts against the slots of its node (P9)."""
+    """Return whether a job counts against the slots of its node."""
     return type(spec.server) is not _AwaitedServer
 
 
@@ -193,9 +193,9 @@ class HeldBack(NamedTuple):
 class NodeRoom(NamedTuple):
     """What a node has free, its cards included.
 
-    `own_slots` are by executor (P2), and the `pools` that it holds are by name (P7). Its
+    `own_slots` are by executor, and the `pools` that it holds are by name. Its
     `conditions` are by name too, each with its message. `lacked` has the digests of the file sets
-    that only other nodes hold (P8). `cards` counts the grants of the idle `workers` too (P10).
+    that only other nodes hold. `cards` counts the grants of the idle `workers` too.
     The free slots include those that the attempts in `waits` have lent.
     """
 
@@ -229,7 +229,7 @@ class NodeRoom(NamedTuple):
         return max(self.capacity.slots_free, 0) + own + in_pools
 
     def workers_for(self, spec: JobSpec) -> list[GpuWorker]:
-        """Return the idle workers that a job could take over, the most recently used last (P10)."""
+        """Return the idle workers that a job could take over, the most recently used last."""
         kind = self.workers and gpu_worker_kind(spec)
         return [each for each in self.workers if each.kind == kind]
 
@@ -269,7 +269,7 @@ class NodeRoom(NamedTuple):
     def _beside(
         self, spec: JobSpec, gpus: Collection[GpuGrant]
     ) -> tuple[tuple[CardRoom, ...], tuple[GpuWorker, ...]]:
-        """Return the GPUs and the available workers that are left after a job's grants (P10)."""
+        """Return the GPUs and the available workers that are left after a job's grants."""
         if not gpus:
             return self.cards, self.workers
         for own in reversed(self.workers_for(spec)):
@@ -290,7 +290,7 @@ class Reason(NamedTuple):
 
 
 class Candidate(msgspec.Struct, frozen=True):
-    """A pending job or task with its spec. `keeps_room` is set while it reserves capacity (P5)."""
+    """A pending job or task with its spec. `keeps_room` is set while it reserves capacity."""
 
     job_id: str
     task_index: int
@@ -425,7 +425,7 @@ def place(
 
 
 def keeps_until_ms(waited_ms: int) -> int | None:
-    """Return the wait at which a job stops reserving capacity (P5), or None if it reserves none."""
+    """Return the wait at which a job stops reserving capacity, or None if it reserves none."""
     span = (waited_ms // _KEEP_AFTER_MS).bit_length()
     return _KEEP_AFTER_MS << span if span % 2 else None
 

@@ -1,10 +1,10 @@
 """Registrations: schedules and triggers that call a function in a JavaScript job's own module.
 
 Rules:
-G1  The registration, its schedule or trigger, their template and the reference to its code change
-    in one transaction, which checks all of these keys.
-G2  A name is either registered or defined in another way. Neither kind replaces the other.
-G3  Repeating a registration unchanged has no effect. Changing it restarts `limit` and `ttl`.
+- The registration, its schedule or trigger, their template and the reference to its code change in
+  one transaction, which checks all of these keys.
+- A name is either registered or defined in another way. Neither kind replaces the other.
+- Repeating a registration unchanged has no effect. Changing it restarts `limit` and `ttl`.
 
 A registration outlasts its `limit`. Otherwise running the module again would reset the count, and a
 retried job could start a `limit: 1` registration twice.
@@ -77,7 +77,7 @@ def register(
 
 
 def deregister(view: View, name: str, now_ms: int) -> Txn:
-    """Return the transaction that deletes a registration. Raises NotFound, Conflict (G2)."""
+    """Return the transaction that deletes a registration. Raises NotFound, Conflict."""
     if _owned(view, name) is None:
         raise NotFound(f"there is no registration {name}")
     seen, unpinned = _as_seen(view, name), _unpin(view, name)
@@ -100,7 +100,7 @@ def is_finished(view: View, name: str, now_ms: int) -> bool:
 
 
 def _fingerprint(template: JobSpec, wanted: RegistrationSpec, principal: str) -> str:
-    """Return a hash of all that is registered (G3)."""
+    """Return a hash of the registration, by which an unchanged repeat is recognized."""
     trigger = _hashed(asdict(template.trigger), up_to="webhook")
     placement = _hashed(asdict(template.placement), up_to="spread")
     artifacts = template.artifacts and _hashed(asdict(template.artifacts), up_to="uploads")
@@ -125,7 +125,7 @@ def _hashed(fields: dict[str, object], *, up_to: str) -> list[object]:
 
 
 def _owned(view: View, name: str) -> Registration | None:
-    """Return the registration of a name, None if the name is free. Raises Conflict (G2)."""
+    """Return a name's registration, or None. Raises Conflict if it is defined in another way."""
     entry = view.get(keys.registration(name))
     for key in (keys.schedule(name), keys.trigger(name)):
         if entry is None and view.get(key) is not None:

@@ -1,14 +1,14 @@
 """Record which tokens a credential comes from, and revoke a token with its offspring.
 
 A credential is a token, a person's invite or a join token. Rules:
-R1  A credential lists its chain of creators (`token_chains.py`), so revoking a token in the middle
-    of the chain hides nothing.
-R2  Revoking a token withdraws the unused invites among its offspring. Its tokens may belong to
-    colleagues or programs, so only a recursive revocation deletes them.
-R3  The caller is exempt, and so is its own offspring. An owner's spare login usually comes from
-    the very laptop that was lost.
-R4  Every write checks that its token exists. So once a revocation has been applied, the view shows
-    all that the token has ever created, and repeating `sweep` until it returns None misses nothing.
+- A credential lists its chain of creators (`token_chains.py`), so revoking a token in the middle of
+  the chain hides nothing.
+- Revoking a token withdraws the unused invites among its offspring. Its tokens may belong to
+  colleagues or programs, so only a recursive revocation deletes them.
+- The caller is exempt, and so is its own offspring. An owner's spare login usually comes from the
+  very laptop that was lost.
+- Every write checks that its token exists. So once a revocation has been applied, the view shows
+  all that the token has ever created, and repeating `sweep` until it returns None misses nothing.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from actors.model import keys
 
 
 def creators(view: View, caller: str) -> tuple[str, ...]:
-    """Return the chain of a credential that the token `caller` creates, the oldest first (R1)."""
+    """Return the chain of a credential that the token `caller` creates, the oldest first."""
     entry = view.get(keys.token(caller))
     if entry is None:  # the node itself, or authentication is off
         return ()

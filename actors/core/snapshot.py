@@ -4,14 +4,14 @@ A snapshot is a checkpoint of the donor's rows, session tables and consensus pos
 no promises, because each replica keeps those in its own log.
 
 Rules:
-T1  Rows are sent in key order, and each page starts after the previous page's last key. So an
-    interrupted transfer can resume as long as the donor still has the snapshot.
-T2  The receiver writes the rows to its own storage engine. Its digest must match the donor's.
-T3  A snapshot replaces the on-disk state atomically, once it is durable. At every moment, either
-    the old state or the new state exists in full.
-T4  The receiver keeps its log, and replays the records after its old position on the new state, so
-    no promise is lost. Commands that the snapshot contains are not executed again.
-T5  A node that has caught up by itself keeps its own state, from which its log continues.
+- Rows are sent in key order, and each page starts after the previous page's last key. So an
+  interrupted transfer can resume as long as the donor still has the snapshot.
+- The receiver writes the rows to its own storage engine. Its digest must match the donor's.
+- A snapshot replaces the on-disk state atomically, once it is durable. At every moment, either the
+  old state or the new state exists in full.
+- The receiver keeps its log, and replays the records after its old position on the new state, so no
+  promise is lost. Commands that the snapshot contains are not executed again.
+- A node that has caught up by itself keeps its own state, from which its log continues.
 """
 
 from __future__ import annotations
@@ -103,7 +103,7 @@ def executed(position: bytes) -> int:
 
 
 def placed(own: bytes, snapshot: bytes) -> bytes:
-    """Return the position of a snapshot in the hands of a node whose image had `own` (T4).
+    """Return the position of a snapshot in the hands of a node whose image had `own`.
 
     Of its own it keeps how far its log goes, and its clock is reserved if it was of the same epoch.
     """

@@ -3,9 +3,9 @@
 It also carries out drains and cordons (`actors/core/cluster/node_state.py`), and notices when the
 node is cut off. In a cluster, a node opens its session only when it can reach a majority and knows
 the cluster's time. A stopping node ends its session as `left`, unless it still has running attempts
-(R12 in `docs/internals/job-lifecycle.md`).
+(see `docs/internals/job-lifecycle.md`).
 
-At startup (R2 on the same page), the node makes its incarnation durable, replays the log, writes
+At startup, the node makes its incarnation durable, replays the log, writes
 `session/<node>` and waits until that is applied. It then connects to the job supervisor, which
 lists its attempts, and `/readyz` reports ready. Attempts that the store doesn't know are stopped
 with their grace period, and their logs and files are kept. Only then may the scheduler claim work.
@@ -274,7 +274,7 @@ class NodeAgent(StoreActor):
 
     @handles(SupervisorReady)
     def supervisor_ready(self, message: SupervisorReady, context: Context) -> Iterator[Effect]:
-        """Clear away the attempts that have neither a slot nor a record, then allow claims (R4)."""
+        """Clear away the attempts that have neither a slot nor a record, then allow claims."""
         if not self._session:
             return  # it comes again on the link of the next session
         executor = message.executor

@@ -112,7 +112,7 @@ class LocalStopKeeper(LoopActor):
 
     @handles(_Record)
     def record(self, message: _Record, context: Context) -> Iterator[Effect]:
-        """Submit the open decisions, and forget those that are recorded or void (X2)."""
+        """Submit the open decisions, and forget those that are recorded or void."""
         if self._is_ready():
             yield from self._record_pause()
             yield from self._record_cancels()

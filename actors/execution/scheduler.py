@@ -4,13 +4,13 @@ Every scheduler sees all pending work in the change feed, computes a placement a
 claims the work placed on its own node. It claims work placed on another node only if that node
 doesn't. If two nodes claim the same work, the store gives one of them a conflict. A slot stays
 reserved until the change feed shows the claim's result, so a node never holds more attempts than
-slots (I-k in `docs/internals/job-lifecycle.md`). A claim also names its GPUs, and its share of them
+slots (see `docs/internals/job-lifecycle.md`). A claim also names its GPUs, and its share of them
 is reserved with the slot.
 
 A single node takes two shortcuts (see `actors/core/job/claim.py`). It submits the next claim, for
 another slot actor, right after the previous attempt's finish transaction, and the claim commits
-only if that attempt is gone (C6). It also claims a new job in the transaction that creates it,
-unless a waiting job could start (C7).
+only if that attempt is gone. It also claims a new job in the transaction that creates it,
+unless a waiting job could start.
 """
 
 from __future__ import annotations
@@ -493,7 +493,7 @@ class Scheduler(RoomKeeper):
         yield from self._use_new_room(ExtendTxn)
 
     def _claim_new(self, txn: Txn) -> Effect | None:
-        """Reserve a slot for the job that a transaction makes, and submit both as one (C7)."""
+        """Reserve a slot for the job that a transaction makes, and submit both as one."""
         job_id = job.only_new_job(txn)
         record = keys.job(job_id)
         if not job_id or self.undecided(record) or self.view.get(record) is not None:

@@ -1,7 +1,7 @@
 """An executor slot, which manages one attempt from its claim to its final cleanup.
 
 Whenever the attempt changes in the store or at the job supervisor, the slot compares the two and
-takes the next step: start, leave alone, kill, finish, report as lost, or acknowledge (R4 in
+takes the next step: start, leave alone, kill, finish, report as lost, or acknowledge (see
 `docs/internals/job-lifecycle.md`). The slot has no state that must survive a restart. It decrypts
 secrets just before the spawn, and masks them in every ending that it submits.
 
@@ -196,12 +196,12 @@ class ExecutorSlot(LoopActor):
         """Hold an attempt from now on; a repeated message changes nothing."""
         if self.attempt == message.attempt:
             return None
-        assert not self.attempt, "a slot holds one attempt at a time (I-k)"
+        assert not self.attempt, "a slot holds one attempt at a time"
         self.attempt, self._fence = message.attempt, message.fence
         self._began_s = self.clock.monotonic_s()
         job_id, _, _ = keys.attempt_parts(message.attempt)
         entry = self._view.get(keys.spec(job_id))
-        assert entry is not None, "an attempt has its spec (I-h)"
+        assert entry is not None, "an attempt has its spec"
         self._spec = entry.record
         self._secrets = AttemptSecrets(self._view, self.attempt, self._spec, self._open_secret)
         has_job_folder = self._spec.checkpoint is not None and self._workspaces is not None
@@ -246,7 +246,8 @@ class ExecutorSlot(LoopActor):
     # -- comparing store and supervisor
 
     def _act(self) -> Effects:
-        if self.attempt and self._is_cut_off and not self._instance:  # X6 in `local_stops.py`
+        # A node that restarted while cut off may have an old view, so it only sends kills.
+        if self.attempt and self._is_cut_off and not self._instance:
             action = self._action(job.HeldAttempt("running"))
             return self._kill(action.reason) if isinstance(action, job.SendKill) else None
         return self._compare() if self.attempt and self._instance else None

@@ -1,10 +1,10 @@
 """Unpack each dataset once, share it among the attempts of this node, and notice changes to it.
 
 Rules:
-T1  A container's mount is read-only. Any other attempt could write, so it is *unchecked* until a
-    scan that began after its end has found the tree intact.
-T2  An attempt's end waits for a scan if the tree has unchecked attempts. If the tree has changed or
-    was replaced meanwhile, the attempt fails, because it may have read changed data.
+- A container's mount is read-only. Any other attempt could write, so it is *unchecked* until a scan
+  that began after its end has found the tree intact.
+- An attempt's end waits for a scan if the tree has unchecked attempts. If the tree has changed or
+  was replaced meanwhile, the attempt fails, because it may have read changed data.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
 """Read the chunks of a set from the nodes that hold it.
 
 Rules:
-P1  The reader asks for each piece, and sizes its requests so that each takes about half a second.
-    A slow uplink therefore never has more than a second of data queued ahead of its heartbeats.
-P2  Every chunk is checked against its digest. A holder that fails or sends a wrong chunk is
-    replaced by the next one, and the read continues with the same chunk.
+- The reader asks for each piece, and sizes its requests so that each takes about half a second. A
+  slow uplink therefore never has more than a second of data queued ahead of its heartbeats.
+- Every chunk is checked against its digest. A holder that fails or sends a wrong chunk is replaced
+  by the next one, and the read continues with the same chunk.
 """
 
 from __future__ import annotations

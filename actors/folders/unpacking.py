@@ -1,13 +1,13 @@
 """Write a file set into a directory, and nowhere else.
 
 Rules:
-U1  The entries are checked again as they will be written, since moving a link can make it lead
-    outside.
-U2  Nothing is written through a link, even a link that was in the directory before.
-U3  Two names that the file system takes for the same, such as `a` and `A`, are an error.
-U4  A file gets its name only when it is complete and all of its chunks have been verified. With
-    `unpack_new`, the caller instead uses the directory only once it is complete.
-U5  A file that has changed since `Present` looked at it is not replaced.
+- The entries are checked again as they will be written, since moving a link can make it lead
+  outside.
+- Nothing is written through a link, even a link that was in the directory before.
+- Two names that the file system takes for the same, such as `a` and `A`, are an error.
+- A file gets its name only when it is complete and all of its chunks have been verified. With
+  `unpack_new`, the caller instead uses the directory only once it is complete.
+- A file that has changed since `Present` looked at it is not replaced.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ CREATE_FLAGS: Final = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINA
 
 
 class ChangedMeanwhile(Conflict):
-    """A local file was written while its replacement was being downloaded (U5)."""
+    """A local file was written while its replacement was being downloaded."""
 
 
 class _LinksUnsupportedError(OSError):
@@ -97,7 +97,7 @@ def unpack_new(
 ) -> None:
     """Like `unpack`, for an empty directory that the caller abandons after an error or a crash.
 
-    Every name is created exclusively, which is enough for U2 and U3 there.
+    Every name is created exclusively, so no link is followed and no two names can collide.
     """
     ordered = sorted(entries, key=attrgetter("path"))
     check_entries(ordered)
@@ -298,7 +298,7 @@ class _Writer:
             self._folders.add(folder)
 
     def _existing(self, path: str) -> os.stat_result | None:
-        """Return the status of what is at a path, unless it was written under another name (U3)."""
+        """Return the status of what is at a path, unless it was written under another name."""
         try:
             there = (self._top / path).lstat()
         except FileNotFoundError:

@@ -1,11 +1,11 @@
 """The actor that starts jobs for the records of topics, as `actors/core/consumer` decides.
 
 Rules of this file:
-C1  The actor decides for the consumer groups of the partitions that this node owns. It is harmless
-    if two nodes briefly decide at once, because the store arbitrates.
-C2  The actor waits for records with one fetch for all groups that are at the same offset.
-C3  The actor follows changes to jobs only while one of its own jobs is active, so idle groups don't
-    slow down other jobs.
+- The actor decides for the consumer groups of the partitions that this node owns. It is harmless if
+  two nodes briefly decide at once, because the store arbitrates.
+- The actor waits for records with one fetch for all groups that are at the same offset.
+- The actor follows changes to jobs only while one of its own jobs is active, so idle groups don't
+  slow down other jobs.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ class Consumers(StoreActor):
     # -- the feed
 
     def needed(self) -> tuple[str, ...]:
-        """Return the kinds that it follows now (C3)."""
+        """Return the kinds to follow. Idle groups ignore jobs, so as not to slow them down."""
         return self.follows if self._cursor_of else _IDLE
 
     def rescan(self) -> Effects:

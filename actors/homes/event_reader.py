@@ -1,14 +1,14 @@
 """The base class of controllers that read the event bus and act on its events.
 
 Rules of this file:
-V0  Only events that the bus has published can be read. The view may be ahead of the bus.
-V1  All nodes read the same events and find the same matches. `actors/core/ownership/turns.py` says
-    when each node may decide, and the store arbitrates.
-V2  The position stored in a record is authoritative. Events after it are read again after a crash.
-V3  Events that the local event log has dropped are read from another node, while records that don't
-    need them continue. If no node has them, the record's owner node reports a gap. It first waits
-    up to `EVENT_GAP_WAIT_S` for unreachable nodes that may have them.
-V4  If no event has matched for a long time, the position is still advanced, ahead of retention.
+- Only events that the bus has published can be read. The view may be ahead of the bus.
+- All nodes read the same events and find the same matches. `actors/core/ownership/turns.py` says
+  when each node may decide, and the store arbitrates.
+- The position stored in a record is authoritative. Events after it are read again after a crash.
+- Events that the local event log has dropped are read from another node, while records that don't
+  need them continue. If no node has them, the record's owner node reports a gap. It first waits up
+  to `EVENT_GAP_WAIT_S` for unreachable nodes that may have them.
+- If no event has matched for a long time, the position is still advanced, ahead of retention.
 """
 
 from __future__ import annotations
@@ -180,7 +180,7 @@ class EventReader(Home):
         return self.respond(key, matched, self._watching.place(key), now_ms)
 
     def _mark(self, now_ms: int) -> Iterator[Effect]:
-        """Move places over what matched nothing, when that has been much, or long (V4)."""
+        """Advance the positions past events that matched nothing, before retention drops those."""
         if now_ms - self._last_mark_ms < _MARK_EVERY_MS:
             return
         self._last_mark_ms = now_ms
@@ -235,7 +235,7 @@ class EventReader(Home):
     # -- reading what other nodes have
 
     def _search(self) -> Iterator[Effect]:
-        """Look at other nodes for the events that records lack because they are gone here (V3)."""
+        """Look at other nodes for the events that records lack because they are gone here."""
         behind = self._watching.behind()
         lacking = {
             key: at for key, at in behind.items() if at < self._floor and not self.undecided(key)

@@ -2,12 +2,12 @@
 
 A subclass lists its `kinds` of keys, says when work is due for a record, and builds the transaction
 that does the work. The rules of `actors/store/store_actor.py` apply, as well as these:
-B1  Every node derives the same due index from the state. A record's owner node acts at once. If it
-    doesn't, the other nodes act after their takeover delays (`actors/core/ownership/turns.py`).
-B2  After every response, including a `Conflict` or a rejection, the record's due time is derived
-    again, so work that is still due is decided again.
-B3  A reconcile pass checks the records every 30 s, and at once when ownership changes. `repairs`
-    counts work that only this pass found, and stays 0 if the change feed is handled correctly.
+- Every node derives the same due index from the state. A record's owner node acts at once. If it
+  doesn't, the other nodes act after their takeover delays (`actors/core/ownership/turns.py`).
+- After every response, including a `Conflict` or a rejection, the record's due time is derived
+  again, so work that is still due is decided again.
+- A reconcile pass checks the records every 30 s, and at once when ownership changes. `repairs`
+  counts work that only this pass found, and stays 0 if the change feed is handled correctly.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """Tracks the leases of consumer group members, and removes members whose heartbeats time out.
 
 Rules of this file:
-L1  A lease is kept in memory on the node that the member's record names, so heartbeats write
-    nothing. It is timed by the monotonic clock, and starts afresh when this actor restarts.
-L2  When that node's session ends, the member has one more timeout to contact any node. After that,
-    the group's owner node removes it, or the other voters do after their takeover delays.
-L3  A lease that expires too early costs only a rebalance, because the store fences commits.
+- A lease is kept in memory on the node that the member's record names, so heartbeats write nothing.
+  It is timed by the monotonic clock, and starts afresh when this actor restarts.
+- When that node's session ends, the member has one more timeout to contact any node. After that,
+  the group's owner node removes it, or the other voters do after their takeover delays.
+- A lease that expires too early costs only a rebalance, because the store fences commits.
 """
 
 from __future__ import annotations

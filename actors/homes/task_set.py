@@ -24,7 +24,7 @@ class TaskSet(Entity[Task]):
         """Count a task by its state.
 
         A census that is late shows too many open tasks, or too few made ones, and the transaction
-        conflicts or waits; never the other way round (T1, T5).
+        conflicts or waits; never the other way round.
         """
         self._census.moved(self._tasks.get(key), entry.record)
         self._tasks[key] = entry.record

@@ -1,14 +1,14 @@
 """Forwards a worker's transactions and read barriers to the voters.
 
 Rules:
-W1  A transaction goes to one voter at a time, and to the next if that voter is silent. It always
-    has the same `(session, seq)`, so the store's session table applies it only once.
-W2  The result of a transaction is that of its first execution, which this node observes itself. The
-    voter's response may describe a repeat, which is `Stale` if the session has since ended, even
-    though the first execution committed.
-W3  A read is served once this node's state has reached the revision that the voter reported.
-W4  A node that has lost its vote forwards nothing for other nodes, which then try the next voter. A
-    node that has gained a vote meanwhile acts as a normal voter, even for its own requests.
+- A transaction goes to one voter at a time, and to the next if that voter is silent. It always has
+  the same `(session, seq)`, so the store's session table applies it only once.
+- The result of a transaction is that of its first execution, which this node observes itself. The
+  voter's response may describe a repeat, which is `Stale` if the session has since ended, even
+  though the first execution committed.
+- A read is served once this node's state has reached the revision that the voter reported.
+- A node that has lost its vote forwards nothing for other nodes, which then try the next voter. A
+  node that has gained a vote meanwhile acts as a normal voter, even for its own requests.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class Forward(msgspec.Struct, frozen=True):
 
 
 class Judged(msgspec.Struct, frozen=True):
-    """The answer: how it was judged there (see W2), and how far the voter's state was then."""
+    """The voter's result, which may be that of a repeat, and how far its state was then."""
 
     result: Result | None
     revision: int
@@ -105,7 +105,7 @@ class Forwarding:
         return ref.seq
 
     def judged(self, ticket: int, answer: Judged) -> None:
-        """Note a voter's answer: it counts for a read (W3), not for a transaction (W2)."""
+        """Note a voter's answer. Only a read uses it, as it may describe a repeated write."""
         if self._there.get(ticket, self) is None:
             del self._there[ticket]
             self._vouched[ticket] = answer.revision

@@ -314,7 +314,8 @@ class ConsensusReplica(LoopActor):
         for ticket in effects.ready:
             yield from self._answer(ticket, None)
         for own in effects.forward:
-            if self._waiting[own.ticket].is_remote:  # W4
+            # Nothing is forwarded twice. The sender tries the next voter instead.
+            if self._waiting[own.ticket].is_remote:
                 yield Fail(
                     self._waiting.pop(own.ticket).reply,
                     Unavailable("this node is no longer a voter"),

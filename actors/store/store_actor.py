@@ -1,10 +1,10 @@
 """The base class of actors that follow the change feed and submit transactions.
 
 Rules of this file:
-D1  Decisions are level-triggered: they depend only on the view, and messages are just hints.
-D2  Each entity has at most one pending transaction. The entity is free again once the transaction
-    is rejected or its commit appears in the change feed, however late the reply is.
-D3  No handler waits. A transaction's result arrives as a message, and `decide` then runs again.
+- Decisions are level-triggered: they depend only on the view, and messages are just hints.
+- Each entity has at most one pending transaction. The entity is free again once the transaction is
+  rejected or its commit appears in the change feed, however late the reply is.
+- No handler waits. A transaction's result arrives as a message, and `decide` then runs again.
 """
 
 from __future__ import annotations
@@ -98,7 +98,7 @@ class StoreActor(LoopActor):
         return entity in self._in_flight
 
     def submit(self, entity: str, txn: Txn | None, *, ends: bool = False) -> Iterator[Effect]:
-        """Submit a transaction, unless it is None or this entity has one pending (D2).
+        """Submit a transaction, unless it is None or this entity has one pending.
 
         A transaction that only `ends` something is accepted on a nearly full disk.
         """
@@ -113,7 +113,7 @@ class StoreActor(LoopActor):
 
     def submit_shared(self, entity: str, txn: Txn) -> Effect:
         """Submit the sender's transaction, extended by a decision. Both actors get the result."""
-        assert entity not in self._in_flight, "one transaction per entity (D2)"
+        assert entity not in self._in_flight, "one transaction per entity"
         self._in_flight[entity] = None
         return PassOn(addresses.REPLICA, SubmitTxn(txn, grows=self.grows), Decided(entity))
 

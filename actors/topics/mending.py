@@ -1,10 +1,10 @@
 """Repairs a replica's damaged batches with intact batches from other replicas.
 
 Rules of this file:
-M1  Only damaged offsets are replaced, and nothing is removed before its replacement is on disk.
-M2  A replica supplies and replaces only offsets that it knows to be acknowledged. These have the
-    same batches on every replica, except for records that compaction has removed.
-M3  Each attempt reads the local replica first, because the damage may be gone.
+- Only damaged offsets are replaced, and nothing is removed before its replacement is on disk.
+- A replica supplies and replaces only offsets that it knows to be acknowledged. These have the same
+  batches on every replica, except for records that compaction has removed.
+- Each attempt reads the local replica first, because the damage may be gone.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ class Mending:
     # -- for the other copies
 
     def lend(self, request: Fetch, reply: ReplyTo | None) -> Effect:
-        """Read batches for a copy that is damaged (M2)."""
+        """Read batches for a damaged replica. Only acknowledged ones are the same everywhere."""
         end = self._copy.confirmed
         if not self._copy.log.start <= request.offset < end:
             return Fail(
@@ -129,7 +129,8 @@ class Mending:
         most = limits.TOPIC_BATCH_BYTES
         read = ReadBatches(self._partition, offset, end, most)
         own = yield Ask(addresses.TOPIC_READER, read, self)
-        if isinstance(own, Slice):  # M3; a read beyond the end of the log does not advance
+        # The damage may be gone by now. A read beyond the end of the log does not advance.
+        if isinstance(own, Slice):
             return self._drop(offset, own.end if own.end > offset else end)
         if isinstance(own, Damaged) and own.offset > offset:
             return self._drop(offset, min(own.offset, end))
@@ -154,7 +155,7 @@ class Mending:
         return end
 
     def _replace(self, offset: int, end: int, lent: object) -> Generator[Ask, Any, int]:
-        """Write what another copy has lent (M1, M2). Return the offset that this has reached."""
+        """Write what another copy has lent. Return the offset that this has reached."""
         if isinstance(lent, Fetched) and offset < (
             end := min(end, lent.next, self._copy.confirmed)
         ):

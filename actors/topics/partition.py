@@ -1,13 +1,13 @@
 """The actor for one replica (`copy`) of a partition. One of the replicas is the partition's owner.
 
 Rules of this file:
-P1  The actor does nothing until the node's session is in the view, and accepts only epochs that are
-    in the view. It therefore removes its replica only when no accepted epoch still relies on it.
-P2  A replica responds only with durable data, and only after all the writes requested before.
-P3  After a failed write, the actor discards its in-memory state, as if it had crashed.
-P4  A replica that finds damage keeps its files and repairs them from other replicas. Reads wait for
-    the first repair attempt. If that fails and another replica may have the batches, an owner hands
-    over its ownership.
+- The actor does nothing until the node's session is in the view, and accepts only epochs that are
+  in the view. It therefore removes its replica only when no accepted epoch still relies on it.
+- A replica responds only with durable data, and only after all the writes requested before.
+- After a failed write, the actor discards its in-memory state, as if it had crashed.
+- A replica that finds damage keeps its files and repairs them from other replicas. Reads wait for
+  the first repair attempt. If that fails and another replica may have the batches, an owner hands
+  over its ownership.
 """
 
 from __future__ import annotations
@@ -439,7 +439,7 @@ class Partition(LoopActor):
         yield from self._advance()
 
     def _why_unread(self, tag: Reading, error: BaseException, stays_owner: bool) -> JobdError:
-        """Return the error of a read: Unavailable if the router is to try it again (P4)."""
+        """Return the error of a read: Unavailable if the router is to try it again."""
         grant, mending = self._grant, self._mending
         if not (isinstance(error, Corrupt) and stays_owner and grant and mending):
             return Unavailable(str(error))

@@ -1,11 +1,12 @@
 """Decide which contents of a folder are left out when the folder is sent.
 
 The first of these rules that applies to a path decides:
-I1  A match in a `.jobdignore` sends it or leaves it out. A pattern that also matches ordinary
-    names, such as `!data/**`, doesn't override I3. `!data/` also sets aside Git's outer rules.
-I2  It is left out if Git ignores it: it isn't tracked, and an ignore rule matches it or its folder.
-I3  It is left out if it usually holds credentials, or if no job needs it. Where Git's rules are
-    overridden, a name such as `creds.json` is enough for that.
+- A match in a `.jobdignore` sends it or leaves it out. A pattern that also matches ordinary names,
+  such as `!data/**`, doesn't send credentials or files that no job needs. `!data/` also sets aside
+  Git's outer rules.
+- It is left out if Git ignores it: it isn't tracked, and an ignore rule matches it or its folder.
+- It is left out if it usually holds credentials, or if no job needs it. Where Git's rules are
+  overridden, a name such as `creds.json` is enough for that.
 
 Inside a repository, the ignore files above the folder count too. A repository inside the folder has
 its own tracked files and its own rules. The rules around it come after these, so that making a

@@ -1,17 +1,17 @@
 """Decide which of a job's files are written into a folder that may have changed meanwhile.
 
 Rules:
-M1  A file that the job left as it was sent never replaces a local edit.
-M2  With a `Before`, as for `--get`, a local file is replaced unless it has changed meanwhile. If it
-    has, or if only one side is a folder, the job's version gets another name. A file that was
-    deleted meanwhile comes back only if the job has changed it.
-M3  Without one, a local file is replaced only with `overwrite`, and only if the job is known to
-    have changed it or if it holds no edit. If that is unknown, the job's version gets another name.
-M4  Nothing is written if a file is in the way and no rule resolves that.
-M5  With a `Before`, nothing is written over or into local credentials or a folder such as `.git`,
-    unless they were sent or downloaded. The job's version gets another name.
-M6  A file that the job didn't start with is set aside before it is replaced, because it may be the
-    only copy. That includes the downloads of other jobs.
+- A file that the job left as it was sent never replaces a local edit.
+- With a `Before`, as for `--get`, a local file is replaced unless it has changed meanwhile. If it
+  has, or if only one side is a folder, the job's version gets another name. A file that was deleted
+  meanwhile comes back only if the job has changed it.
+- Without one, a local file is replaced only with `overwrite`, and only if the job is known to have
+  changed it or if it holds no edit. If that is unknown, the job's version gets another name.
+- Nothing is written if a file is in the way and no rule resolves that.
+- With a `Before`, nothing is written over or into local credentials or a folder such as `.git`,
+  unless they were sent or downloaded. The job's version gets another name.
+- A file that the job didn't start with is set aside before it is replaced, because it may be the
+  only copy. That includes the downloads of other jobs.
 
 The client's caches only ever allow it to replace a file, so losing them can't lose an edit.
 """
@@ -71,7 +71,7 @@ class Before:
 
 
 class Merge:
-    """The `entries` to write for one set, at their final paths. Raises Conflict (M4).
+    """The `entries` to write for one set, at their final paths. Raises Conflict.
 
     The paths begin with `inside`, if that names the folder of a task.
     """

@@ -1,13 +1,13 @@
 """Limit the number of HTTP connections and time out slow ones, in front of aiohttp.
 
 Rules of this file:
-C1  A connection over the limit gets a 503 and is closed, without creating a request or a task.
-C2  A request's headers must arrive within `HEAD_TIMEOUT_S` of their first byte, or of connecting
-    for the first request (slowloris). Between requests, aiohttp's keep-alive timeout applies. The
-    body has its own timeout.
-C3  A client that reads nothing for `STALLED_S` is disconnected, so it can't hold a buffer forever.
-    Reading a byte counts as progress only if it lets the buffer shrink.
-C4  A connection that has become a tunnel is exempt from C2 and C3. Its pings take their place.
+- A connection over the limit gets a 503 and is closed, without creating a request or a task.
+- A request's headers must arrive within `HEAD_TIMEOUT_S` of their first byte, or of connecting for
+  the first request (slowloris). Between requests, aiohttp's keep-alive timeout applies. The body
+  has its own timeout.
+- A client that reads nothing for `STALLED_S` is disconnected, so it can't hold a buffer forever.
+  Reading a byte counts as progress only if it lets the buffer shrink.
+- A connection that has become a tunnel is exempt from these timeouts. Its pings take their place.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class Connections:
         return _Connection(self, protocol)
 
     def enter(self) -> bool:
-        """Count a connection in, or say that there is no room (C1)."""
+        """Count a connection in, or say that there is no room."""
         if self._count >= self._most:
             return False
         self._count += 1
@@ -132,7 +132,7 @@ class _Connection(asyncio.Protocol):
         self._answering = False
 
     def become_tunnel(self) -> None:
-        """Nothing is expected of it any more (C4)."""
+        """Exempt a tunnel from the timeouts, because its pings take their place."""
         self.is_tunnel = True
         self._all.forgive(self)
 
@@ -152,7 +152,7 @@ def note_arrival(request: web.Request) -> Callable[[], None]:
 
 
 def exempt(request: web.Request) -> None:
-    """Note that a request's connection has become a tunnel (C4)."""
+    """Note that a request's connection has become a tunnel."""
     protocol = request.transport.get_protocol() if request.transport is not None else None
     if isinstance(protocol, _Connection):
         protocol.become_tunnel()

@@ -1,10 +1,10 @@
 """The first middleware on every HTTP port: request ids, error responses and origin checks.
 
-G1  Every request gets an id, and every error is a problem document. Tracebacks never leak.
-G2  For every method, the `Host` header must be on the allow-list (DNS rebinding: CVE-2026-27482,
-    CVE-2025-62593).
-G3  For every method, a foreign `Origin` or a cross-site fetch is rejected. Following a link from
-    another site is allowed, and so is a desktop app's request to a server.
+- Every request gets an id, and every error is a problem document. Tracebacks never leak.
+- For every method, the `Host` header must be on the allow-list (DNS rebinding: CVE-2026-27482,
+  CVE-2025-62593).
+- For every method, a foreign `Origin` or a cross-site fetch is rejected. Following a link from
+  another site is allowed, and so is a desktop app's request to a server.
 
 These share one middleware because every additional middleware slows down every request.
 """
@@ -143,7 +143,7 @@ def _from_http(error: web.HTTPException, request: web.Request, request_id: str) 
 def _check_site(
     request: web.Request, allowed: frozenset[str], refused: Callable[[web.Request, str], None]
 ) -> None:
-    """Raise Forbidden for a request to another host (G2), or from another site (G3)."""
+    """Raise Forbidden for a request to another host (DNS rebinding) or from another site."""
     hosts = request.headers.getall("Host", ())
     if len(hosts) != 1 or _without_port(hosts[0]) not in allowed:
         refused(request, "host")

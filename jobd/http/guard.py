@@ -1,12 +1,12 @@
 """Authenticate and authorize requests, after `jobd.http.front` and before any handler.
 
-G4  Access is decided from the matched route object, never from the path's text (CVE-2026-53576). A
-    request that matches no route and no UI page needs a credential like any other.
-G5  A body must have a media type that the route accepts, which keeps out other sites' forms.
-G6  A request without a credential gets 401. A credential without the required scope gets 403.
-    For a narrow token, `perform` decides if the route has a subject.
-    The recovery key replaces a token only for backups at the local listener. It outlives the token
-    that has set it, so it must not work from the internet.
+- Access is decided from the matched route object, never from the path's text (CVE-2026-53576). A
+  request that matches no route and no UI page needs a credential like any other.
+- A body must have a media type that the route accepts, which keeps out other sites' forms.
+- A request without a credential gets 401. A credential without the required scope gets 403. For a
+  narrow token, `perform` decides if the route has a subject. The recovery key replaces a token only
+  for backups at the local listener. It outlives the token that has set it, so it must not work from
+  the internet.
 """
 
 from __future__ import annotations

@@ -2,12 +2,13 @@
 
 The route shares its origin with the admin UI, and a server is only as trustworthy as its job.
 
-X1  The server gets no credential of the client, and can't set anything that outlives the response,
-    such as a cookie.
-X2  Every response is sandboxed, so a browser runs no script of the server with the UI's origin.
-X3  A request is sent once. If the response is cut short, so is the client's connection.
-X4  The tunnel closes when the client hangs up or its token ends, which tells the server to stop.
-X5  The server can't instruct a reverse proxy in front of the node, which would act outside X2.
+- The server gets no credential of the client, and can't set anything that outlives the response,
+  such as a cookie.
+- Every response is sandboxed, so a browser runs no script of the server with the UI's origin.
+- A request is sent once. If the response is cut short, so is the client's connection.
+- The tunnel closes when the client hangs up or its token ends, which tells the server to stop.
+- The server can't instruct a reverse proxy in front of the node, which would act outside the
+  sandbox.
 """
 
 from __future__ import annotations
@@ -104,7 +105,7 @@ async def proxy(request: web.Request, proxied: Proxied, validity: Validity) -> w
         if not response.prepared:
             raise
         if request.transport is not None:
-            request.transport.close()  # without the end of the body (X3)
+            request.transport.close()  # so that the client sees that the body was cut short
     return response
 
 
@@ -161,7 +162,7 @@ def _has_token(request: web.Request, text: str) -> bool:
 
 
 def _headers_for_server(request: web.Request, root: str) -> CIMultiDict[str]:
-    """Leave out every copy of the token (X1), and tell the server how the client addresses it."""
+    """Leave out every copy of the token, and tell the server how the client addresses it."""
     passed = _without(request.headers, _KEPT_FROM_SERVER)
     headers = CIMultiDict((name, value) for name, value in passed if not _has_token(request, value))
     headers.add("Via", f"{request.version.major}.{request.version.minor} jobd")
@@ -252,7 +253,7 @@ async def _session_over(far: End) -> AsyncIterator[tuple[aiohttp.ClientSession, 
 
 
 class _OneConnection(aiohttp.BaseConnector):
-    """Hands out one socket, so that aiohttp can't send a request again (X3)."""
+    """Hands out one socket, so that aiohttp can't send a request again."""
 
     def __init__(self, connection: socket.socket) -> None:
         super().__init__(force_close=True)

@@ -1,14 +1,14 @@
 """Serve one connection: read its requests, have them handled, and respond in the same order.
 
 Rules of this file:
-C1  Until it has logged in, a client may send only a few small requests, for a short time.
-C2  A request's size is checked and taken from the budgets before its bytes are read.
-C3  Requests are handled one at a time. Only appends overlap, up to `KAFKA_PIPELINE` requests.
-C4  The token is checked before each request, each response, and each item of a long request,
-    so revoking it ends the connection.
-C5  The protocol has no response for a request that is malformed or unknown. Like Kafka, the node
-    closes the connection, and logs the reason.
-C6  A message with many items is decoded or encoded in a thread.
+- Until it has logged in, a client may send only a few small requests, for a short time.
+- A request's size is checked and taken from the budgets before its bytes are read.
+- Requests are handled one at a time. Only appends overlap, up to `KAFKA_PIPELINE` requests.
+- The token is checked before each request, each response, and each item of a long request, so
+  revoking it ends the connection.
+- The protocol has no response for a request that is malformed or unknown. Like Kafka, the node
+  closes the connection, and logs the reason.
+- A message with many items is decoded or encoded in a thread.
 """
 
 from __future__ import annotations
@@ -209,7 +209,7 @@ def _request(frame: bytes, kind: type[Message], most_items: float) -> Message:
 
 
 async def _coded(code: Callable[[float], T]) -> T:
-    """Decode or encode a message, with a function that takes the most items to allow (C6)."""
+    """Decode or encode a message, with a function that takes the most items to allow."""
     with suppress(TooLarge):
         return code(_ON_LOOP_ITEMS)
     return await asyncio.get_running_loop().run_in_executor(_thread, code, math.inf)

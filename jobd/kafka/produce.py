@@ -1,16 +1,16 @@
 """Append the batches of Kafka producers, once each and in their order.
 
 Rules of this file:
-P1  A batch's id is made of its producer and of the sequence number at which it ends. The owner of
-    the partition therefore knows a repeat, and can look up the batch that must precede it.
-P2  A producer that is not idempotent is numbered by its connection, so that the node's own retries
-    are safe.
-P3  A batch is sent on while its predecessor is unacknowledged, but only the owner that has the
-    predecessor accepts it. Otherwise it waits for the predecessor's outcome.
-P4  After a failure that the client will retry, the connection appends nothing more and closes. The
-    client then sends its batches again, in order.
-P5  The parts of a large batch are sent on together, and each is appended only after the part before
-    it. If another producer's records come between them, the client is told no offset.
+- A batch's id is made of its producer and of the sequence number at which it ends. The owner of the
+  partition therefore knows a repeat, and can look up the batch that must precede it.
+- A producer that is not idempotent is numbered by its connection, so that the node's own retries
+  are safe.
+- A batch is sent on while its predecessor is unacknowledged, but only the owner that has the
+  predecessor accepts it. Otherwise it waits for the predecessor's outcome.
+- After a failure that the client will retry, the connection appends nothing more and closes. The
+  client then sends its batches again, in order.
+- The parts of a large batch are sent on together, and each is appended only after the part before
+  it. If another producer's records come between them, the client is told no offset.
 
 These checks have three limits. A partition that has forgotten all batches of a producer accepts any
 sequence number from it. Only the owner's memory holds the producers' epochs, so a new owner accepts
@@ -219,7 +219,7 @@ def _settled(outcome: ProducedPartition) -> asyncio.Future[ProducedPartition]:
 
 
 async def _combined(outcomes: dict[int, asyncio.Task[ProducedPartition]]) -> ProducedPartition:
-    """Return the outcome of a batch from those of its parts (P5)."""
+    """Return the outcome of a batch from those of its parts."""
     parts = {before: await asyncio.shield(each) for before, each in outcomes.items()}
     if failed := [each for each in parts.values() if each.error]:
         return failed[0]

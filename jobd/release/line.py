@@ -1,12 +1,12 @@
 """The line that installs a node's own release on a new machine, and then uses an invite.
 
 Rules of this file:
-L1  The program has no double quote, backslash, backtick, `!`, `$` or `%`. Between double quotes,
-    it therefore means the same in bash, zsh, fish, cmd and PowerShell. It runs on Python 3.8.
-L2  The new machine can't verify the node's certificate yet, so it trusts only the digest. It reads
-    no more than the archive's size, and the download carries no part of the invite.
-L3  An installation that stops halfway may have used up the invite, after which the node refuses
-    the download. The line then runs an installed copy of the archive that has the digest.
+- The program has no double quote, backslash, backtick, `!`, `$` or `%`. Between double quotes, it
+  therefore means the same in bash, zsh, fish, cmd and PowerShell. It runs on Python 3.8.
+- The new machine can't verify the node's certificate yet, so it trusts only the digest. It reads no
+  more than the archive's size, and the download carries no part of the invite.
+- An installation that stops halfway may have used up the invite, after which the node refuses the
+  download. The line then runs an installed copy of the archive that has the digest.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
 """Accept TLS connections for any asyncio protocol, with bounded handshakes.
 
 Rules of this file:
-T1  A handshake must be complete within `TLS_HANDSHAKE_S`, however many bytes it trickles.
-T2  At most `TLS_HANDSHAKES` are under way. One more ends the oldest handshake of the address that
-    has the most, so a client that stalls many handshakes doesn't lock the others out.
-T3  Each connection asks for the current context, so a new certificate needs no restart.
+- A handshake must be complete within `TLS_HANDSHAKE_S`, however many bytes it trickles.
+- At most `TLS_HANDSHAKES` are under way. One more ends the oldest handshake of the address that has
+  the most, so a client that stalls many handshakes doesn't lock the others out.
+- Each connection asks for the current context, so a new certificate needs no restart.
 """
 
 from __future__ import annotations

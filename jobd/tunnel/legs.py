@@ -1,10 +1,10 @@
 """A leg is one WebSocket of a tunnel. These functions begin and end it, at either of its sides.
 
-L1  The side that is nearer to the job speaks first, with `Opened` or `Failure`. It reads nothing
-    before that.
-L2  A side that ends the tunnel sends `Done` or `Failure` behind its data, and leaves the closing to
-    the other side. A slow reader therefore gets all the data.
-L3  If the client's side breaks, the legs toward the job are dropped at once.
+- The side that is nearer to the job speaks first, with `Opened` or `Failure`. It reads nothing
+  before that.
+- A side that ends the tunnel sends `Done` or `Failure` behind its data, and leaves the closing to
+  the other side. A slow reader therefore gets all the data.
+- If the client's side breaks, the legs toward the job are dropped at once.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class Leg(End, Protocol):
         """Send pings until the connection is lost, and return that error."""
 
     async def finish(self, error: JobdError | None = None) -> None:
-        """Send the last note, and wait for the other side to close or to fall silent (L2)."""
+        """Send the last note, and leave the closing to the other side, so it gets all the data."""
 
 
 async def serve(near: Leg, opening: AbstractAsyncContextManager[End]) -> None:

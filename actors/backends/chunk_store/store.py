@@ -1,18 +1,18 @@
 """Write, keep and delete chunks.
 
 Rules:
-S1  The index lists a chunk only once its data is durable. Large chunks are synced in groups, and
-    until then only this process knows them. The first sweep deletes the files that a crash left.
-S2  Pinning, finding the missing chunks and deleting take turns under one lock, and a chunk gets its
-    edge before it is reported as present. So a sweep never deletes a chunk that a sender was told
-    not to send.
-S3  A chunk leaves the index before its file is deleted.
-S4  The directory is created on first use, so a node without files has no index.
-S5  Listings are parsed without the lock, so that a large upload delays no other.
-S6  Every commit is synced. Otherwise a failed sync could leave a gap in SQLite's log, and a power
-    failure would then lose all later commits.
-S7  The edges of a temporary name wait in memory until chunks are listed or swept. If a crash or a
-    failed commit loses an edge, `mark` notices any chunk that was swept.
+- The index lists a chunk only once its data is durable. Large chunks are synced in groups, and
+  until then only this process knows them. The first sweep deletes the files that a crash left.
+- Pinning, finding the missing chunks and deleting take turns under one lock, and a chunk gets its
+  edge before it is reported as present. So a sweep never deletes a chunk that a sender was told not
+  to send.
+- A chunk leaves the index before its file is deleted.
+- The directory is created on first use, so a node without files has no index.
+- Listings are parsed without the lock, so that a large upload delays no other.
+- Every commit is synced. Otherwise a failed sync could leave a gap in SQLite's log, and a power
+  failure would then lose all later commits.
+- The edges of a temporary name wait in memory until chunks are listed or swept. If a crash or a
+  failed commit loses an edge, `mark` notices any chunk that was swept.
 
 Small chunks are in the index, so a bundle of them costs one sync. A crash loses at most the last
 two groups of large chunks, which are then sent again.

@@ -8,12 +8,12 @@
 A generation is one use of a file, and starts with a snapshot of the catalog. Its random salt
 distinguishes its entries from those of earlier generations, and from a producer's imitations.
 
-J1  An entry is durable after one fdatasync. Only then does the head's `end` advance, which needs no
-    sync. A bad entry below `end` is damage, and a bad entry above it is a torn write.
-J2  A generation begins when the head names it, which happens after its snapshot is durable.
-J3  The head also names the previous generation until all its extents are durable in the segments.
-    Only then is that generation's file reused.
-J4  Space is allocated in both files before an entry is written.
+- An entry is durable after one fdatasync. Only then does the head's `end` advance, which needs no
+  sync. A bad entry below `end` is damage, and a bad entry above it is a torn write.
+- A generation begins when the head names it, which happens after its snapshot is durable.
+- The head also names the previous generation until all its extents are durable in the segments.
+  Only then is that generation's file reused.
+- Space is allocated in both files before an entry is written.
 """
 
 from __future__ import annotations
@@ -139,19 +139,19 @@ class Journal:
         return self._head.end + size <= self._room
 
     def reserve(self, size: int) -> None:
-        """Grow both files, so that this many bytes can be appended (J4)."""
+        """Grow both files, so that this many bytes can be appended."""
         for file in self._files[:2]:
             file.allocate(self._head.end + size)
         self._room = max(self._room, self._head.end + size)
 
     def append(self, entry: Entry) -> None:
-        """Make an entry durable (J1)."""
+        """Make an entry durable."""
         head = self._head
         _write(self._active, head.end, head.salt, entry)
         self._write_head(head._replace(end=head.end + entry.size), sync=False)
 
     def turn(self, snapshot: Entry) -> None:
-        """Begin a generation in the other file (J2), once the segments have that file's extents."""
+        """Begin a generation in the other file, once the segments have that file's extents."""
         self.release()
         old, salt = self._head, os.urandom(8)
         _write(self._files[(old.generation + 1) % 2], 0, salt, snapshot)
@@ -159,7 +159,7 @@ class Journal:
         self._snapshot_end = snapshot.size
 
     def release(self) -> None:
-        """Give up the generation before: the segments have its extents durably (J3)."""
+        """Give up the generation before: the segments have its extents durably."""
         if self._head.end_before:
             self._write_head(self._head._replace(end_before=0))
 

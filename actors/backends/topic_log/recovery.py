@@ -1,15 +1,15 @@
 """Recover a node's topic directory at startup.
 
-    finding                                          action
-R1  there is no head and no segment                  start without replicas
-R2  an entry at or above the head's end is bad       end the journal at this torn write
-R3  one copy of the head, a frame or a commit is bad use the other copy
-R4  an extent belongs to a segment still in use      write the extent again
-R5  the journal's bytes of that extent are bad       use the segment's; if also bad, apply R6
-R6  a segment's file is missing or too short         set that replica aside
-R7  a file belongs to no replica                     remove the file
-R8  the head or a journal file is missing, or both   set all replicas aside, because the extent
-    copies of a part below the head's end are bad    of the loss is unknown
+finding                                           action
+there is no head and no segment                   start without replicas
+an entry at or above the head's end is bad        end the journal at this torn write
+one copy of the head, a frame or a commit is bad  use the other copy
+an extent belongs to a segment still in use       write the extent again
+the journal's bytes of that extent are bad        use the segment's; if bad, set the replica aside
+a segment's file is missing or too short          set that replica aside
+a file belongs to no replica                      remove the file
+the head or a journal file is missing, or both    set all replicas aside, because the extent
+copies of a part below the head's end are bad     of the loss is unknown
 
 A replica that is set aside is moved to `damaged/`, so a node never presents a truncated replica as
 complete. Damage inside a segment is detected when the segment is read.

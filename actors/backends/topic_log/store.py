@@ -1,12 +1,12 @@
 """Change the catalog of replicas through the journal, and track files to be synced or removed.
 
-S1  Batches are written to their segment first, where a full disk rejects them, and then to the
-    journal. Readers see them once they are durable in the journal.
-S2  The journal switches files when it is full or old. A switch first syncs the previous
-    generation's segments, which background upkeep has usually done already. The journal therefore
-    stays bounded however busy upkeep is.
-S3  A file is removed only when the commit that drops it is durable and no reader is using it.
-S4  After a failed sync, or any error other than a full disk, no further change is made.
+- Batches are written to their segment first, where a full disk rejects them, and then to the
+  journal. Readers see them once they are durable in the journal.
+- The journal switches files when it is full or old. A switch first syncs the previous generation's
+  segments, which background upkeep has usually done already. The journal therefore stays bounded
+  however busy upkeep is.
+- A file is removed only when the commit that drops it is durable and no reader is using it.
+- After a failed sync, or any error other than a full disk, no further change is made.
 
 Locks are taken in this order: `freeing`, `writing`, then `reading` or `_syncing`.
 """
@@ -66,7 +66,7 @@ class Draft:
         self.changes.append(change)
 
     def write(self, piece: Piece) -> None:
-        """Write to a segment, beyond what its copy has (S1). Raises OSError."""
+        """Write to a segment before the journal, so a full disk shows here. Raises OSError."""
         self.pieces.append(piece)
         self.files.get(piece.name, is_new=piece.at == 0).write_at(piece.at, piece.data)
 
@@ -121,7 +121,7 @@ class Store:
 
     @contextmanager
     def guarded(self) -> Iterator[None]:
-        """Have an error of the disk be ReadOnly, or StorageFailed now and from now on (S4)."""
+        """Raise ReadOnly for a full disk. After any other error, always raise StorageFailed."""
         if self._failed is not None:
             raise self._failed
         try:
@@ -197,7 +197,7 @@ class Store:
     # -- upkeep
 
     def settle(self, *, at_once: bool = False) -> None:
-        """Turn the journal if that is due, and sync the segments of its last turn (S2)."""
+        """Turn the journal if that is due, and sync the segments of its last turn."""
         journal = self._journal
         self._sync_behind()
         with self.writing, self.guarded():
@@ -233,7 +233,7 @@ class Store:
                     self.disk.sync_dir(directory)
 
     def free(self) -> None:
-        """Remove the files that no copy has any more (S3), and directories without a file."""
+        """Remove the files that no copy has any more, and directories without a file."""
         with self.freeing, self.guarded():
             with self.writing:
                 names, self._garbage = self._garbage, []

@@ -1,18 +1,18 @@
 """Turn changes of health into the deliveries of alerts.
 
 Rules:
-A1  One transaction writes the health, the news that each destination gets, and the deliveries. So
-    news is queued exactly once, whichever voter decides.
-A2  Each destination has its own deliveries, so one that fails makes no other repeat a message.
-A3  The pause between a destination's messages grows while they keep coming. All of its pending
-    deliveries are sent as one message.
-A4  A node claims a message in the store before it sends it. While the claim lasts, no node sends
-    anything else to that destination, so a new owner neither repeats nor overtakes the message.
-A5  A retry skips the recipients that have the news. If the service didn't respond, or a claim ended
-    without a result, nobody can know whether they have it, so the retry is marked as a follow-up.
-A6  Separate failures can keep coming, so a subject's further ones wait for the next longer pause.
-    While a destination has pending deliveries, they leave half of the alert's room to other news,
-    and wait in their health record.
+- One transaction writes the health, the news that each destination gets, and the deliveries. So
+  news is queued exactly once, whichever voter decides.
+- Each destination has its own deliveries, so one that fails makes no other repeat a message.
+- The pause between a destination's messages grows while they keep coming. All of its pending
+  deliveries are sent as one message.
+- A node claims a message in the store before it sends it. While the claim lasts, no node sends
+  anything else to that destination, so a new owner neither repeats nor overtakes the message.
+- A retry skips the recipients that have the news. If the service didn't respond, or a claim ended
+  without a result, nobody can know whether they have it, so the retry is marked as a follow-up.
+- Separate failures can keep coming, so a subject's further ones wait for the next longer pause.
+  While a destination has pending deliveries, they leave half of the alert's room to other news, and
+  wait in their health record.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ def destinations(view: View) -> dict[str, HookRecord]:
 
 
 def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) -> Txn | None:
-    """Return the transaction that records the health of subjects and queues their news (A1)."""
+    """Return one transaction for the subjects' health and news, so news is queued only once."""
     known = {subject: health for subject, health in found.items() if health is not None}
     announced: dict[str, dict[str, Announced]] = {subject: {} for subject in known}
     untold: dict[str, dict[str, int]] = {subject: {} for subject in known}
@@ -105,7 +105,7 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
 
 
 def sent_together(view: View, key: Key[Delivery], due: Delivery) -> dict[Key[Delivery], Delivery]:
-    """Return the deliveries that make up one message with a due delivery, oldest first (A3)."""
+    """Return the deliveries that make up one message with a due delivery, oldest first."""
     if due.event.type != ALERT_NEWS:
         return {key: due}
     ledger = _ledger(view, keys.delivery_parts(key)[0], due.event.subject)
@@ -115,7 +115,7 @@ def sent_together(view: View, key: Key[Delivery], due: Delivery) -> dict[Key[Del
 def claim_message(
     view: View, key: Key[Delivery], parts: Iterable[Key[Delivery]], now_ms: int
 ) -> Txn:
-    """Return the transaction that claims a message in its due delivery (A4)."""
+    """Return the transaction that claims a message, so that no other node repeats it."""
     entries = {each: entry for each in parts if (entry := view.get(each))}
     due = entries[key].record
     claimed = replace(due, claimed_until_ms=now_ms + CLAIM_MS, is_unconfirmed=may_have_arrived(due))
@@ -134,7 +134,7 @@ def _ledger(view: View, name: str, secret: str) -> dict[Key[Delivery], Delivery]
 def _failure_news(
     view: View, destination: str, hook: HookRecord, known: Mapping[str, HealthRecord]
 ) -> tuple[list[Notice], dict[str, int]]:
-    """Return a destination's notices of separate failures, and how many stay untold (A6)."""
+    """Return a destination's notices of separate failures, and how many stay untold."""
     left = {
         subject: count
         for subject, health in known.items()

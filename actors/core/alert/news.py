@@ -1,17 +1,17 @@
 """Decide whether a destination has news about a subject.
 
 Rules:
-N1  A destination hears once of a break and once of the recovery, apart from reminders.
-N2  A subject that breaks `ALERT_FLAP_BREAKS` times, each soon after a recovery, is flapping. Its
-    recovery is reported only once it has lasted for `ALERT_FLAP_S`.
-N3  A watched job or run doesn't recover, but ends. An alert ignores those that ended before it
-    existed. A destination hears once of a gate that waits.
-N4  A separate failure is news by itself, once `after` runs have failed in a row. It counts as a
-    break only if it is still the problem when a reminder is due.
-N5  A broken reference or a wrong clock is news only after `HEALTH_SETUP_S`, because the rest of an
-    `apply`, or the schedule itself, may repair it.
-N6  A schedule's next success makes up for a run by hand or a retry, so a destination that has heard
-    of such a failure also hears of the recovery. It still hears of a break that comes first.
+- A destination hears once of a break and once of the recovery, apart from reminders.
+- A subject that breaks `ALERT_FLAP_BREAKS` times, each soon after a recovery, is flapping. Its
+  recovery is reported only once it has lasted for `ALERT_FLAP_S`.
+- A watched job or run doesn't recover, but ends. An alert ignores those that ended before it
+  existed. A destination hears once of a gate that waits.
+- A separate failure is news by itself, once `after` runs have failed in a row. It counts as a break
+  only if it is still the problem when a reminder is due.
+- A broken reference or a wrong clock is news only after `HEALTH_SETUP_S`, because the rest of an
+  `apply`, or the schedule itself, may repair it.
+- A schedule's next success makes up for a run by hand or a retry, so a destination that has heard
+  of such a failure also hears of the recovery. It still hears of a break that comes first.
 """
 
 from __future__ import annotations
@@ -71,14 +71,14 @@ def news_for(
 
 
 def failures_for(hook: HookRecord, health: HealthRecord, untold: int) -> Sequence[SeparateFailure]:
-    """Return the listed ones of the newest `untold` separate failures, if they are news (N4)."""
+    """Return the listed ones of the newest `untold` separate failures, if they are news."""
     assert hook.alert is not None, "only alerts get news"
     newest = health.separate[-untold:] if untold else ()
     return newest if any(each.in_a_row >= hook.alert.after for each in newest) else ()
 
 
 def owes_recovery(view: View, subject: str, told: Sequence[SeparateFailure]) -> bool:
-    """Return whether a recovery must follow the news of these separate failures (N6)."""
+    """Return whether a recovery must follow the news of these separate failures."""
     return any(not each.input for each in told) and schedule_of(view, subject) is not None
 
 

@@ -1,10 +1,10 @@
 """Decide what needs a person's attention. `jobd/api/overview/attention.py` gathers the list.
 
 Rules:
-T1  Every problem that an alert reports has an item, because both come from the health records.
-T2  A problem that lasts is listed while it lasts. That includes the failure of a schedule's regular
-    run, until a run succeeds.
-T3  Any other failure is past. It is listed for `ATTENTION_S`, or until a retry or the same work
-    succeeds. Steps and calls are left to their run, their function or their map.
-T4  A plain job isn't listed if `jobctl run` has shown its failure, unless it asks to notify.
+- Every problem that an alert reports has an item, because both come from the health records.
+- A problem that lasts is listed while it lasts. That includes the failure of a schedule's regular
+  run, until a run succeeds.
+- Any other failure is past. It is listed for `ATTENTION_S`, or until a retry or the same work
+  succeeds. Steps and calls are left to their run, their function or their map.
+- A plain job isn't listed if `jobctl run` has shown its failure, unless it asks to notify.
 """

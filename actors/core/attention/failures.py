@@ -1,4 +1,4 @@
-"""Collect past failures, take back those that were repaired, and group the others (T3, T4)."""
+"""Collect past failures, take back those that were repaired, and group the others."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Remember the jobs whose failure `jobctl run` has shown (T4).
+"""Remember the jobs whose failure `jobctl run` has shown.
 
 A finished job's own record never changes, so one record has the ids of the latest of these jobs.
 """

@@ -1,4 +1,4 @@
-"""Find the problems that last (T2), and those of webhooks and deliveries that no alert reports."""
+"""Find the problems that last, and those of webhooks and deliveries that no alert reports."""
 
 from __future__ import annotations
 

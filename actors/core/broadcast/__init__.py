@@ -4,12 +4,12 @@
        └───────────┴───────► failed | cancelled
 
 Rules of this package:
-B1  Every change checks `at(broadcast)`, and the transaction that accepts a job also names it in the
-    broadcast's record. So each node gets one job, however many nodes make the decision.
-B2  The jobs are kept as long as the record, which copies neither their states nor their outputs.
-B3  When a broadcast leaves `running`, every member has finished or is marked as missing, so the
-    outputs that are reduced and shown no longer change.
-B4  A job that no longer counts is cancelled in the same transaction if it fits, else in the next.
+- Every change checks `at(broadcast)`, and the transaction that accepts a job also names it in the
+  broadcast's record. So each node gets one job, however many nodes make the decision.
+- The jobs are kept as long as the record, which copies neither their states nor their outputs.
+- When a broadcast leaves `running`, every member has finished or is marked as missing, so the
+  outputs that are reduced and shown no longer change.
+- A job that no longer counts is cancelled in the same transaction if it fits, else in the next.
 
 A broadcast resembles a pipeline run with one step per node. A run can have thousands of steps, so
 it has a key for each step and an entity that caches them. A broadcast has at most 256 nodes and

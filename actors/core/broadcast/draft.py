@@ -102,7 +102,7 @@ class Draft:
 
 
 def cancellations(view: View, record: Broadcast, now_ms: int) -> Iterator[Txn]:
-    """Yield what cancels the jobs that no longer count (B4)."""
+    """Yield the transactions that cancel the jobs whose results no longer count."""
     jobs = {member.job: member.missing for member in record.members if member.missing}
     if record.state in BROADCAST_TERMINAL:
         jobs[record.reducer_job] = record.reason

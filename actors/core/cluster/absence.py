@@ -1,19 +1,20 @@
 """Nodes that are away: which jobs they could run, and how long their attempts wait for them.
 
 A node that sleeps sends no heartbeats, so its record has a profile of what it offers. Rules:
-A1  An attempt waits for its lost node for the node's `wait_ms` if the job could run on no node that
-    is up.
-A2  A1 applies only to jobs with the default `node_lost`. It never shortens a wait.
-A3  A drain in mode `requeue` ends the wait. So does a restore, except for a worker.
-A4  An attempt in a pool is not given up while another node is about to adopt it. Nor is it requeued
-    while no node could start it again.
-A5  A job with a checkpoint waits at least `checkpoint.wait`, even if another node could run it,
-    unless it is idempotent. A2 and A3 apply.
+- An attempt waits for its lost node for the node's `wait_ms` if the job could run on no node that
+  is up.
+- That wait applies only to jobs with the default `node_lost`. It never shortens a wait.
+- A drain in mode `requeue` ends the wait. So does a restore, except for a worker.
+- An attempt in a pool is not given up while another node is about to adopt it. Nor is it requeued
+  while no node could start it again.
+- A job with a checkpoint waits at least `checkpoint.wait`, even if another node could run it,
+  unless it is idempotent. This wait also needs the default `node_lost`, and a drain or a restore
+  ends it in the same way.
 
-A2 holds even if the spec spells the default out, because recording the difference would need a new
-field in almost every spec. Deciding the wait in the claim would keep the job from a node that joins
-later. Waiting for every job would block its concurrency keys and its schedule, although another
-node could do the work.
+A spec that spells the default `node_lost` out still has the default, because recording the
+difference would need a new field in almost every spec. Deciding the wait in the claim would keep
+the job from a node that joins later. Waiting for every job would block its concurrency keys and its
+schedule, although another node could do the work.
 
 The wait ends when a suitable node comes up, even if the job then fails for lack of retries.
 """

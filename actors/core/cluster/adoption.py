@@ -1,16 +1,16 @@
 """Adoption: a worker leaves its lost cluster for a cluster that was restored from it.
 
 Rules:
-W1  A worker follows only a cluster that proves its descent. The connection proves the key of one of
-    the worker's own voters, and the restored state names the worker's cluster as an ancestor.
-W2  It follows only after an admin has adopted it in the restored cluster.
-W3  It follows only after `ADOPTION_SILENCE_S` without a link to any of its voters. A voter never
-    follows, because its cluster may depend on its promises.
-W4  The worker fetches the new state while it keeps running. It then stops, checks W3 again, and
-    commits with one rename. So after a crash it belongs entirely to one of the two clusters.
-W5  From then on it has the new cluster's id. It refuses the old cluster, and other restores of it.
-W6  A worker that can't read the restored cluster's schema doesn't count as adopted. It would give
-    up its own state for one with which it can't start.
+- A worker follows only a cluster that proves its descent. The connection proves the key of one of
+  the worker's own voters, and the restored state names the worker's cluster as an ancestor.
+- It follows only after an admin has adopted it in the restored cluster.
+- It follows only after `ADOPTION_SILENCE_S` without a link to any of its voters. A voter never
+  follows, because its cluster may depend on its promises.
+- The worker fetches the new state while it keeps running. It then stops, checks that silence again,
+  and commits with one rename. So after a crash it belongs entirely to one of the two clusters.
+- From then on it has the new cluster's id. It refuses the old cluster, and other restores of it.
+- A worker that can't read the restored cluster's schema doesn't count as adopted. It would give up
+  its own state for one with which it can't start.
 
 `actors/core/job/carryover.py` has the rules for work and data that are newer than the backup.
 `actors/core/job/newer_state.py` says when a worker that has such work must not follow.
@@ -71,13 +71,13 @@ def awaited_worker(view: View, node: str) -> NodeRecord | None:
 
 
 def is_replaced(view: View, node: str) -> bool:
-    """Return whether a restored node has taken this node's place (B10 in `restore.py`)."""
+    """Return whether a restored node has taken this node's place (see `restore.py`)."""
     former = former_of(view, node)
     return former is not None and not former.clusters
 
 
 def adopt(view: View, node: str, now_ms: int) -> Txn | None:
-    """Return the transaction that adopts a node (W2), or None if it already is a member.
+    """Return the transaction that adopts a node, or None if it already is a member.
 
     Raises NotFound, Conflict.
     """
@@ -117,7 +117,7 @@ def descent(view: View, cluster: str, node: str, asked: AskDescent) -> Descent:
 
 
 def may_leave(view: View, node: str, epoch: Epoch, silent_s: float, reported: int) -> bool:
-    """Return whether a node may leave its cluster after this long without any voter (W3, W4).
+    """Return whether a node may leave its cluster after this long without any voter.
 
     `reported` is the revision from which it has made its carryover.
     """
@@ -126,7 +126,7 @@ def may_leave(view: View, node: str, epoch: Epoch, silent_s: float, reported: in
 
 
 def why_not_follow(own_cluster: str, other: Descent) -> str:
-    """Return why an orphaned worker must not follow another cluster, or "" (W1, W2, W5)."""
+    """Return why an orphaned worker must not follow another cluster, or ""."""
     if own_cluster not in other.ancestors:
         return "it wasn't restored from a backup of this node's cluster that includes this node"
     if other.is_adopted:

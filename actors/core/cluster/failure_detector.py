@@ -1,19 +1,19 @@
 """Failure detection from heartbeats: suspected and lost nodes, quorum contact, and the leader.
 
 Rules (all times are from this process's monotonic clock):
-F1  A node is suspected once this node hasn't heard it for the timeout, or its session has ended.
-    Its next heartbeat or a new session clears the suspicion.
-F2  A node's loss is proposed only if a majority of voters, including this one, have recently
-    reported in their heartbeats that they haven't heard it for the timeout. So a node in contact
-    with a majority is never lost, however many others can't reach it.
-F3  A detector that couldn't listen accuses no node. It restarts all its timers if its tick was more
-    than `LATE_MS` late (SIGSTOP, sleep, a stall), or if it had no contact with a majority.
-F4  Contact is mutual: a voter counts if this node has heard it, and it reports hearing this node.
-    So a node notices a one-way partition.
-F5  The leader is the first voter, in the epoch's order, that isn't suspected. Its leadership is
-    agreed once a majority reports not hearing the voters before it.
-F6  A node reports a new suspicion at once, without waiting for its next heartbeat. Until its first
-    contact, it sends five heartbeats per interval, so that the cluster forms quickly.
+- A node is suspected once this node hasn't heard it for the timeout, or its session has ended. Its
+  next heartbeat or a new session clears the suspicion.
+- A node's loss is proposed only if a majority of voters, including this one, have recently reported
+  in their heartbeats that they haven't heard it for the timeout. So a node in contact with a
+  majority is never lost, however many others can't reach it.
+- A detector that couldn't listen accuses no node. It restarts all its timers if its tick was more
+  than `LATE_MS` late (SIGSTOP, sleep, a stall), or if it had no contact with a majority.
+- Contact is mutual: a voter counts if this node has heard it, and it reports hearing this node. So
+  a node notices a one-way partition.
+- The leader is the first voter, in the epoch's order, that isn't suspected. Its leadership is
+  agreed once a majority reports not hearing the voters before it.
+- A node reports a new suspicion at once, without waiting for its next heartbeat. Until its first
+  contact, it sends five heartbeats per interval, so that the cluster forms quickly.
 """
 
 from __future__ import annotations
@@ -103,7 +103,7 @@ class FailureDetector:
         return [time for time in (*timers, *proposals) if time > now_ms]
 
     def _wake(self, now_ms: int) -> None:
-        """Restart the timers when this node did not run when it should have (F3)."""
+        """Restart the timers after a late tick, because this node couldn't listen meanwhile."""
         if now_ms > self._due_ms + LATE_MS:
             self._stood_still_ms = now_ms - self._due_ms
             self._restart(now_ms)
@@ -133,7 +133,7 @@ class FailureDetector:
     def silent_ms(self, now_ms: int) -> dict[str, int]:
         """Return what the next heartbeat says: for how long each other was not heard.
 
-        Out of contact with a majority it accuses nobody (F3).
+        Without contact with a majority it accuses no node, because it may be cut off itself.
         """
         silent = {node: now_ms - heard for node, heard in self._heard_ms.items()}
         if self._was_deaf:
@@ -152,7 +152,7 @@ class FailureDetector:
         return next((voter for voter in self._voters if voter in alive), last)
 
     def leads(self, now_ms: int) -> bool:
-        """Return whether a majority agrees that this node leads (F5)."""
+        """Return whether a majority agrees that this node leads."""
         if not self._votes or self._was_deaf:
             return False
         before = self._voters[: self._voters.index(self._node)]
@@ -168,7 +168,7 @@ class FailureDetector:
         }
 
     def contact_ms(self, now_ms: int) -> int:
-        """Return when a majority of voters was last in contact, each way (F4)."""
+        """Return when a majority of voters was last in contact, each way."""
         times = sorted((self._contact_ms(voter, now_ms) for voter in self._voters), reverse=True)
         return times[len(self._voters) // 2]
 
@@ -208,7 +208,7 @@ class FailureDetector:
         self._condemned_ms = {node: self._condemned_ms.get(node, now_ms) for node in silent}
 
     def _is_condemned(self, node: str, now_ms: int) -> bool:
-        """Return whether a majority of voters, this one among them, calls a node silent (F2)."""
+        """Return whether a majority of voters, this one among them, calls a node silent."""
         if not self._votes or self._was_deaf or node == self._node:
             return False
         if self._silent_ms(node, now_ms) < self._timeout_ms:

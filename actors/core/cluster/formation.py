@@ -3,16 +3,16 @@
 Every bootstrap peer queries every other peer, in rounds.
 
 Rules:
-F1  A cluster forms only if all peers respond "empty" in the same round, and all of them, including
-    this node, would start the same epoch: the same nodes, addresses, keys and quorum.
-F2  The epoch depends only on the peers: its members are sorted by id, and the cluster id is derived
-    from their ids. So nodes that start at different times form the same cluster.
-F3  The epoch is durable on this node before the node votes in it or announces it.
-F4  A peer that already belongs to a cluster is trusted. If its epoch includes this node, this node
-    adopts that epoch (it was slow, or crashed before its own decision). Otherwise this node is
-    rejected, and may join instead. An empty disk gets a new node id, so it never votes as the node
-    that it replaces.
-F5  A node that has data doesn't take part: it is already a cluster of its own.
+- A cluster forms only if all peers respond "empty" in the same round, and all of them, including
+  this node, would start the same epoch: the same nodes, addresses, keys and quorum.
+- The epoch depends only on the peers: its members are sorted by id, and the cluster id is derived
+  from their ids. So nodes that start at different times form the same cluster.
+- The epoch is durable on this node before the node votes in it or announces it.
+- A peer that already belongs to a cluster is trusted. If its epoch includes this node, this node
+  adopts that epoch (it was slow, or crashed before its own decision). Otherwise this node is
+  rejected, and may join instead. An empty disk gets a new node id, so it never votes as the node
+  that it replaces.
+- A node that has data doesn't take part: it is already a cluster of its own.
 """
 
 from __future__ import annotations
@@ -84,7 +84,7 @@ class Formation:
         return Says(me.node, me.address, me.key, None, self._plan)
 
     def begin_round(self) -> None:
-        """Forget what was answered before: an old "empty" proves nothing (F1)."""
+        """Forget what was answered before: an old "empty" proves nothing."""
         self._heard.clear()
 
     def heard(self, says: Says) -> Form | Refuse | Wait:
@@ -156,7 +156,7 @@ class Formation:
 
 
 def first_epoch(members: Sequence[Member], quorum_size: int) -> Epoch:
-    """Return epoch 1 of these members (F2)."""
+    """Return epoch 1. It depends only on the members, so they all form the same cluster."""
     ordered = tuple(sorted(members, key=lambda member: member.node))
     return Epoch(1, cluster_of([member.node for member in ordered]), ordered, quorum_size)
 

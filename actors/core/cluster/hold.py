@@ -1,9 +1,9 @@
 """The hold of a restored cluster, which lets an admin look at it before anything is repeated.
 
 Rules:
-H1  While it holds, the cluster claims no job, takes no pool, fires no schedule or trigger, sends no
-    hook or alert, and feeds no consumer. It accepts all requests, so work may queue up.
-H2  It gives up no attempt of a worker that it waits for, unless the attempt was asked to stop.
+- While it holds, the cluster claims no job, takes no pool, fires no schedule or trigger, sends no
+  hook or alert, and feeds no consumer. It accepts all requests, so work may queue up.
+- It gives up no attempt of a worker that it waits for, unless the attempt was asked to stop.
 """
 
 from __future__ import annotations

@@ -1,12 +1,12 @@
 """Joining a cluster: an empty node contacts any of its nodes, and becomes a worker.
 
 Rules:
-J1  Only an empty node can join, because its data would belong to another cluster and neither
-    cluster would have all of it. `jobctl store export` and `import` move data.
-J2  A one-time token authorizes the join, and is consumed by the transaction that writes the node's
-    record. A node that already has a record with the same key needs no token, because its join may
-    have been interrupted after that transaction.
-J3  A node that has joined votes only once it is made a member (`membership.add`).
+- Only an empty node can join, because its data would belong to another cluster and neither cluster
+  would have all of it. `jobctl store export` and `import` move data.
+- A one-time token authorizes the join, and is consumed by the transaction that writes the node's
+  record. A node that already has a record with the same key needs no token, because its join may
+  have been interrupted after that transaction.
+- A node that has joined votes only once it is made a member (`membership.add`).
 """
 
 from __future__ import annotations

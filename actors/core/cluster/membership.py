@@ -1,11 +1,11 @@
 """Decide membership changes: add or remove a voter, or change the quorum size.
 
 Rules:
-V1  The group orders changes one at a time. Each starts a new epoch and affects at most one node, so
-    majorities of consecutive epochs intersect, and a mistake is limited to one node.
-V2  A new voter must be a worker that has nearly caught up, or the others would wait for it.
-V3  The next epoch must be able to make progress with the nodes that are alive now.
-V4  Two members tolerate no failure. That is allowed as a step towards three, with a warning.
+- The group orders changes one at a time. Each starts a new epoch and affects at most one node, so
+  majorities of consecutive epochs intersect, and a mistake is limited to one node.
+- A new voter must be a worker that has nearly caught up, or the others would wait for it.
+- The next epoch must be able to make progress with the nodes that are alive now.
+- Two members tolerate no failure. That is allowed as a step towards three, with a warning.
 """
 
 from __future__ import annotations

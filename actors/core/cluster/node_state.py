@@ -1,13 +1,13 @@
 """Cordon and drain: any node can write the request to `node/<id>`, and that node carries it out.
 
 Rules:
-N1  A cordoned node claims no jobs, but its running jobs continue. A drain also cordons the node.
-N2  A drain in mode `finish` waits for running attempts, and switches to `requeue` at its deadline.
-    `requeue` stops them as if preempted: they run again elsewhere, and no failure is counted.
-N3  A drain lasts until the node is uncordoned, even across restarts. It is complete when the store
-    shows no attempt on the node.
-N4  A node that updates its own record preserves the operator's cordon, drain and GPU pause. It
-    also preserves its profile until it knows what it can run.
+- A cordoned node claims no jobs, but its running jobs continue. A drain also cordons the node.
+- A drain in mode `finish` waits for running attempts, and switches to `requeue` at its deadline.
+  `requeue` stops them as if preempted: they run again elsewhere, and no failure is counted.
+- A drain lasts until the node is uncordoned, even across restarts. It is complete when the store
+  shows no attempt on the node.
+- A node that updates its own record preserves the operator's cordon, drain and GPU pause. It also
+  preserves its profile until it knows what it can run.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ def uncordon(view: View, node: str, *, now_ms: int) -> Txn | None:
 
 
 def drain(view: View, node: str, mode: DrainMode, *, by_ms: int, now_ms: int) -> Txn | None:
-    """Cordon a node and have what runs there finish, or end and start elsewhere (N2).
+    """Cordon a node, and let its attempts finish or requeue them.
 
     `by_ms` is the deadline in Unix milliseconds, 0 for none.
     """
@@ -81,7 +81,7 @@ def starting_profile(view: View, node: str, profile: NodeProfile) -> NodeProfile
 
 
 def describe(view: View, node: str, said: NodeRecord, *, now_ms: int) -> Txn | None:
-    """Return the transaction by which a node says what it is now, None when that is known (N4)."""
+    """Return the transaction that updates a node's own record, or None if it is current."""
     entry = view.get(keys.node(node))
     if entry is not None:
         kept = entry.record
@@ -104,7 +104,7 @@ def is_draining(view: View, node: str) -> bool:
 
 
 def drain_ends(view: View, node: str, now_ms: int) -> bool:
-    """Return whether what runs on a node is to end now, for its drain (N2)."""
+    """Return whether a drain requeues the node's attempts now, by its mode or its deadline."""
     entry = view.get(keys.node(node))
     if entry is None:
         return False

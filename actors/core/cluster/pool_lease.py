@@ -1,13 +1,13 @@
 """The lease of a pool: which node holds the pool, and when it passes to another node.
 
 Rules:
-P1  The attempts in a pool belong to the node that holds its lease. A takeover therefore adopts them
-    all in one small transaction, and changes neither their records nor their fencing tokens.
-P2  The lease's revision is the epoch. A transaction that starts or ends an attempt in the pool
-    checks it, so a former holder can do neither, and a new holder's view has all earlier attempts.
-P3  A lease outlasts its holder's sessions. Another node takes it only while the holder's session is
-    not up, and checks that this is still true.
-P4  While a pool has attempts, it passes only to a node whose settings name the same place.
+- The attempts in a pool belong to the node that holds its lease. A takeover therefore adopts them
+  all in one small transaction, and changes neither their records nor their fencing tokens.
+- The lease's revision is the epoch. A transaction that starts or ends an attempt in the pool checks
+  it, so a former holder can do neither, and a new holder's view has all earlier attempts.
+- A lease outlasts its holder's sessions. Another node takes it only while the holder's session is
+  not up, and checks that this is still true.
+- While a pool has attempts, it passes only to a node whose settings name the same place.
 """
 
 from __future__ import annotations

@@ -1,26 +1,25 @@
 """Restore a cluster from a backup or from one surviving node, without reissuing any number.
 
 Rules:
-B1  The revision jumps by `LEAP` and stays below `CEILING`. So every fence, ETag and event id that
-    the old cluster issued after the backup is lower than any that the restored cluster issues.
-B2  The restored cluster and its node get new ids, so no node of the old cluster can rejoin by
-    itself. An admin can adopt its workers (`adoption.py`).
-B3  Every session that was up is therefore lost as of the backup. Its attempts are lost as on any
-    lost node (R5), each according to its own spec. Attempt numbers continue (R3).
-B4  The encryption keys that were wrapped for the node are wrapped again under its new id.
-B5  The first events after the jump report it, so a client that resumes an event stream learns that
-    everything after the backup was undone.
-B6  A node that continues alone after a permanent loss of quorum keeps its id, session and attempts.
-    All other nodes' sessions are lost, and their admin tokens are revoked. B1 and B5 apply, and so
-    does B2 for the cluster's id.
-B7  The records of the old cluster's nodes are deleted, so they are no longer dialled. After a
-    restore, each node's session keeps a copy for an adoption.
-B8  The node becomes the only replica of every partition, and offsets jump too
-    (`topic/only_copy.py`).
-B9  Invites and join tokens are withdrawn, because the old cluster may have used or revoked them.
-B10 The restored node takes the place of the node whose keys it has, with its name, cordon and
-    portable settings. A drain ends, because it was about the old machine. The predecessor's session
-    stays for the sake of its attempts (B3) and of its name in old jobs, but is no longer listed.
+- The revision jumps by `LEAP` and stays below `CEILING`. So every fence, ETag and event id that the
+  old cluster issued after the backup is lower than any that the restored cluster issues.
+- The restored cluster and its node get new ids, so no node of the old cluster can rejoin by itself.
+  An admin can adopt its workers (`adoption.py`).
+- Every session that was up is therefore lost as of the backup. Its attempts are lost as on any lost
+  node, each according to its own spec. Attempt numbers continue.
+- The encryption keys that were wrapped for the node are wrapped again under its new id.
+- The first events after the jump report it, so a client that resumes an event stream learns that
+  everything after the backup was undone.
+- A node that continues alone after a permanent loss of quorum keeps its id, session and attempts.
+  All other nodes' sessions are lost, and their admin tokens are revoked. As in a restore, the
+  revision jumps, events report the jump, and the cluster gets a new id.
+- The records of the old cluster's nodes are deleted, so they are no longer dialled. After a
+  restore, each node's session keeps a copy for an adoption.
+- The node becomes the only replica of every partition, and offsets jump too (`topic/only_copy.py`).
+- Invites and join tokens are withdrawn, because the old cluster may have used or revoked them.
+- The restored node takes the place of the node whose keys it has, with its name, cordon and
+  portable settings. A drain ends, because it was about the old machine. The predecessor's session
+  stays for the sake of its attempts and of its name in old jobs, but is no longer listed.
 """
 
 from __future__ import annotations
@@ -50,7 +49,7 @@ CEILING: Final = 1 << 53  # JSON numbers are exact below it
 
 
 def leaped(revision: int) -> int:
-    """Return the revision to begin at (B1). Raises Conflict above the ceiling."""
+    """Return a revision above all that the old cluster issued. Raises Conflict at the ceiling."""
     if revision + 2 * LEAP > CEILING:
         raise Conflict(
             f"revision {revision} is too close to the maximum, {CEILING}, to be raised by {LEAP}",
@@ -69,7 +68,7 @@ def starting_txns(
     sealing: tuple[Op, ...],
     hold: bool = False,
 ) -> list[Txn]:
-    """Return the first transactions of a restored state (B3 to B5).
+    """Return the first transactions of a restored state.
 
     `cluster` is the old cluster's id, `backup` the revision of the backup, `sealing` what
     `sealing.rewrapped` says. `hold.py` has the rules for `hold`.
@@ -96,7 +95,7 @@ def _record(view: View, cluster: str, backup: int, *, hold: bool) -> Restore:
 def forced_txns(
     view: View, *, node: str, old: str, cluster: str, revision: int, now_ms: int
 ) -> list[Txn]:
-    """Return the first transactions of a node that goes on alone (B6).
+    """Return the first transactions of a node that continues alone after losing its quorum.
 
     `old` and `cluster` are the ids of the cluster before and now, `revision` what was applied last.
     """
@@ -108,7 +107,7 @@ def forced_txns(
 
 
 def succession(view: View, old: str, record: NodeRecord, new: str, now_ms: int) -> Txn:
-    """Return the transaction that puts `new` in `old`'s place, after `starting_txns` (B10)."""
+    """Return the transaction that puts `new` in `old`'s place, after `starting_txns`."""
     cordoned = record.cordoned and not record.drain
     own = NodeRecord(record.name, cordoned=cordoned, level=record.level)
     ops: list[Op] = [(keys.node(new), encode(own))]
@@ -121,7 +120,7 @@ def succession(view: View, old: str, record: NodeRecord, new: str, now_ms: int) 
 
 
 def is_former(view: View, node: str) -> bool:
-    """Return whether a node belonged to the cluster before a restore, and isn't adopted (B7).
+    """Return whether a node belonged to the cluster before a restore, and isn't adopted.
 
     Its session remains, because the loss of its attempts counts from the end of that session.
     """

@@ -1,11 +1,11 @@
-"""Open and end a node's session, identified by the revision of `session/<node>` (R1, R2, R5).
+"""Open and end a node's session, identified by the revision of `session/<node>`.
 
 Rules:
-S1  Every new session has a new incarnation, even without a reboot. The incarnation is durable
-    before the session is written.
-S2  A loss names the session that it ends, so it never ends the next session (I-l).
-S3  Until its view shows its own session, a node neither claims jobs nor calls its job supervisor.
-S4  The node's description of itself is written alongside its session (`node_state.describe`).
+- Every new session has a new incarnation, even without a reboot. The incarnation is durable before
+  the session is written.
+- A loss names the session that it ends, so it never ends the next session.
+- Until its view shows its own session, a node neither claims jobs nor calls its job supervisor.
+- The node's description of itself is written alongside its session (`node_state.describe`).
 
 A node may leave while its claim is in flight. A claim that is ordered before `left` becomes a lost
 attempt, and a claim that is ordered after it fails its session check.

@@ -1,9 +1,9 @@
 """Execute commands in (timestamp, id) order, up to the stable timestamp (Tempo paper, §3.3).
 
 Rules:
-O1  A command is executed once its timestamp is stable, so that no unknown command can precede it.
-O2  Ties are broken by id. So no command above the stable timestamp runs, even if it seems next.
-O3  A reconfiguration is the last command of its epoch: no later command is executed.
+- A command is executed once its timestamp is stable, so that no unknown command can precede it.
+- Ties are broken by id. So no command above the stable timestamp runs, even if it seems next.
+- A reconfiguration is the last command of its epoch: no later command is executed.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class ApplyOrder:
         return self.stable() >= ts and (not self.ready or self.ready[0][0] > ts)
 
     def run(self) -> Iterator[Execution]:
-        """Execute what is stable, up to a reconfiguration (O3)."""
+        """Execute the stable commands, up to a reconfiguration, which ends the epoch."""
         if not self.ready:
             return
         stable, known = self.stable(), self._replica.known

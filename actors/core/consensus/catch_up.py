@@ -1,12 +1,12 @@
 """Catch-up: a lagging node fetches the commands that others have executed, or a snapshot.
 
 Rules:
-W1  A replica's executed commands are a prefix of the final order, so copying them is always safe.
-W2  A learner long-polls a voter, one request at a time, so it hears of new commands at once.
-W3  A voter fetches only when it is stuck: it has executed nothing for a while, but another has. It
-    asks the node that last responded, and needs a snapshot only if no node has the commands.
-W4  Commands are kept until they are durable in the on-disk state of every member and every recently
-    heard learner. A node that lags beyond the bounds of `ExecutedCommands` takes a snapshot.
+- A replica's executed commands are a prefix of the final order, so copying them is always safe.
+- A learner long-polls a voter, one request at a time, so it hears of new commands at once.
+- A voter fetches only when it is stuck: it has executed nothing for a while, but another has. It
+  asks the node that last responded, and needs a snapshot only if no node has the commands.
+- Commands are kept until they are durable in the on-disk state of every member and every recently
+  heard learner. A node that lags beyond the bounds of `ExecutedCommands` takes a snapshot.
 """
 
 from __future__ import annotations
@@ -92,7 +92,7 @@ class CatchUp:
         return [n for n, place in self.places.items() if place.executed > self._executed.index]
 
     def kept_from(self, members: Iterable[str], me: str, imaged: int, now_ms: int) -> int:
-        """Return up to which index commands may go (W4)."""
+        """Return the index up to which no member or recent learner still needs the commands."""
         upto = imaged
         for node in members:
             if node != me:
@@ -112,7 +112,7 @@ class CatchUp:
     # -- answering
 
     def on_fetch(self, sender: str, message: Fetch) -> None:
-        """Keep a question until it can be answered (W2)."""
+        """Hold a request until there are new commands, so its sender hears of them at once."""
         self._parked[sender] = message.index
 
     def answers(self) -> list[tuple[str, Fetched]]:
@@ -149,7 +149,7 @@ class CatchUp:
         return self._ask(ahead, now_ms, _ASK_AGAIN_MS)
 
     def _ask_as_learner(self, voters: list[str], now_ms: int) -> tuple[str, Fetch] | None:
-        """Have one question under way, at a voter that seems alive (W2)."""
+        """Keep one request in flight, to a voter that seems alive."""
         is_waiting = self._asked[2] in voters
         return self._ask(voters, now_ms, _LEARNER_ASKS_MS if is_waiting else _ASK_AGAIN_MS)
 

@@ -1,14 +1,14 @@
 """The sequence of epochs: run the current epoch's group, and move from one epoch to the next.
 
 Rules:
-E1  An epoch ends when a reconfiguration is executed, at the same command on every node. Later
-    commands are void and are ordered again in the next epoch. The store's session tables ensure
-    that they apply exactly once.
-E2  Before this replica sends anything in a new epoch, the epoch's record is durable, and follows
-    the records of all commands executed before it.
-E3  A node that hears of a later epoch first catches up on the commands that lead to that epoch. It
-    never votes before it has done so.
-E4  A new voter was either a learner first or a founding member of the cluster.
+- An epoch ends when a reconfiguration is executed, at the same command on every node. Later
+  commands are void and are ordered again in the next epoch. The store's session tables ensure that
+  they apply exactly once.
+- Before this replica sends anything in a new epoch, the epoch's record is durable, and follows the
+  records of all commands executed before it.
+- A node that hears of a later epoch first catches up on the commands that lead to that epoch. It
+  never votes before it has done so.
+- A new voter was either a learner first or a founding member of the cluster.
 
 The first replica to end an epoch still sends its remaining messages for that epoch. With two
 members, the other member couldn't learn the decision in any other way.
@@ -191,7 +191,7 @@ class Chain:
     # -- epochs
 
     def _begin(self, epoch: Epoch) -> None:
-        """Seal the present epoch and begin the next (E1, E2)."""
+        """Seal the present epoch and begin the next."""
         self._farewell += self._packets()  # the others wait for the decision that ends it
         old = self._group
         events, reads = old.unanswered(), old.unread()

@@ -1,12 +1,12 @@
 """Retain executed commands for replicas that lag, or that ask for a command's outcome.
 
 Rules:
-H1  Indexes have no gaps, even across epochs. The retained commands are contiguous up to `index`.
-H2  A command may be dropped once it is durable in every member's on-disk state. Above
-    `RETAINED_BYTES`, commands that only silent nodes lack are dropped too. Above
-    `RETAINED_LIVE_BYTES`, the oldest are dropped regardless. A node that lags further needs a
-    snapshot. While receiving it, the node doesn't count as silent, so later commands are kept.
-H3  The log keeps the records of retained commands, so they survive a restart.
+- Indexes have no gaps, even across epochs. The retained commands are contiguous up to `index`.
+- A command may be dropped once it is durable in every member's on-disk state. Above
+  `RETAINED_BYTES`, commands that only silent nodes lack are dropped too. Above
+  `RETAINED_LIVE_BYTES`, the oldest are dropped regardless. A node that lags further needs a
+  snapshot. While receiving it, the node doesn't count as silent, so later commands are kept.
+- The log keeps the records of retained commands, so they survive a restart.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class ExecutedCommands:
         return self._lowest[0][1] if self._lowest else None
 
     def add(self, command: ExecutedCommand, record: int | None) -> int:
-        """Note an execution; return its index. Asserts the order within an epoch (I5).
+        """Note an execution; return its index. Asserts the order within an epoch.
 
         `record` is the first of the log that has its bytes; None: the log need not keep them.
         """
@@ -110,7 +110,7 @@ class ExecutedCommands:
         self._lowest.clear()  # a restart has again only what is of the present epoch
 
     def drop(self, upto: int, lacked_from: int | None = None) -> None:
-        """Drop commands at or below `upto`, or over the bounds (H2).
+        """Drop commands at or below `upto`, or over the bounds.
 
         `lacked_from` is the first index that a node lacks which was heard of just now.
         """

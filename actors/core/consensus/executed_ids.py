@@ -32,7 +32,7 @@ class ExecutedIds:
         return place >= 0 and low <= number <= high
 
     def add(self, id_: CommandId) -> None:
-        """Note an execution. Asserts that it is the first (I11)."""
+        """Note an execution. Asserts that it is the first."""
         replica, incarnation, number = id_
         pairs = self._of.setdefault((replica, incarnation), [])
         if pairs and pairs[-1][1] + 1 == number:  # nearly always: they come in order

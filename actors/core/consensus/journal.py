@@ -1,10 +1,10 @@
 """Write-ahead logging: queue records for the log, and hold back effects until they are durable.
 
 Rules:
-J1  Group commit: one group of records is synced at a time, and new records form the next group.
-J2  Held effects are released in order, each once all records appended before it are durable.
-J3  A lazy record triggers no fsync of its own: it is written with the next group.
-J4  A group rejected with nothing written (a full disk) is retried, unless its owner withdraws it.
+- Group commit: one group of records is synced at a time, and new records form the next group.
+- Held effects are released in order, each once all records appended before it are durable.
+- A lazy record triggers no fsync of its own: it is written with the next group.
+- A group rejected with nothing written (a full disk) is retried, unless its owner withdraws it.
 """
 
 from __future__ import annotations
@@ -84,14 +84,14 @@ class Journal:
     def synced(self, index: int) -> None:
         """Record that a group is durable, and do what waited for it."""
         assert self._flight, "synced without a group on its way"
-        assert index == self._flight[-1].index, "J1: one group at a time, dense"
+        assert index == self._flight[-1].index, "one group at a time, dense"
         self._flight = ()
         self.durable = index
         while self._held and self._held[0][0] <= index:
             self._held.popleft()[1]()
 
     def refused(self, now_ms: int) -> None:
-        """Record that the group was not written: it is handed over again after a while (J4)."""
+        """Record that the group was not written: it is handed over again after a while."""
         self._refused_ms = now_ms
 
     def again(self, now_ms: int) -> tuple[LogEntry, ...]:

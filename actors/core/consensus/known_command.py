@@ -1,10 +1,10 @@
 """A replica's state for one command that it has not executed yet.
 
 Rules:
-K1  Three timestamps are kept apart: this replica's proposal, the timestamp accepted at a ballot,
-    and the final timestamp.
-K2  Two ballots are kept apart: the highest joined, and the ballot at which a value was accepted.
-K3  The members of a command's fast quorum are fixed when the command is submitted.
+- Three timestamps are kept apart: this replica's proposal, the timestamp accepted at a ballot, and
+  the final timestamp.
+- Two ballots are kept apart: the highest joined, and the ballot at which a value was accepted.
+- The members of a command's fast quorum are fixed when the command is submitted.
 """
 
 from __future__ import annotations

@@ -1,12 +1,12 @@
 """A replica's logical clock, which issues timestamps to commands (attached) or skips (detached).
 
 Rules:
-C1  A timestamp is issued only once. Each timestamp up to `clock` is either detached or attached to
-    exactly one command. That never changes (I2), even across restarts (I13).
-C2  The clock never exceeds its reservation, which is durable before the timestamps that it covers
-    are announced. So skipping costs no fsync, and a restart resumes at the reservation.
-C3  Only durable promises are announced (I3): the announced clock stops below the first issued
-    timestamp whose record isn't durable yet.
+- A timestamp is issued only once. Each timestamp up to `clock` is either detached or attached to
+  exactly one command. That never changes, even across restarts.
+- The clock never exceeds its reservation, which is durable before the timestamps that it covers are
+  announced. So skipping costs no fsync, and a restart resumes at the reservation.
+- Only durable promises are announced: the announced clock stops below the first issued timestamp
+  whose record isn't durable yet.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ class PromiseClock:
 
     @property
     def stated(self) -> int:
-        """The clock as far as others may be told (C3)."""
+        """The clock that may be announced. It stops below the first promise not yet durable."""
         stated = self.clock
         if stated > self._reserved:
             stated = self._reserved

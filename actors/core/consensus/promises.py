@@ -1,10 +1,10 @@
 """Track the promises of all replicas, and derive the stable timestamp from them.
 
 Rules:
-P1  A statement (`clock` and `attached` together) is cumulative, so a newer one replaces the older.
-P2  A replica's frontier ends below its first attached timestamp whose command isn't committed here.
-P3  A timestamp is stable once the frontiers of a stability quorum have reached it. Any unknown
-    command must then get a larger timestamp (Tempo paper, §4, Theorem 1).
+- A statement (`clock` and `attached` together) is cumulative, so a newer one replaces the older.
+- A replica's frontier ends below its first attached timestamp whose command isn't committed here.
+- A timestamp is stable once the frontiers of a stability quorum have reached it. Any unknown
+  command must then get a larger timestamp (Tempo paper, §4, Theorem 1).
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class Promises:
         self._stable: int | None = None  # None: look again
 
     def learn(self, replica: int, clock: int, attached: tuple[Attached, ...]) -> None:
-        """Take a statement, unless a newer one is known (P1)."""
+        """Take a statement, unless a newer one is known, which includes it."""
         if clock < self._clocks[replica]:
             return
         frontier = self._frontiers[replica]  # what is below is committed, and no news
@@ -45,7 +45,7 @@ class Promises:
         self._stable = None
 
     def frontier(self, replica: int, is_committed: Callable[[CommandId], bool]) -> int:
-        """Return how far a replica's promises count here (P2)."""
+        """Return a replica's clock, cut off below its first command not committed here."""
         waiting, clock = self._attached[replica], self._clocks[replica]
         while waiting and is_committed(waiting[-1][1]):
             waiting.pop()
@@ -55,7 +55,7 @@ class Promises:
         return clock
 
     def stable(self, is_committed: Callable[[CommandId], bool]) -> int:
-        """Return the highest stable timestamp (P3)."""
+        """Return the highest timestamp that a stability quorum's frontiers have reached."""
         if self._stable is None:
             frontiers = sorted([self.frontier(replica, is_committed) for replica in self._clocks])
             self._stable = frontiers[self._place]

@@ -1,11 +1,11 @@
 """The quorum sizes of an epoch, derived from `quorum_size` = f + 1 (Tempo, EuroSys 2021, §3).
 
 Invariants:
-Q1  Every final timestamp is at least as high as the proposals of a majority, which intersects every
-    stability set: fast >= n/2 + f and fast + stability > n.
-Q2  A recovery set of n - f shares enough members with every fast quorum to learn its decision.
-Q3  A fast quorum is a majority, so an acknowledged write is on a majority of disks, even if n = 2.
-Q4  An odd n with f = 0 breaks Q1, so f >= 1 with three or more members.
+- Every final timestamp is at least as high as the proposals of a majority, which intersects every
+  stability set: fast >= n/2 + f and fast + stability > n.
+- A recovery set of n - f shares enough members with every fast quorum to learn its decision.
+- A fast quorum is a majority, so an acknowledged write is on a majority of disks, even if n = 2.
+- An odd n with f = 0 breaks the first invariant, so f >= 1 with three or more members.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """Linearizable reads from the clocks of a quorum, without a log entry or an fsync.
 
 Rules:
-L1  A command that finished before a read began was stable, so a majority's clocks had reached its
-    timestamp. The highest clock in any majority is therefore at least that timestamp.
-L2  The read is served once this node has executed all commands up to that clock. The other replicas
-    are asked to skip to it, so that it becomes stable even if nothing is written.
-L3  Reads that arrive during a round share the next round.
+- A command that finished before a read began was stable, so a majority's clocks had reached its
+  timestamp. The highest clock in any majority is therefore at least that timestamp.
+- The read is served once this node has executed all commands up to that clock. The other replicas
+  are asked to skip to it, so that it becomes stable even if nothing is written.
+- Reads that arrive during a round share the next round.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class Reads:
         return not (self._waiting or self._asking or self._settling)
 
     def add(self, ticket: int) -> None:
-        """Begin a read, or let it wait for the next round (L3)."""
+        """Begin a read, or let it wait for the next round."""
         self._waiting.append(ticket)
         if self._clocks is None:
             self._begin()
@@ -84,7 +84,7 @@ class Reads:
         r.journal.behind(partial(r.owe, sender))
 
     def ready(self) -> list[int]:
-        """Return the tickets that may be served now (L2)."""
+        """Return the tickets of the reads up to whose clock this node has executed."""
         done: list[int] = []
         while self._settling and self._order.shows(self._settling[0][0]):
             done += self._settling.pop(0)[1]

@@ -1,14 +1,14 @@
 """Command recovery: decide a command when its coordinator fails to (Tempo paper, §3.4).
 
 Rules:
-V1  Each ballot belongs to one replica, and a replica only ever joins higher ballots (I7). After
-    joining a ballot, it no longer responds to the command's proposal.
-V2  The value accepted at the highest ballot is proposed again. If there is none, the fast path can
-    have decided only if no response came from the coordinator or from a fast quorum member that
-    joined without a proposal.
-V3  A restarted coordinator may have decided its command and forgotten it (`is_amnesiac`). It
-    responds to no recovery of that command, not even its own, until it has accepted a value. If
-    anything was decided, it was that value.
+- Each ballot belongs to one replica, and a replica only ever joins higher ballots. After joining a
+  ballot, it no longer responds to the command's proposal.
+- The value accepted at the highest ballot is proposed again. If there is none, the fast path can
+  have decided only if no response came from the coordinator or from a fast quorum member that
+  joined without a proposal.
+- A restarted coordinator may have decided its command and forgotten it (`is_amnesiac`). It responds
+  to no recovery of that command, not even its own, until it has accepted a value. If anything was
+  decided, it was that value.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ def next_ballot(me: int, n: int, above: int) -> int:
 
 
 def choose_timestamp(answers: Mapping[int, RecoverAck], quorum: Quorum, coordinator: int) -> int:
-    """Return the timestamp to propose, from the answers of a recovery quorum (V2).
+    """Return the timestamp to propose, from the answers of a recovery quorum.
 
     1. If any replica has accepted a timestamp, pick the timestamp accepted at the highest ballot.
     2. Otherwise, if the coordinator responded, or a member of the fast quorum made its proposal

@@ -1,10 +1,10 @@
 """Replay the log after a restart, to rebuild the group and bring the state up to date.
 
 Rules:
-X1  Commands are applied in index order, except those that the on-disk state already contains.
-X2  Records from an epoch before that of the on-disk state are ignored.
-X3  Logged commands that the on-disk state already contains are still retained for lagging nodes.
-X4  Every timestamp up to the clock's last reservation counts as issued or skipped (I13).
+- Commands are applied in index order, except those that the on-disk state already contains.
+- Records from an epoch before that of the on-disk state are ignored.
+- Logged commands that the on-disk state already contains are still retained for lagging nodes.
+- Every timestamp up to the clock's last reservation counts as issued or skipped.
 """
 
 from __future__ import annotations
@@ -84,7 +84,8 @@ class Recovery:
 
     def replay(self, entry: LogEntry) -> tuple[Apply, ...]:
         """Take a record; return what is to be applied to the state. Raises Corrupt."""
-        if entry.kind == BATCH:  # X2: of a time before the image's when others vote by now
+        # If other nodes vote by now, a solo batch is older than the on-disk state.
+        if entry.kind == BATCH:
             return (self._batch(entry),) if self.epoch.nodes == (self._node,) else ()
         decoder = RECORDS.get(entry.kind)
         if decoder is None:
@@ -123,7 +124,7 @@ class Recovery:
         return Apply(index, decoded.txns, (0,) * len(decoded.txns), epoch)
 
     def _begin(self, epoch: Epoch) -> None:
-        """A later epoch begins, behind all that was executed in the one before (E2)."""
+        """A later epoch begins, behind all that was executed in the one before."""
         if epoch == self.epoch or epoch.number < self.epoch.number:
             return
         if epoch.start != self._executed.index:
@@ -179,7 +180,7 @@ class Recovery:
         return (self._apply(command, None if is_alone else first),)
 
     def _remember(self, place: int, record: Executed) -> None:
-        """Keep what the image holds already, as long as it is a run (X3)."""
+        """Retain consecutive commands that the on-disk state already has, for lagging nodes."""
         payload, first = record.command, place
         if not payload:
             payload, first = self._bytes.pop(record.id, (b"", 0))

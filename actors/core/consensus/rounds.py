@@ -1,19 +1,19 @@
 """Take a command from proposal to decision, on the fast or the slow path (Tempo paper, §3.2).
 
 Rules:
-F1  A member proposes at least the coordinator's timestamp, and the highest proposal is final. It is
-    decided at once if at least f members proposed it. Otherwise it takes a round of accepts at the
-    coordinator's own ballot.
-F2  A replica that has joined a ballot no longer acknowledges or counts proposals.
-F3  A decision is durable before any node sees it, including this one. (Without durable decisions it
-    is visible at once, and a restarted coordinator must stay silent on commands that it may have
-    decided.)
-F4  A value accepted at a ballot replaces only a value from a lower ballot (I7).
-F5  A coordinator has one proposal in flight at a time. Transactions submitted meanwhile form the
-    next command, which shares the decision's fsync and packets. An unanswered proposal delays the
-    next command by at most `_COMPANY_MS`.
+- A member proposes at least the coordinator's timestamp, and the highest proposal is final. It is
+  decided at once if at least f members proposed it. Otherwise it takes a round of accepts at the
+  coordinator's own ballot.
+- A replica that has joined a ballot no longer acknowledges or counts proposals.
+- A decision is durable before any node sees it, including this one. (Without durable decisions it
+  is visible at once, and a restarted coordinator must stay silent on commands that it may have
+  decided.)
+- A value accepted at a ballot replaces only a value from a lower ballot.
+- A coordinator has one proposal in flight at a time. Transactions submitted meanwhile form the next
+  command, which shares the decision's fsync and packets. An unanswered proposal delays the next
+  command by at most `_COMPANY_MS`.
 
-Proposing whenever the log is free would make smaller commands and cost more CPU time than F5.
+Proposing whenever the log is free would make smaller commands and cost more CPU time.
 Waiting for a fixed time or batch size would slow down a single writer.
 
 A replica that has left a proposal unanswered is chosen last for fast quorums, until it responds or
@@ -90,7 +90,7 @@ class Rounds:
 
     @property
     def is_asking(self) -> bool:
-        """Whether the newest proposal will soon have its answers (F5)."""
+        """Whether the newest proposal will be answered soon, so new transactions wait for it."""
         newest = self._newest
         if newest is None or newest.acks is None:
             return False
@@ -130,11 +130,11 @@ class Rounds:
             self._conclude(command, [command.acks[j] for j in command.quorum])
 
     def _counts(self, command: KnownCommand) -> bool:
-        """F2: no acknowledgement counts once a ballot was joined."""
+        """No acknowledgement counts once this replica has joined a ballot."""
         return command.phase is Phase.PROPOSED and command.ballot == 0
 
     def _conclude(self, command: KnownCommand, proposals: list[int]) -> None:
-        """F1: the highest proposal wins, at once if enough members made it."""
+        """The highest proposal wins, at once if enough members made it."""
         r = self._replica
         ts = self._highest(proposals)
         command.acks = None
@@ -180,7 +180,7 @@ class Rounds:
         return self._replica.quorums.slow
 
     def decide(self, command: KnownCommand, ts: int) -> None:
-        """Make a decision durable, then known (F3)."""
+        """Make a decision durable before any node sees it."""
         if command.is_deciding or command.is_committed:
             return
         command.is_deciding = True
@@ -203,7 +203,7 @@ class Rounds:
         """Return whether a restarted coordinator may have decided before, and not remember it.
 
         A ballot says nothing: a process between may have led a recovery without its own answer.
-        What counts is how the process decided that proposed it (F3).
+        What counts is how the process decided that proposed it.
         """
         return command.seen_at_once and command.phase is Phase.PROPOSED
 
@@ -217,7 +217,7 @@ class Rounds:
             r.command(message.id).take_payload(message.command, message.quorum)
 
     def on_propose(self, sender: int, message: Propose) -> None:
-        """Propose a timestamp for another's command, at least its own (F1)."""
+        """Propose a timestamp for another's command, at least its own."""
         r = self._replica
         self._heard(sender, message.id)
         if r.helped(sender, message.id):
@@ -229,7 +229,8 @@ class Rounds:
             r.propose(command, self._lowest(message.ts))
             r.record(PROPOSE, command, issued=True)
         elif not self._counts(command):
-            return  # F2: a ballot was joined
+            # A recovery has taken the command over.
+            return
         r.tell_durably(sender, ProposeAck(command.id, command.proposal))
 
     def _may_propose(self, command: KnownCommand) -> bool:
@@ -239,7 +240,7 @@ class Rounds:
         return ts
 
     def on_accept(self, sender: int, message: Accept) -> None:
-        """Accept a timestamp, unless a higher ballot was joined (F4)."""
+        """Accept a timestamp, unless a higher ballot was joined."""
         r = self._replica
         if r.helped(sender, message.id):
             return
@@ -264,7 +265,7 @@ class Rounds:
         self.learn(command, message.ts)
 
     def learn(self, command: KnownCommand, ts: int) -> None:
-        """Note the final timestamp of a command (I1: there is only one)."""
+        """Note the final timestamp of a command, of which there is only one."""
         if command.is_committed:
             assert command.ts == ts, f"I1: {command.id} at {command.ts} and at {ts}"
             return

@@ -1,11 +1,11 @@
 """Order transactions on a single node: append, fsync, then apply.
 
 Invariants:
-G1  A batch is applied, and its tickets are answered, only after its record is durable.
-G2  At most one record is being synced. Transactions submitted meanwhile form the next batch, so a
-    slow disk leads to larger batches rather than a longer queue of fsyncs (group commit).
-G3  Indexes have no gaps. If a record is rejected with nothing written, its index is reused.
-G4  Every ticket is answered exactly once: when its batch is applied, or with an error.
+- A batch is applied, and its tickets are answered, only after its record is durable.
+- At most one record is being synced. Transactions submitted meanwhile form the next batch, so a
+  slow disk leads to larger batches rather than a longer queue of fsyncs (group commit).
+- Indexes have no gaps. If a record is rejected with nothing written, its index is reused.
+- Every ticket is answered exactly once: when its batch is applied, or with an error.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ class Solo:
         """What is held for the record says the rest."""
 
     def not_synced(self) -> list[Submit | Reconfigure]:
-        """The disk is full: nothing of what waits was ordered (G3)."""
+        """The disk is full, so none of the waiting transactions was ordered."""
         waiting = self._flight.events() if self._flight is not None else []
         if self._flight is not None:
             self._flight = None
@@ -67,7 +67,7 @@ class Solo:
     # -- what follows
 
     def run(self) -> list[Apply]:
-        """Apply what is durable, and have the next batch made so (G2)."""
+        """Apply the durable batch, and write all that arrived meanwhile as the next batch."""
         applies: list[Apply] = []
         while self._durable:
             batch = self._durable.popleft()
@@ -84,7 +84,7 @@ class Solo:
         return applies
 
     def _record(self, command: bytes) -> bytes:
-        """Return what says where a command is in the order, which outlasts this epoch (X1)."""
+        """Return what says where a command is in the order, which outlasts this epoch."""
         index = self._executed.index + 1
         return encode_record(Executed(self._epoch.number, index, index, (1, 0, index), command))
 

@@ -1,10 +1,10 @@
 """Build the promise statements that this replica sends to each of the other replicas.
 
 Rules:
-S1  An attached timestamp is included until the receiver has executed its command. If it were
-    omitted earlier, the receiver would take it for detached and skip the command.
-S2  `floor` is the index up to which commands may be omitted. A receiver that has executed fewer
-    commands ignores the statement and catches up first.
+- An attached timestamp is included until the receiver has executed its command. If it were omitted
+  earlier, the receiver would take it for detached and skip the command.
+- `floor` is the index up to which commands may be omitted. A receiver that has executed fewer
+  commands ignores the statement and catches up first.
 """
 
 from __future__ import annotations

@@ -1,13 +1,13 @@
 """Timer-driven work: retransmit unanswered messages, and start recoveries with backoff.
 
 Rules:
-U1  Progress never depends on one message: unanswered requests are resent at growing intervals.
-U2  The failure detector's leader starts a recovery when a command stays undecided for too long, or
-    sooner if its coordinator is suspected. Each retry waits twice as long, and each replica waits
-    slightly longer than the previous one, so that duelling recoveries separate. The others start a
-    recovery much later, because a leader with a full or hung disk is alive but can't decide.
-U3  A coordinator whose fast quorum has lost a member recovers its own command at once, because the
-    quorum's members can't be changed.
+- Progress never depends on one message: unanswered requests are resent at growing intervals.
+- The failure detector's leader starts a recovery when a command stays undecided for too long, or
+  sooner if its coordinator is suspected. Each retry waits twice as long, and each replica waits
+  slightly longer than the previous one, so that duelling recoveries separate. The others start a
+  recovery much later, because a leader with a full or hung disk is alive but can't decide.
+- A coordinator whose fast quorum has lost a member recovers its own command at once, because the
+  quorum's members can't be changed.
 """
 
 from __future__ import annotations
@@ -117,7 +117,8 @@ class Upkeep:
         if command.command is None:
             return False
         coordinator = command.id[0]
-        if command.acks is not None:  # U3; else its own rounds are going on
+        # A fast quorum can't be changed, so its coordinator recovers once it has lost a member.
+        if command.acks is not None:
             lost = [j for j in command.quorum if j not in r.alive and j not in command.acks]
             return bool(lost) or self._age_ms(command) >= self._patience_ms(command)
         patience_ms = self._patience_ms(command)
@@ -131,7 +132,7 @@ class Upkeep:
         return self._replica.now_ms - command.born_ms
 
     def _patience_ms(self, command: KnownCommand) -> int:
-        """U2: twice as long each time, and a little apart from each other."""
+        """Double with each retry, and differ by replica, so that duelling recoveries separate."""
         r = self._replica
         base = _RECOVER_MS << min(command.tries, _MOST_DOUBLINGS)
         return base + base * r.me // (2 * r.quorums.n)

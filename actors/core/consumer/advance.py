@@ -3,19 +3,19 @@
 A span is a range of unprocessed offsets in the cursor, with the job that processes them, if any.
 
 Rules of this file:
-V1  The transaction that creates a job and its span checks `at(cursor)`. So a record has one job at
-    a time, whichever node decides.
-V2  A span is removed only when its job has succeeded or committed it, when its record has become a
-    dead letter or is skipped by policy, or when its records no longer exist. A job that no longer
-    exists counts as having processed nothing.
-V3  Jobs are created for the first records that have no job, at most `concurrency` at a time.
-V4  If a job fails, is cancelled or expires, its records go to jobs of half its size, which get one
-    attempt. A record is given up only after it has failed all attempts in a batch of its own.
-V5  A record whose chain of causes is a loop is given up without a job. All records of a batch have
-    passed the trigger equally often, so that no record lengthens another's chain.
-V6  An event reports records that retention removed before they were processed.
-V7  Damage pauses a partition only once all earlier records are processed. The cursor is then at the
-    damage, so skipping the damage passes no good record.
+- The transaction that creates a job and its span checks `at(cursor)`. So a record has one job at a
+  time, whichever node decides.
+- A span is removed only when its job has succeeded or committed it, when its record has become a
+  dead letter or is skipped by policy, or when its records no longer exist. A job that no longer
+  exists counts as having processed nothing.
+- Jobs are created for the first records that have no job, at most `concurrency` at a time.
+- If a job fails, is cancelled or expires, its records go to jobs of half its size, which get one
+  attempt. A record is given up only after it has failed all attempts in a batch of its own.
+- A record whose chain of causes is a loop is given up without a job. All records of a batch have
+  passed the trigger equally often, so that no record lengthens another's chain.
+- An event reports records that retention removed before they were processed.
+- Damage pauses a partition only once all earlier records are processed. The cursor is then at the
+  damage, so skipping the damage passes no good record.
 """
 
 from __future__ import annotations
@@ -115,7 +115,7 @@ class _Draft:
     # -- jobs that have ended
 
     def settle(self, span: Span) -> None:
-        """Pass the records of a job that has ended, or leave them to other jobs (V2, V4)."""
+        """Pass the records of a job that has ended, or leave them to other jobs."""
         if not span.job:
             return
         entry = self._view.get(keys.job(span.job))
@@ -168,7 +168,7 @@ class _Draft:
     # -- the next job
 
     def take_next(self, source: StreamSource, new_id: Callable[[], str]) -> None:
-        """Make a job for the first records without one, or say what it waits for (V3)."""
+        """Make a job for the first records without one, or say what it waits for."""
         waiting = next((span for span in self._spans if not span.job), None)
         span = waiting or Span(self._end, self._consumer.until, source.batch_size)
         if span.offset >= span.end:
@@ -241,7 +241,7 @@ class _Draft:
         return -1 if is_too_long else behind.via.count(self._consumer.trigger_key)
 
     def _cause(self, records: Sequence[Seen]) -> Cause | Refused:
-        """Return the cause of a batch's job, behind the longest chain of its records (V5)."""
+        """Return the cause of a batch's job, behind the longest chain of its records."""
         consumer = self._consumer
         deepest = max(records, key=lambda record: record.cause.depth if record.cause else -1)
         offsets = f"{records[0].offset}-{records[-1].offset}"
@@ -302,7 +302,7 @@ class _Draft:
         self._events.append(EventDraft(f"jobd:stream:{word}", subject, about | data, cause=cause))
 
     def txn(self) -> Txn | None:
-        """Return the step's transaction, None if it changes nothing (V1)."""
+        """Return the transaction, or None. It checks the cursor, so no record gets two jobs."""
         if not self._has_changed:
             return None
         consumer, job = self._consumer, self._job or Txn((), ())

@@ -1,12 +1,12 @@
 """Dead letters: records that a group could not process, kept in a separate topic.
 
 Rules of this file:
-D1  The cursor passes a record only after it is copied, under an id made of its group, partition and
-    offset. A repeated copy is recognised as long as the first copy is kept. The id changes when the
-    group is reset or recreated, because the first copy may have been redriven by then.
-D2  A redrive copies nothing. The group gets a cursor in its dead-letter topic and may read up to
-    that topic's current end. So other groups see no record twice, repeating a redrive adds nothing,
-    and a record that fails again becomes a new dead letter after that end.
+- The cursor passes a record only after it is copied, under an id made of its group, partition and
+  offset. A repeated copy is recognised as long as the first copy is kept. The id changes when the
+  group is reset or recreated, because the first copy may have been redriven by then.
+- A redrive copies nothing. The group gets a cursor in its dead-letter topic and may read up to that
+  topic's current end. So other groups see no record twice, repeating a redrive adds nothing, and a
+  record that fails again becomes a new dead letter after that end.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ class Failure(NamedTuple):
 
 
 def dead_letter(consumer: Consumer, failure: Failure, record: Record, into: Topic) -> Produce:
-    """Return the request that copies a record (D1). One that was redriven keeps its origin."""
+    """Return the request that copies a record. One that was redriven keeps its origin."""
     told = {
         "topic": consumer.topic_name,
         "partition": consumer.partition,
@@ -92,7 +92,7 @@ def redriven_source(view: View, topic_name: str, group: str) -> StreamSource:
 def redrive(
     view: View, source: StreamSource, topic: Topic, bounds: Mapping[int, Described], now_ms: int
 ) -> Txn | None:
-    """Return the transaction that has a group read its dead letters up to their ends (D2).
+    """Return the transaction that has a group read its dead letters up to their ends.
 
     None when it may already. Raises Conflict, NotFound, Busy.
     """

@@ -1,9 +1,9 @@
 """Create the consumer group of a stream trigger.
 
 Rules of this file:
-N1  If the topic exists, the transaction that defines the trigger creates the group at its start
-    position. A topic that is created later, or recreated, is read from its beginning.
-N2  A group outlives its trigger, and the group's next trigger continues from its cursors.
+- If the topic exists, the transaction that defines the trigger creates the group at its start
+  position. A topic that is created later, or recreated, is read from its beginning.
+- A group outlives its trigger, and the group's next trigger continues from its cursors.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def check_group(view: View, topic_name: str, name: str) -> bool:
 
 
 def with_group(view: View, txn: Txn, source: StreamSource | None, starts: Starts | None) -> Txn:
-    """Return a trigger's definition with what makes its group (N1). Raises Conflict, Busy."""
+    """Return a trigger's definition with the creation of its group. Raises Conflict, Busy."""
     if source is None or check_group(view, source.topic, source.group) or starts is None:
         return txn
     topic, offsets = starts
@@ -56,7 +56,7 @@ def with_group(view: View, txn: Txn, source: StreamSource | None, starts: Starts
 
 
 def late_group(view: View, claim_key: str, now_ms: int) -> Txn | None:
-    """Return what makes a trigger's group in a topic that came later (N1). Raises Busy."""
+    """Return the creation of a trigger's group in a topic that came later. Raises Busy."""
     _, topic_name, name = claim_key.split("/")
     claim, topic = view.get(claim_key), view.get(keys.topic(topic_name))
     if claim is None or topic is None or view.get(keys.group(topic.record.id, name)) is not None:

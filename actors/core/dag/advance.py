@@ -3,29 +3,28 @@
 A member is the execution of a mapped step for one item. "Open" means not yet finished.
 
 Rules of this file:
-V1  Every transaction checks `at(run)`, so a stop from any node wins over a decision made without
-    it.
-V2  Finished steps are recorded first, and the steps that they make ready start in the same
-    transaction. So only one commit lies between the end of a job and the job that follows it.
-V3  A run finishes when none of its steps is open, and never changes afterwards.
-V4  A stop cancels the steps that have not started and asks the running steps to stop. The steps of
-    `finally` still run, unless a second stop cancels them too.
-V5  A transaction is bounded by `ADVANCE_OPS`, `ADVANCE_BYTES` and `ADVANCE_STEPS`. The next
-    transaction picks up the remaining work.
-V6  Finishing a map checks `absent(next member)`, and creating a member checks `at(map)`. So no
-    member is created that the end of its map has not seen.
+- Every transaction checks `at(run)`, so a stop from any node wins over a decision made without it.
+- Finished steps are recorded first, and the steps that they make ready start in the same
+  transaction. So only one commit lies between the end of a job and the job that follows it.
+- A run finishes when none of its steps is open, and never changes afterwards.
+- A stop cancels the steps that have not started and asks the running steps to stop. The steps of
+  `finally` still run, unless a second stop cancels them too.
+- A transaction is bounded by `ADVANCE_OPS`, `ADVANCE_BYTES` and `ADVANCE_STEPS`. The next
+  transaction picks up the remaining work.
+- Finishing a map checks `absent(next member)`, and creating a member checks `at(map)`. So no member
+  is created that the end of its map has not seen.
 
 The model checker in `tests/sim/pipelines` verifies these invariants:
-I1  A step or member has at most one job. It gets another sub-run only as its `retry` allows.
-I2  No step starts before its dependencies have finished, and `finally` waits for all other steps.
-I3  Each step has the outcome that the oracle predicts, unless someone stopped the run.
-I4  A terminal record never changes.
-I5  After a stop, only the steps of `finally` start. After a second stop, nothing starts.
-I6  When a run has finished, so have all of its steps and jobs. The same holds for a map.
-I7  A run finishes if its jobs do.
-I8  At most `max` runs that share a concurrency limit are active, and every unit is released.
-I9  No transaction exceeds its bounds.
-I10 A step that consumes an output gets all of it, including the last items of a map.
+P1  A step or member has at most one job. It gets another sub-run only as its `retry` allows.
+P2  No step starts before its dependencies have finished, and `finally` waits for all other steps.
+P3  Each step has the outcome that the oracle predicts, unless someone stopped the run.
+P4  A terminal record never changes.
+P5  After a stop, only the steps of `finally` start. After a second stop, nothing starts.
+P6  When a run has finished, so have all of its steps and jobs. The same holds for a map.
+P7  A run finishes if its jobs do.
+P8  At most `max` runs that share a concurrency limit are active, and every unit is released.
+P9  No transaction exceeds its bounds.
+P10 A step that consumes an output gets all of it, including the last items of a map.
 """
 
 from __future__ import annotations
@@ -107,7 +106,7 @@ def _is_stopped(draft: Draft, name: str) -> bool:
 
 
 def _take_ends(draft: Draft) -> None:
-    """Record the steps that have finished, and continue those with a map or a trigger (V2)."""
+    """Record the steps that have finished, and continue those with a map or a trigger."""
     for name, step in list(draft.steps.items()):
         if draft.is_full:
             return
@@ -141,7 +140,8 @@ def _take_members(draft: Draft, name: str, step: Step) -> None:
         grow(draft, name)
     over = end_of_map(draft, name, draft.steps[name], stopped=stopped)
     if over is not None:
-        draft.rest_on(name, census.made)  # V6: a member that was made meanwhile has yet to end
+        # A member that was created meanwhile has yet to end, so it must cause a conflict.
+        draft.rest_on(name, census.made)
         draft.put_step(name, over)
 
 
@@ -188,7 +188,7 @@ def _is_reused(draft: Draft, name: str) -> bool:
 
 
 def _end_open(draft: Draft) -> None:
-    """Stop the open steps of a stopped run (V4), as many as fit into the transaction."""
+    """Stop the open steps of a stopped run, as many as fit into the transaction."""
     for name, step in list(draft.steps.items()):
         if step.state in STEP_TERMINAL or not _is_stopped(draft, name):
             continue

@@ -1,11 +1,11 @@
 """Evict finished runs and their steps. `actors/core/retention` decides when.
 
 Rules of this file:
-E1  Like a job, a run is deleted under `at(run)` and in a closed bucket of ids (R11 in
-    `docs/internals/job-lifecycle.md`). Its steps are deleted first, so leftovers are always found.
-E2  A run is kept while an unfinished rerun reuses its steps (B6 in `trigger.py`). A sub-run is
-    kept as long as its parent run, which reads its outputs.
-E3  The jobs of a run are kept as long as the run.
+- Like a job, a run is deleted under `at(run)` and in a closed bucket of ids (see
+  `docs/internals/job-lifecycle.md`). Its steps are deleted first, so leftovers are always found.
+- A run is kept while an unfinished rerun reuses its steps (see `trigger.py`). A sub-run is kept as
+  long as its parent run, which reads its outputs.
+- The jobs of a run are kept as long as the run.
 """
 
 from __future__ import annotations

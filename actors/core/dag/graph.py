@@ -1,14 +1,13 @@
 """A pipeline's graph: the dependencies of each step, and the condition under which it starts.
 
 Rules of this file:
-G1  A step waits for every step that it names in `needs`, `depends`, `if`, `input_from`, `files`,
-    `map` or a template.
-G2  A step requires the steps that it names in `needs` and those whose output or artifacts it
-    uses, unless `depends` mentions them. A required step must succeed, be skipped, or be allowed
-    to fail.
-G3  `depends` is evaluated when all steps that it mentions have finished. If it is false or a
-    requirement is not met, the step is omitted. If `if` is false, the step is skipped.
-G4  The steps of `finally` start when all other steps have finished, and require none of those.
+- A step waits for every step that it names in `needs`, `depends`, `if`, `input_from`, `files`,
+  `map` or a template.
+- A step requires the steps that it names in `needs` and those whose output or artifacts it uses,
+  unless `depends` mentions them. A required step must succeed, be skipped, or be allowed to fail.
+- `depends` is evaluated when all steps that it mentions have finished. If it is false or a
+  requirement is not met, the step is omitted. If `if` is false, the step is skipped.
+- The steps of `finally` start when all other steps have finished, and require none of those.
 """
 
 from __future__ import annotations
@@ -79,7 +78,8 @@ def graph_of(spec: PipelineSpec) -> Graph:
     nodes = {step.name: _node(step) for step in spec.steps}
     main = {step.name for step in spec.steps if not step.is_final}
     for name, node in nodes.items():
-        if node.spec.is_final:  # G4: they begin when those have ended
+        # The steps of `finally` start when all other steps have finished.
+        if node.spec.is_final:
             requires = tuple(each for each in node.requires if each not in main)
             nodes[name] = node._replace(waits_for=node.waits_for - main, requires=requires)
     order = _in_order(nodes)

@@ -1,12 +1,12 @@
 """Enforce a pipeline's concurrency limit: at most `max` runs with the same key are active.
 
 Rules of this file:
-L1  A run takes a free slot i < `max` under `absent(runslot/<hash>/<i>)`, so two runs never take the
-    same slot.
-L2  The transaction that finishes a run releases its slot (`end.py`), so no slot leaks.
-L3  Each pipeline has its own keys, unless its limit is `shared`.
-L4  Within a run that holds a shared key, nested runs compete only with each other for that key.
-    Otherwise they would wait forever for the run that waits for them.
+- A run takes a free slot i < `max` under `absent(runslot/<hash>/<i>)`, so two runs never take the
+  same slot.
+- The transaction that finishes a run releases its slot (`end.py`), so no slot leaks.
+- Each pipeline has its own keys, unless its limit is `shared`.
+- Within a run that holds a shared key, nested runs compete only with each other for that key.
+  Otherwise they would wait forever for the run that waits for them.
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ def _of_inputs(view: View, limit: RunLimit, run: Run) -> str:
 
 
 def _shared_scope(view: View, run: Run, key: str) -> str:
-    """Return the scope of a shared key: the nearest enclosing run that holds it, if any (L4)."""
+    """Return the scope of a shared key: the nearest enclosing run that holds it, if any."""
     for outer in enclosing_runs(view, run):
         slot = view.get(outer.slot) if outer.slot else None
         if slot is not None and isinstance(slot.record, RunSlot):

@@ -1,8 +1,8 @@
 """Prevent a pipeline from running within itself, which would multiply its runs without end.
 
 Rules of this file:
-L1  A definition that leads back to itself is rejected when it is stored, like a cycle of steps.
-L2  Other definitions may change after that, so a run also checks the runs that enclose it.
+- A definition that leads back to itself is rejected when it is stored, like a cycle of steps.
+- Other definitions may change after that, so a run also checks the runs that enclose it.
 """
 
 from __future__ import annotations

@@ -1,12 +1,12 @@
 """Start runs for narrow tokens, and find the pipelines that their grants reach.
 
 Rules of this file:
-N1  A run of a narrow token acts as the token that defined the pipeline. The narrow token is its
-    `caller`, and also the caller of its sub-runs.
-N2  A token has `RUNS_PER_NARROW_TOKEN` seats, each of which names the run that took it last. A new
-    run takes a seat whose run has finished, and checks the seat's revision. The limit therefore
-    holds across nodes, and a finishing run has nothing to release.
-N3  Revoking a token deletes its seats. The run controller deletes those of expired tokens.
+- A run of a narrow token acts as the token that defined the pipeline. The narrow token is its
+  `caller`, and also the caller of its sub-runs.
+- A token has `RUNS_PER_NARROW_TOKEN` seats, each of which names the run that took it last. A new
+  run takes a seat whose run has finished, and checks the seat's revision. The limit therefore holds
+  across nodes, and a finishing run has nothing to release.
+- Revoking a token deletes its seats. The run controller deletes those of expired tokens.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ def trigger_for(
     trace: str,
     no_cache: bool = False,
 ) -> Txn | NotBegun:
-    """Return the transaction that starts a run for a narrow token (N1, N2)."""
+    """Return the transaction that starts a run for a narrow token."""
     pipeline = view.get(keys.pipeline(name))
     begun = trigger(
         view,
@@ -87,7 +87,7 @@ def seats_of(token_id: str) -> list[Key[str]]:
 
 
 def free_expired_seats(view: View, now_ms: int) -> Txn | None:
-    """Return a transaction that deletes seats of expired tokens, as many as fit into it (N3)."""
+    """Return a transaction that deletes seats of expired tokens, as many as fit into it."""
     ops = tuple((key, None) for key in islice(_expired_seats(view, now_ms), limits.TXN_OPS))
     return Txn((), ops, now_ms=now_ms) if ops else None
 

@@ -1,6 +1,6 @@
 """The tracing span of a run: a child of the span that started the run.
 
-Its id is a hash, like that of a job's span (T1 and T2 in `actors.core.job.spans`).
+Its id is a hash, like that of a job's span (see `actors.core.job.spans`).
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """The state machines of runs and steps, as transition tables.
 
 Rules of this file:
-S1  A record changes state only through `move_run` or `move_step`, which assert that the table has
-    the transition.
-S2  No transition leaves a terminal state.
+- A record changes state only through `move_run` or `move_step`, which assert that the table has the
+  transition.
+- No transition leaves a terminal state.
 """
 
 from __future__ import annotations
@@ -64,12 +64,12 @@ def first_step(cause: str, state: StepState) -> StepState:
 
 
 def move_run(record: Run, cause: str, target: RunState, *, now_ms: int, **changes: Any) -> Run:
-    """Return the run in its next state. An illegal transition is a bug and asserts (S1)."""
+    """Return the run in its next state. An illegal transition is a bug and asserts."""
     return _move(record, cause, target, now_ms=now_ms, **changes)
 
 
 def move_step(record: Step, cause: str, target: StepState, *, now_ms: int, **changes: Any) -> Step:
-    """Return the step in its next state. An illegal transition is a bug and asserts (S1)."""
+    """Return the step in its next state. An illegal transition is a bug and asserts."""
     return _move(record, cause, target, now_ms=now_ms, **changes)
 
 

@@ -1,16 +1,15 @@
 """Start a step: evaluate its conditions, fill in its templates, and create its job or sub-run.
 
 Rules of this file:
-P1  The draft checks both `absent(step/<run>/<name>)` and `at(run)`, so a step starts only once, and
-    never after a stop.
-P2  One transaction writes both the step and its job or sub-run, so neither exists without the
-    other.
-P3  A step that can't start fails with the reason, such as a template without a value or a spec that
-    its input makes invalid. The step is never retried and never holds up the run.
-P4  A step starts as `running` even if its job is a cache hit. The next transaction finishes the
-    step, because only then can later steps read the job's output and artifacts from the view.
-P5  Between a failed sub-run and the next, a step stays `running` and has a `due_ms`. The next one
-    starts under `at(step)`, so each failure is retried only once.
+- The draft checks both `absent(step/<run>/<name>)` and `at(run)`, so a step starts only once, and
+  never after a stop.
+- One transaction writes both the step and its job or sub-run, so neither exists without the other.
+- A step that can't start fails with the reason, such as a template without a value or a spec that
+  its input makes invalid. The step is never retried and never holds up the run.
+- A step starts as `running` even if its job is a cache hit. The next transaction finishes the step,
+  because only then can later steps read the job's output and artifacts from the view.
+- Between a failed sub-run and the next, a step stays `running` and has a `due_ms`. The next one
+  starts under `at(step)`, so each failure is retried only once.
 """
 
 from __future__ import annotations
@@ -60,7 +59,7 @@ from actors.model.spec import JobSpec
 
 
 class _Unstartable(Exception):
-    """The reason why a step failed before it could start (P3)."""
+    """The reason why a step failed before it could start."""
 
     def __init__(self, reason: str, detail: str) -> None:
         super().__init__(detail)
@@ -135,7 +134,7 @@ def is_satisfied(draft: Draft, name: str) -> bool:
 
 
 def _unmet(draft: Draft, node: Node) -> str:
-    """Return the reason why a step can't run, or "" if it can (G3)."""
+    """Return the reason why a step can't run, or "" if it can."""
     for name in node.requires:
         if not is_satisfied(draft, name):
             return f"it needs {name}, which is {draft.steps[name].state}"
@@ -236,7 +235,8 @@ def grow(draft: Draft, name: str) -> None:
         draft.put_step(name, failed)
         return
     most = spec.map.parallelism or step.members
-    draft.rest_on(name)  # V6
+    # No member may be created after its map has ended.
+    draft.rest_on(name)
     place = place_of_items(draft.view, draft.run, draft.plan.graph, draft.steps, name)
     while census.made < step.members and len(census.open) < most and not draft.is_full:
         index = census.made
@@ -256,7 +256,7 @@ def grow(draft: Draft, name: str) -> None:
 def retried(
     draft: Draft, spec: StepSpec, step: Step, failed: Step, index: int | None, *, stopped: bool
 ) -> Step | None:
-    """Return the record of a step whose sub-run has failed, or None while it waits (P5).
+    """Return the record of a step whose sub-run has failed, or None while it waits.
 
     `failed` is its record if there is no further attempt.
     """
@@ -309,7 +309,7 @@ def _filled(spec: StepSpec, values: Values) -> tuple[tuple[Any] | None, dict[str
 
 
 def _work(draft: Draft, spec: StepSpec, values: Values, after: str = "") -> Step:
-    """Create the job or the sub-run of a step or a member (P2). Raises _Unstartable.
+    """Create the job or the sub-run of a step or a member. Raises _Unstartable.
 
     `after` is the failed sub-run that the new one replaces.
     """

@@ -1,10 +1,10 @@
 """Request that a run stop. Any node can do so, and the run does so itself when it times out.
 
 Rules of this file:
-E1  The request checks `at(run)`, so the caller has seen the run that it stops. `stop_ms` is never
-    cleared.
-E2  A second request, while the steps of `finally` are running, stops those steps as well.
-E3  A run that has not started finishes on its next advance, without running any step.
+- The request checks `at(run)`, so the caller has seen the run that it stops. `stop_ms` is never
+  cleared.
+- A second request, while the steps of `finally` are running, stops those steps as well.
+- A run that has not started finishes on its next advance, without running any step.
 """
 
 from __future__ import annotations

@@ -1,17 +1,17 @@
 """Start a run for a request, a schedule, an event, a webhook, a hook or another run.
 
 Rules of this file:
-B1  The transaction checks `absent` for the run and for both buckets of its id. So, like a job id, a
-    run id is accepted only once (R11 in `docs/internals/job-lifecycle.md`).
-B2  The run names its definition by digest and rewrites the definition's head (B2 in
-    `actors.core.records.content`). This pins the definition, so it can't be deleted under the run.
-B3  There are at most `RUNS` runs, whatever starts them, including finished runs that are not yet
-    evicted. Pipelines that start each other multiply faster than any chain of causes ends.
-B4  A run begins as `pending`. Its first advance starts its steps, or makes it wait for the
-    pipeline's concurrency limit.
-B5  The transaction checks `at(pipeline)`, so a run never starts with an outdated definition.
-B6  The transaction rewrites the runs whose steps the new run reuses, so an eviction that has not
-    seen the new run conflicts (R10 in `docs/internals/job-lifecycle.md`).
+- The transaction checks `absent` for the run and for both buckets of its id. So, like a job id, a
+  run id is accepted only once (see `docs/internals/job-lifecycle.md`).
+- The run names its definition by digest and rewrites the definition's head (see
+  `actors.core.records.content`). This pins the definition, so it can't be deleted under the run.
+- There are at most `RUNS` runs, whatever starts them, including finished runs that are not yet
+  evicted. Pipelines that start each other multiply faster than any chain of causes ends.
+- A run begins as `pending`. Its first advance starts its steps, or makes it wait for the pipeline's
+  concurrency limit.
+- The transaction checks `at(pipeline)`, so a run never starts with an outdated definition.
+- The transaction rewrites the runs whose steps the new run reuses, so an eviction that has not seen
+  the new run conflicts (see `docs/internals/job-lifecycle.md`).
 """
 
 from __future__ import annotations
@@ -130,7 +130,7 @@ def takes_input(view: View, name: str, key: str) -> bool:
 
 
 def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
-    """Return the transaction that writes a new run (B1, B2, B3, B6).
+    """Return the transaction that writes a new run.
 
     Raises Busy if the store has no room for the run's inputs.
     """

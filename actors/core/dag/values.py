@@ -1,11 +1,11 @@
 """Resolve the names in a run's templates and conditions.
 
 Rules of this file:
-V1  Only finished steps have outputs, and outputs never change. So a name has the same value on
-    every node and at any time.
-V2  The output of a step that did not succeed is null, so conditions and `finally` can refer to it.
-V3  A path that is missing from an existing output is an error in a template, and null in `if`.
-V4  Lists and text have a `length`.
+- Only finished steps have outputs, and outputs never change. So a name has the same value on every
+  node and at any time.
+- The output of a step that did not succeed is null, so conditions and `finally` can refer to it.
+- A path that is missing from an existing output is an error in a template, and null in `if`.
+- Lists and text have a `length`.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def iso(ms: int) -> str:
 
 
 def _at(value: Any, path: Path) -> Any:
-    """Return the value at a path, or MISSING (V4)."""
+    """Return the value at a path, or MISSING. Lists and text also have a `length`."""
     if path[-1:] == ("length",) and isinstance(sized := follow(value, path[:-1]), list | str):
         return len(sized)
     return follow(value, path)

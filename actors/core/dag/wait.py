@@ -1,18 +1,18 @@
 """Make a step wait for its trigger: a time, an event, a webhook or a person.
 
 Rules of this file:
-W1  A step that waits for an event has the record `wait/<run>/<step>`, with a position in the event
-    log. The controller of triggers searches from there, as it does for every trigger. A webhook
-    for a step is an event too (`actors/core/trigger/step_webhooks.py`).
-W2  The search begins at the run's creation, or at the event that started the run. So the step also
-    gets an event that came before its needs were met.
-W3  One transaction checks `at(step)`, stores the payload and deletes the wait's record. So a step
-    takes one payload at most, and none after its timeout or a cancel. `advance` then continues it.
-W4  Events that the step can't examine or take are skipped with a warning on the step.
-W5  A rerun that reuses the step's dependencies keeps its payload, or repeats its search, unless the
-    step waits for something else now.
-W6  A timeout never beats an earlier event. It first pauses the wait's record, and emits an event
-    that marks the end of the search. The step times out once the search has got there in vain.
+- A step that waits for an event has the record `wait/<run>/<step>`, with a position in the event
+  log. The controller of triggers searches from there, as it does for every trigger. A webhook for a
+  step is an event too (`actors/core/trigger/step_webhooks.py`).
+- The search begins at the run's creation, or at the event that started the run. So the step also
+  gets an event that came before its needs were met.
+- One transaction checks `at(step)`, stores the payload and deletes the wait's record. So a step
+  takes one payload at most, and none after its timeout or a cancel. `advance` then continues it.
+- Events that the step can't examine or take are skipped with a warning on the step.
+- A rerun that reuses the step's dependencies keeps its payload, or repeats its search, unless the
+  step waits for something else now.
+- A timeout never beats an earlier event. It first pauses the wait's record, and emits an event that
+  marks the end of the search. The step times out once the search has got there in vain.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ from actors.model.trigger import WEBHOOK_EVENT, EventSource, TriggerRecord
 
 
 def with_start(run: Run, plan: Plan, revision: int) -> Run:
-    """Return a pending run with the position at which its steps begin to search (W2)."""
+    """Return a pending run with the position at which its steps begin to search."""
     if run.after is not None or not any(step.trigger for step in plan.spec.steps):
         return run
     if run.cause is not None and run.cause.kind in ("event", "hook"):
@@ -93,7 +93,8 @@ def _wait(draft: Draft, spec: StepSpec, trigger: Trigger) -> Wait:
     wait = Wait(events=events, path=webhook.path if webhook else "", after=run.after)
     earlier = earlier_wait(draft.view, run, draft.plan.graph.nodes[spec.name], draft.steps)
     if earlier is not None and not earlier.until_ms and encode(earlier.events) == encode(events):
-        wait = earlier  # W5
+        # A rerun that waits for the same event keeps its payload, or repeats its search.
+        wait = earlier
     if wait.payload:
         held = content.hold_again(draft.view, keys.step(draft.run_id, spec.name), wait.payload)
         draft.merge(Txn(held.checks, held.ops))
@@ -125,7 +126,7 @@ def is_over(spec: StepSpec, step: Step, now_ms: int) -> bool:
 
 
 def delays_timeout(draft: Draft, name: str, step: Step) -> bool:
-    """Return whether a step's timeout must wait for its search, and set that search's end (W6)."""
+    """Return whether a step's timeout must wait for its search, and set that search's end."""
     key = keys.wait(draft.run_id, name)
     if not 0 < step.due_ms <= draft.now_ms or (entry := draft.view.get(key)) is None:
         return False
@@ -139,7 +140,7 @@ def delays_timeout(draft: Draft, name: str, step: Step) -> bool:
 
 
 def end_search(view: View, key: str, searched: Place, now_ms: int) -> Txn | None:
-    """Return the transaction that lets a step time out, if its search has reached the end (W6)."""
+    """Return the transaction that lets a step time out, if its search has reached the end."""
     entry, step_key, step = _records(view, key)
     if not entry.record.paused or searched[0] < step.revision:
         return None
@@ -159,7 +160,7 @@ def with_payload(view: View, key: str, step: Step, name: str, value: Any) -> tup
 
 
 def take_event(view: View, key: str, matched: list[Event], now_ms: int) -> Txn | None:
-    """Return the transaction that gives a step the first event, or None without space (W3)."""
+    """Return the transaction that gives a step the first event, or None without space."""
     entry, step_key, step = _records(view, key)
     if (event := next((each for each in matched if each.place > entry.record.after), None)) is None:
         return None
@@ -176,7 +177,7 @@ def take_event(view: View, key: str, matched: list[Event], now_ms: int) -> Txn |
 
 
 def skip_lost_events(view: View, key: str, floor: Place, now_ms: int) -> Txn | None:
-    """Return the transaction that skips the events that no node has any more (W4)."""
+    """Return the transaction that skips the events that no node has any more."""
     entry = view.get(key) if keys.is_under(key, keys.WAITS) else None
     if entry is None or floor <= entry.record.after:
         return None
@@ -190,7 +191,7 @@ def skip_lost_events(view: View, key: str, floor: Place, now_ms: int) -> Txn | N
 def _skip(view: View, key: str, upto: Place, warning: str, now_ms: int) -> Txn:
     entry, step_key, step = _records(view, key)
     warned = replace(step.record, warnings=bounded((warning, *step.record.warnings)))
-    moved = replace(entry.record, after=upto, paused=False)  # the step's revision was the end (W6)
+    moved = replace(entry.record, after=upto, paused=False)  # the step's revision was the end
     ops = ((key, encode(moved)), (step_key, encode(warned)))
     return Txn((at(key, entry.revision), at(step_key, step.revision)), ops, now_ms=now_ms)
 

@@ -1,13 +1,13 @@
 """Advance a deploy. The controller of deploys submits these decisions.
 
 Rules:
-G1  A version becomes current only once no check is left. A check is skipped only if no fitting node
-    is awake, and the deploy may not wait. The version is unchecked then.
-G2  The transaction that accepts a check's job records its id, so a check has one job at a time. The
-    checks run in turn, so that an installation takes only one slot.
-G3  A failed or cancelled check ends the deploy, and changes nothing else.
-G4  The classes and schedules follow the version, one in each transaction. One that can't be stored
-    becomes the deploy's problem, and doesn't stop the others.
+- A version becomes current only once no check is left. A check is skipped only if no fitting node
+  is awake, and the deploy may not wait. The version is unchecked then.
+- The transaction that accepts a check's job records its id, so a check has one job at a time. The
+  checks run in turn, so that an installation takes only one slot.
+- A failed or cancelled check ends the deploy, and changes nothing else.
+- The classes and schedules follow the version, one in each transaction. One that can't be stored
+  becomes the deploy's problem, and doesn't stop the others.
 """
 
 from __future__ import annotations

@@ -1,13 +1,13 @@
 """Write the two records of an app: its versions, and its latest deploy.
 
 Rules:
-W1  Every change checks both records, so two deploys, rollbacks or controllers never both commit.
-W2  The app refers to the blobs and file sets of its versions, and of a version that is being
-    checked. A job has references of its own, so a call that keeps its version keeps its files too.
-W3  A check that its deploy no longer needs is cancelled in the same transaction.
-W4  Calls may be waiting for a check (P4 in `job/deployed.py`). The app's record is rewritten when
-    such a wait may be over.
-W5  The app remembers the number of a discarded version, so that no other version gets that number.
+- Every change checks both records, so two deploys, rollbacks or controllers never both commit.
+- The app refers to the blobs and file sets of its versions, and of a version that is being checked.
+  A job has references of its own, so a call that keeps its version keeps its files too.
+- A check that its deploy no longer needs is cancelled in the same transaction.
+- Calls may be waiting for a check (see `job/deployed.py`). The app's record is rewritten when such
+  a wait may be over.
+- The app remembers the number of a discarded version, so that no other version gets that number.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """Deploy a version of an app, roll it back, or delete the app.
 
 Rules:
-Q1  The latest request wins: it replaces a version that is still being checked.
-Q2  A new version gets an unused number. The current and the latest contents keep their numbers.
-Q3  A version waits for a sleeping node only if it would replace another version.
-Q4  A rollback marks the versions after its target as undone, unless the target itself is undone.
-Q5  A rollback to the current contents only discards an unfinished or failed deploy.
+- The latest request wins: it replaces a version that is still being checked.
+- A new version gets an unused number. The current and the latest contents keep their numbers.
+- A version waits for a sleeping node only if it would replace another version.
+- A rollback marks the versions after its target as undone, unless the target itself is undone.
+- A rollback to the current contents only discards an unfinished or failed deploy.
 """
 
 from __future__ import annotations

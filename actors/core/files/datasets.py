@@ -1,12 +1,12 @@
 """Datasets: names for file sets that stay on their holders, so that jobs go to the data.
 
 Rules:
-D1  A dataset refers to its set, and is written only after a node holds that set.
-D2  A push replaces only the contents that the name had when the push began.
-D3  A job or a run gets the current contents when it is accepted, and refers to them itself. So
-    replacing or deleting a dataset doesn't affect it. Templates keep only the name.
-D4  A job runs only on a node that holds all of its datasets. If a dataset is gone or has no holder
-    left, any node may claim the job, and the attempt fails with the reason `files`.
+- A dataset refers to its set, and is written only after a node holds that set.
+- A push replaces only the contents that the name had when the push began.
+- A job or a run gets the current contents when it is accepted, and refers to them itself. So
+  replacing or deleting a dataset doesn't affect it. Templates keep only the name.
+- A job runs only on a node that holds all of its datasets. If a dataset is gone or has no holder
+  left, any node may claim the job, and the attempt fails with the reason `files`.
 """
 
 from __future__ import annotations

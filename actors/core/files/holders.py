@@ -4,14 +4,14 @@ A node deletes every chunk that no pinned set and no *marked* set reaches. A mar
 node's disk that never expires.
 
 Rules:
-H1  A node syncs all chunks of a set and marks it before it submits `hold`.
-H2  A node removes its mark only after a transaction has committed that leaves it out of the
-    holders. Its view may be old, and a `hold` of its previous session may still be on its way, so
-    the view alone doesn't tell. A node has at most one undecided transaction for each set.
-H3  A set is promised to be on a majority of the voters only when the record shows that it is.
-H4  A node releases only a *spare* copy: that of an idle set, a cache (`originals.py`), or a copy
-    of other files than artifacts that neither the voters nor a dataset need.
-H5  Every transaction checks the revision of the set's record.
+- A node syncs all chunks of a set and marks it before it submits `hold`.
+- A node removes its mark only after a transaction has committed that leaves it out of the holders.
+  Its view may be old, and a `hold` of its previous session may still be on its way, so the view
+  alone doesn't tell. A node has at most one undecided transaction for each set.
+- A set is promised to be on a majority of the voters only when the record shows that it is.
+- A node releases only a *spare* copy: that of an idle set, a cache (`originals.py`), or a copy of
+  other files than artifacts that neither the voters nor a dataset need.
+- Every transaction checks the revision of the set's record.
 
 `retention/future_work.py` has the rules for the copies on the worker that serves as the backup.
 """

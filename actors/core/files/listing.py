@@ -5,11 +5,11 @@ set. Where a page ends depends on the paths in it, so a changed, added or remove
 its own page and the root.
 
 Rules:
-L1  Paths are relative, have no empty, `.` or `..` segment, and are sorted and unique.
-L2  No entry lies below a file or a link.
-L3  A link's target is relative, and has `..` only at its start, at most once for each folder above
-    the link. With L2, no chain of links can then lead out of the set.
-L4  Every chunk of a file but the last has `FILE_CHUNK_BYTES` bytes.
+- Paths are relative, have no empty, `.` or `..` segment, and are sorted and unique.
+- No entry lies below a file or a link.
+- A link's target is relative, and has `..` only at its start, at most once for each folder above
+  the link. As no entry lies below a link, no chain of links can lead out of the set.
+- Every chunk of a file but the last has `FILE_CHUNK_BYTES` bytes.
 """
 
 from __future__ import annotations

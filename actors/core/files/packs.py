@@ -5,9 +5,9 @@ The chunk store therefore does work for each megabyte instead of each file, and 
 than one index in memory.
 
 Rules:
-K1  Members come depth first: a folder, and then its contents in the order of their names. So no
-    path appears twice, and nothing lies below a file or a link.
-K2  Paths and links follow the rules of a new file set (`listing.py`).
+- Members come depth first: a folder, and then its contents in the order of their names. So no path
+  appears twice, and nothing lies below a file or a link.
+- Paths and links follow the rules of a new file set (`listing.py`).
 """
 
 from __future__ import annotations

@@ -3,12 +3,12 @@
 Each record that uses a set has a key `fileref/<digest>/<key of the record>`.
 
 Rules:
-R1  A set without references is marked idle, and is deleted `FILE_SET_KEEP_S` later.
-R2  A new reference checks the revision of the set's record, and clears the mark if there is one.
-R3  A deletion is decided from a view that shows the mark and no reference, and checks the same
-    revision. Every reference that this view lacks came after the mark and so has changed the
-    revision. Dropping a reference therefore needs no check, and jobs that share a set in use
-    never conflict.
+- A set without references is marked idle, and is deleted `FILE_SET_KEEP_S` later.
+- A new reference checks the revision of the set's record, and clears the mark if there is one.
+- A deletion is decided from a view that shows the mark and no reference, and checks the same
+  revision. Every reference that this view lacks came after the mark and so has changed the
+  revision. Dropping a reference therefore needs no check, and jobs that share a set in use never
+  conflict.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """The modification times of sent files, by which programs such as `make` decide.
 
 Rules:
-T1  Times are stored beside their set, so no digest and no spec depends on them. A set has the times
-    with which its contents were last sent.
-T2  Times keep their order. They may only become equal, and only to fit `FILE_TIMES_BYTES`.
+- Times are stored beside their set, so no digest and no spec depends on them. A set has the times
+  with which its contents were last sent.
+- Times keep their order. They may only become equal, and only to fit `FILE_TIMES_BYTES`.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """GPU admission: choose which of a node's GPUs a job can have now, or explain why it must wait.
 
 Rules:
-G1  A GPU's free memory is its total minus all grants, other programs' use, memory that finished
-    jobs haven't returned, and running jobs' use beyond their grants. So a grant counts in full from
-    the claim on, long before any measurement shows the job.
-G2  A GPU that is held exclusively is granted to no other job. An exclusive request waits until no
-    job holds the GPU.
+- A GPU's free memory is its total minus all grants, other programs' use, memory that finished jobs
+  haven't returned, and running jobs' use beyond their grants. So a grant counts in full from the
+  claim on, long before any measurement shows the job.
+- A GPU that is held exclusively is granted to no other job. An exclusive request waits until no job
+  holds the GPU.
 """
 
 from __future__ import annotations

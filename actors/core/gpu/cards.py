@@ -1,10 +1,10 @@
 """Build a node's report of its GPUs from each measurement and the current grants.
 
 Rules:
-D1  A GPU is lost if the driver says so, or if the driver hasn't listed it for `_MISSING_MS`. Any
-    other failure to read it only cordons the GPU, so its jobs continue.
-D2  A missing GPU is forgotten once a new GPU has taken its index and no attempt holds it.
-D3  All GPUs are cordoned while CUDA can't start, because many programs would silently use the CPU.
+- A GPU is lost if the driver says so, or if the driver hasn't listed it for `_MISSING_MS`. Any
+  other failure to read it only cordons the GPU, so its jobs continue.
+- A missing GPU is forgotten once a new GPU has taken its index and no attempt holds it.
+- All GPUs are cordoned while CUDA can't start, because many programs would silently use the CPU.
 """
 
 from __future__ import annotations
@@ -102,7 +102,7 @@ class Cards:
         return self._followed[uuid]
 
     def _absent(self, known: Card, measured: Measured, now_ms: int) -> Card | None:
-        """Return a GPU that has no reading (D1), or None if it is to be forgotten."""
+        """Return a GPU without a reading as lost or cordoned, or None if it is to be forgotten."""
         followed, reason = self._follow(known.uuid), measured.lost.get(known.uuid)
         if known.uuid in measured.unread:
             followed.missing_since_ms = None

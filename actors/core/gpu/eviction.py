@@ -4,8 +4,8 @@ A job can cause the use that evicts it: it may send work to a model server on th
 grow where the node can't see processes.
 
 Rules:
-E1  An eviction was the job's own doing if the other program's activity ended with the job.
-E2  After `SELF_EVICTIONS` of those, that program no longer counts while the job holds the GPU.
+- An eviction was the job's own doing if the other program's activity ended with the job.
+- After `SELF_EVICTIONS` of those, that program no longer counts while the job holds the GPU.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class SelfEvictions:
         self._held_ms = 0  # when the evicted jobs last held the GPU
 
     def excused(self, jobs: Collection[str]) -> set[str]:
-        """Return the programs that don't count while these jobs hold the GPU (E2)."""
+        """Return the programs that don't count, because these jobs themselves keep them busy."""
         return {
             program
             for (job, program), count in self._counts.items()

@@ -3,17 +3,17 @@
 The decision depends on what other programs do, and not on their names.
 
 Rules:
-F1  Programs outside JobD are active while their load reaches `Thresholds.load_percent`, and their
-    memory exceeds the idle level by `Thresholds.memory_percent` of the GPU. If jobs leave less than
-    twice that amount, half of the remainder is enough.
-F2  The GPU yields once the programs have been active for `Thresholds.after_ms`. Each quiet second
-    cancels an active second, so a game may stutter, but a browser's bursts don't add up.
-F3  The GPU stops yielding `_ENDS_MS` after the memory was released, or `_QUIET_MS` after the load
-    ended. So jobs don't start while a game restarts or is paused for a moment.
-F4  The idle level is the least memory that the programs held during a quiet period of `_QUIET_MS`.
-    It falls at once, and never exceeds `_MOST_IDLE_BYTES`.
-F5  Doubt stops new jobs but evicts none. The node is in doubt if the driver reports no load, and
-    from an active first reading until F2 is met.
+- Programs outside JobD are active while their load reaches `Thresholds.load_percent`, and their
+  memory exceeds the idle level by `Thresholds.memory_percent` of the GPU. If jobs leave less than
+  twice that amount, half of the remainder is enough.
+- The GPU yields once the programs have been active for `Thresholds.after_ms`. Each quiet second
+  cancels an active second, so a game may stutter, but a browser's bursts don't add up.
+- The GPU stops yielding `_ENDS_MS` after the memory was released, or `_QUIET_MS` after the load
+  ended. So jobs don't start while a game restarts or is paused for a moment.
+- The idle level is the least memory that the programs held during a quiet period of `_QUIET_MS`. It
+  falls at once, and never exceeds `_MOST_IDLE_BYTES`.
+- Doubt stops new jobs but evicts none. The node is in doubt if the driver reports no load, and from
+  an active first reading until the GPU yields.
 
 A restarted node has to learn the idle level again.
 """

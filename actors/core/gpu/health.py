@@ -1,11 +1,11 @@
 """Decide whether a GPU is healthy enough for new work.
 
 Rules:
-H1  If the driver reports a recovery action for the GPU, that decides. Drivers before 570 don't, so
-    there the errors (XIDs) that need a reset count, until the GPU has disappeared and returned.
-H2  An error caused by a job, such as an illegal memory access, doesn't count against the GPU.
-    Any error that is in neither class stops new work for `_DOUBT_MS`.
-H3  A thermally throttled GPU gets no new work until it has run unthrottled for `_COOLS_MS`.
+- If the driver reports a recovery action for the GPU, that decides. Drivers before 570 don't, so
+  there the errors (XIDs) that need a reset count, until the GPU has disappeared and returned.
+- An error caused by a job, such as an illegal memory access, doesn't count against the GPU. Any
+  error that is in neither class stops new work for `_DOUBT_MS`.
+- A thermally throttled GPU gets no new work until it has run unthrottled for `_COOLS_MS`.
 """
 
 from __future__ import annotations

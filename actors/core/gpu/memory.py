@@ -1,14 +1,14 @@
 """Attribute a GPU's used memory to attempts and to other programs.
 
 Rules:
-U1  A process's memory belongs to the attempt whose mark it carries. Without a mark, it is foreign.
-U2  An attempt may use its grant. Any excess counts as taken, never as foreign. For an attempt that
-    requested no GPU, all its use is excess.
-U3  After an attempt ends, memory that remains in use counts as unreturned, up to the amount that
-    the attempt had used.
-U4  Under WSL and in a container, a node can't see processes. Attempts then count as using exactly
-    their grants; the rest is foreign. Unreturned memory becomes foreign after `_UNSEEN_MS`. A grant
-    can hide other programs, so the memory that they used before it never counts as unreturned.
+- A process's memory belongs to the attempt whose mark it carries. Without a mark, it is foreign.
+- An attempt may use its grant. Any excess counts as taken, never as foreign. For an attempt that
+  requested no GPU, all its use is excess.
+- After an attempt ends, memory that remains in use counts as unreturned, up to the amount that the
+  attempt had used.
+- Under WSL and in a container, a node can't see processes. Attempts then count as using exactly
+  their grants; the rest is foreign. Unreturned memory becomes foreign after `_UNSEEN_MS`. A grant
+  can hide other programs, so the memory that they used before it never counts as unreturned.
 """
 
 from __future__ import annotations

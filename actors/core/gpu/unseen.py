@@ -3,14 +3,14 @@
 The driver then reports only totals, so the node tells jobs from other programs by timing.
 
 Rules:
-W1  While no job holds the GPU, all use belongs to other programs.
-W2  After a job has started or ended, all growth belongs to the jobs, until the memory in use has
-    been steady for `_STEADY_MS`. So a job that exceeds its grant from the start evicts nobody.
-W3  Later growth beyond both that steady level and the grants belongs to other programs.
-W4  A grant of a whole GPU would hide every game, so it doesn't count for a job with a checkpoint,
-    which loses little if the guess is wrong. Such a job is steady only once it is computing.
-W5  The level falls to the most memory that was in use during the last `_STEADY_MS`, so a past peak
-    hides no game. It stays while a job of W4 rests.
+- While no job holds the GPU, all use belongs to other programs.
+- After a job has started or ended, all growth belongs to the jobs, until the memory in use has been
+  steady for `_STEADY_MS`. So a job that exceeds its grant from the start evicts nobody.
+- Later growth beyond both that steady level and the grants belongs to other programs.
+- A grant of a whole GPU would hide every game, so it doesn't count for a job with a checkpoint,
+  which loses little if the guess is wrong. Such a job is steady only once it is computing.
+- The level falls to the most memory that was in use during the last `_STEADY_MS`, so a past peak
+  hides no game. It stays while a job with a whole GPU and a checkpoint rests.
 """
 
 from __future__ import annotations

@@ -1,25 +1,25 @@
 """Derive the health of a schedule, a trigger, a pipeline, a hook, an app, or watched work.
 
 Rules:
-H1  Each finished job or run counts once, in the order of the commits. Steps don't count, and a
-    cancel neither breaks nor repairs anything. Nor does a rerun that had nothing to repeat, or
-    a failed batch whose records get further jobs.
-H2  A skipped run counts as a failure, unless the earlier run was held up by a node that slept.
-    Sleep excuses a run only for `HEALTH_AWAY_S`, or nightly sleep would hide a hang for ever.
-H3  A run that couldn't start counts as a failure, and so does a delivery that was given up. A run
-    that was missed during an outage counts only if no other run has taken its place, or will
-    within `HEALTH_NEXT_RUN_S`.
-H4  A failure is a problem until the next success. A delay is a problem while it lasts.
-H5  Separate failures (`origin.py`) are also listed and counted, and no success takes them back.
-    Work with its own input neither repairs nor replaces the failure of a schedule's regular run.
-H6  A hook has a problem while it is disabled.
-H7  An app needn't be deployed, so its health exists only for `HEALTH_APP_S` after a failed call. A
-    call's delay is no problem of its app, unless the call is stuck behind waiting jobs. A deploy
-    that fails after a wait counts like a call.
-H8  Older nodes don't know that hooks and apps have health. What failed before the last of them was
-    upgraded is no news.
-H9  A definition has a problem while a name in it leads nowhere, or its cursor is in the future.
-    Times in the future don't keep results from counting.
+- Each finished job or run counts once, in the order of the commits. Steps don't count, and a cancel
+  neither breaks nor repairs anything. Nor does a rerun that had nothing to repeat, or a failed
+  batch whose records get further jobs.
+- A skipped run counts as a failure, unless the earlier run was held up by a node that slept. Sleep
+  excuses a run only for `HEALTH_AWAY_S`, or nightly sleep would hide a hang for ever.
+- A run that couldn't start counts as a failure, and so does a delivery that was given up. A run
+  that was missed during an outage counts only if no other run has taken its place, or will within
+  `HEALTH_NEXT_RUN_S`.
+- A failure is a problem until the next success. A delay is a problem while it lasts.
+- Separate failures (`origin.py`) are also listed and counted, and no success takes them back. Work
+  with its own input neither repairs nor replaces the failure of a schedule's regular run.
+- A hook has a problem while it is disabled.
+- An app needn't be deployed, so its health exists only for `HEALTH_APP_S` after a failed call. A
+  call's delay is no problem of its app, unless the call is stuck behind waiting jobs. A deploy that
+  fails after a wait counts like a call.
+- Older nodes don't know that hooks and apps have health. What failed before the last of them was
+  upgraded is no news.
+- A definition has a problem while a name in it leads nowhere, or its cursor is in the future. Times
+  in the future don't keep results from counting.
 """
 
 from __future__ import annotations
@@ -256,7 +256,7 @@ def _last_refusals(work: SubjectWork, after_ms: int) -> Iterator[HealthFinding]:
 def _new_failed_events(
     health: HealthRecord, work: SubjectWork
 ) -> tuple[HealthRecord, list[_Result]]:
-    """Take the uncounted failed events, and count those that are no longer listed (H3)."""
+    """Take the uncounted failed events, and count those that are no longer listed."""
     counts, results, unlisted = {}, list[_Result](), 0
     for key, starter in work.starters.items():
         if (failed := starter.failed_events) is None:
@@ -274,7 +274,7 @@ def _new_failed_events(
 def _works_again(
     view: View, subject: str, defined: object, health: HealthRecord, work: SubjectWork
 ) -> bool:
-    """Return whether a server is ready, a webhook has delivered, or a pipeline is back (H4)."""
+    """Return whether a server is ready, a webhook has delivered, or a pipeline is back."""
     if isinstance(defined, TriggerRecord) and defined.is_ready and work.open:
         return True
     if isinstance(defined, HookRecord) and defined.sends and health.last:
@@ -292,7 +292,7 @@ def _unstarted(
     work: SubjectWork,
     after_ms: int,
 ) -> Iterator[HealthFinding]:
-    """Yield a schedule's runs after a time that should have started, but didn't (H2, H3)."""
+    """Yield a schedule's runs after a time that should have started, but didn't."""
     yield from (each for each in _missed(schedule) if each.at_ms > after_ms)
     running, fires = {keys.last(key): key for key in work.open}, schedule.recent
     for before, fire in pairwise(fires):

@@ -1,11 +1,11 @@
 """Search the other nodes for events that this node has dropped or never had.
 
 Rules:
-S1  Reachable nodes are asked in turn, until one has all events from the requested position on.
-S2  Events that no node has form a gap. The gap ends at the lowest of the nodes' floors, because
-    from there on some node has every event.
-S3  A node that is unreachable or lagging may still have the events. The gap is then uncertain, and
-    a caller that can wait for that node does so.
+- Reachable nodes are asked in turn, until one has all events from the requested position on.
+- Events that no node has form a gap. The gap ends at the lowest of the nodes' floors, because from
+  there on some node has every event.
+- A node that is unreachable or lagging may still have the events. The gap is then uncertain, and a
+  caller that can wait for that node does so.
 """
 
 from __future__ import annotations

@@ -1,16 +1,16 @@
 """The rows of the history and their order: finished jobs and runs, and all events.
 
 Rules:
-Y1  A position says what is stored: everything from earlier revisions and, from its own revision,
-    the jobs and runs below `job` and the tasks of `job` below `task`. Positions only grow.
-Y2  A batch holds the rows between two positions. It is stored in one transaction with the later
-    position, and only if the history is at the earlier position. So each row is stored exactly
-    once, however often it is sent.
-Y3  A job or run is recorded once it has finished. It never changes afterwards, so lost rows can be
-    rebuilt from the state. A run that is rewritten for a rerun is sent again, and the history keeps
-    the first copy.
-Y4  The values of environment variables are never recorded, because the history has more readers and
-    longer retention than the store.
+- A position says what is stored: everything from earlier revisions and, from its own revision, the
+  jobs and runs below `job` and the tasks of `job` below `task`. Positions only grow.
+- A batch holds the rows between two positions. It is stored in one transaction with the later
+  position, and only if the history is at the earlier position. So each row is stored exactly once,
+  however often it is sent.
+- A job or run is recorded once it has finished. It never changes afterwards, so lost rows can be
+  rebuilt from the state. A run that is rewritten for a rerun is sent again, and the history keeps
+  the first copy.
+- The values of environment variables are never recorded, because the history has more readers and
+  longer retention than the store.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ WHOLE: Final = limits.TASKS + 1  # above every task: the job's own row is in too
 
 
 class Position(msgspec.Struct, frozen=True, array_like=True, order=True):
-    """How far history is (Y1)."""
+    """The point up to which the history has stored everything."""
 
     revision: int = 0
     job: str = ""
@@ -103,7 +103,7 @@ Item = EndedJob | EndedTask | RunSummary | Happened | NodeSample
 
 
 class Batch(msgspec.Struct, frozen=True, array_like=True):
-    """Items between two positions (Y2), encoded each by itself."""
+    """Items between two positions, encoded each by itself."""
 
     after: Position
     position: Position

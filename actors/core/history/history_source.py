@@ -100,7 +100,7 @@ def _output(state: State, job_id: str, task: int) -> Output | None:
 
 
 def _without_secrets(spec: JobSpec) -> JobSpec:
-    """Keep the names of the environment's variables, not their values (Y4)."""
+    """Keep only the names of variables, because the history has more readers than the store."""
     if not spec.environment:
         return spec
     return msgspec.structs.replace(spec, environment=dict.fromkeys(spec.environment, ""), source="")

@@ -1,15 +1,15 @@
 """Accept a job: build the transaction on the node that received the submission.
 
 Rules:
-A1  The job and both buckets of its id must be `absent`, so an id is accepted only once (R11, I-j).
-A2  The same transaction writes the client's idempotency key. The key must be `absent` or, if its
-    earlier use has expired, still at the revision that was read.
-A3  An input too large for a record is written as a blob, together with the job. A stored module is
-    also a blob, and the job refers to its current version. So is a Python function's code.
-A4  The same transaction refers to the file sets of the job's `files` (see `files.py`).
-A5  A job whose result is cached is created as `succeeded`, without an attempt (see `cache.py`).
-A6  A call by name gets its app's current version (see `deployed.py`). If that fails, the job is
-    stored as outdated, and its controller fails it with the cause.
+- The job and both buckets of its id must be `absent`, so an id is accepted only once.
+- The same transaction writes the client's idempotency key. The key must be `absent` or, if its
+  earlier use has expired, still at the revision that was read.
+- An input too large for a record is written as a blob, together with the job. A stored module is
+  also a blob, and the job refers to its current version. So is a Python function's code.
+- The same transaction refers to the file sets of the job's `files` (see `files.py`).
+- A job whose result is cached is created as `succeeded`, without an attempt (see `cache.py`).
+- A call by name gets its app's current version (see `deployed.py`). If that fails, the job is
+  stored as outdated, and its controller fails it with the cause.
 """
 
 from __future__ import annotations
@@ -163,7 +163,7 @@ def _stored(
     idempotency: Sequence[KeyUse],
     code: str,
 ) -> Txn:
-    """Return the transaction that writes a new job (A1, A2, A5)."""
+    """Return the transaction that writes a new job."""
     job_key, now_ms = keys.job(job_id), record.submitted_ms
     if spec.cache is not None:
         spec, record, held = _through_cache(view, job_id, spec, record, held, code)
@@ -195,7 +195,7 @@ def _events(view: View, job_id: str, spec: JobSpec, record: Job) -> Events:
 def _through_cache(
     view: View, job_id: str, spec: JobSpec, record: Job, held: Change, code: str
 ) -> tuple[JobSpec, Job, Change]:
-    """Add the lookup to a new job's spec. After a hit, also give the job its result (A5)."""
+    """Add the lookup to a new job's spec. After a hit, also give the job its result."""
     now_ms = record.submitted_ms
     keyed = spec
     if code:  # its blob may not be in the view yet
@@ -217,7 +217,7 @@ def _through_cache(
 
 
 def with_current_version(view: View, spec: JobSpec) -> JobSpec:
-    """Return a call with its app's current version, if that version can run it (A6)."""
+    """Return a call with its app's current version, if that version can run it."""
     with suppress(JobdError):
         return as_deployed(view, spec)
     return spec
@@ -226,7 +226,7 @@ def with_current_version(view: View, spec: JobSpec) -> JobSpec:
 def keep_content(
     view: View, job_id: str, spec: JobSpec, *, is_step: bool = False
 ) -> tuple[JobSpec, Change]:
-    """Return the spec to store, and the change that stores or refers to its content (A3, A4)."""
+    """Return the spec to store, and the change that stores or refers to its content."""
     spec, module = (share_code if spec.type == "python" else keep_module)(view, job_id, spec)
     spec, files = keep_files(view, keys.spec(job_id), spec)
     spec, large = keep_input(view, job_id, spec, is_step=is_step)
@@ -252,7 +252,7 @@ def retry_job(
     """Return the transaction that runs a finished job again at once, as a new job.
 
     Returns None if the job is missing or unfinished. The new job has its own copy of the spec, so
-    `retry_of` is only a name, and the old job may be evicted at any time (R10 doesn't apply). The
+    `retry_of` is only a name, and the old job may be evicted at any time. The
     check at(job) ensures that the copy is of the job that the client saw. `cause` is the job that
     made the request, or None for a person. Raises Conflict for a batch or a server.
 

@@ -119,7 +119,7 @@ def reuse(view: View, work: Work, lookup: CacheLookup, now_ms: int) -> tuple[Job
     assert entry is not None, "the lookup used the same view"
     record = entry.record
     # With these checks, a node with an old view never serves a result that has been replaced, or a
-    # result from before a secret changed (I-x).
+    # result from before a secret changed.
     seen = {key: entry.revision, **secret_revisions(view, work.spec)}
     changes = [Change(checks=tuple(at(*each) for each in seen.items()))]
     if record.child_inputs is not None:

@@ -1,19 +1,19 @@
 """Record the calls of a durable function, and suspend its job while it waits for one of them.
 
 Rules:
-U1  The transaction that accepts a child also writes the call's record, which must be `absent`. So
-    each call creates one child, however often the function runs (I-y).
-U2  That transaction checks `at(attempt)`, so an attempt that has ended creates nothing. The next
-    attempt thus starts with all records.
-U3  A suspended job is `waiting` for a child, or `scheduled` for the end of a sleep. Its wake-up is
-    derived from the state, so the child may finish at any moment (I-z).
-U4  A job is suspended at most once for each call, which bounds its attempts. A sleep that it has
-    woken from is over, even for a node whose clock is behind.
-U5  A new call or a suspension is progress, and resets the count of requeues.
-U6  An unfinished parent keeps its children in the store, and a finished parent's children are
-    cancelled (`owner.py`). Neither checks the parent, because it never becomes unfinished again.
-U7  A call's `digest` is the same in every release. Its `options` are recorded only if those of the
-    job's first call were, so a job keeps the rules of replay that it began with.
+- The transaction that accepts a child also writes the call's record, which must be `absent`. So
+  each call creates one child, however often the function runs.
+- That transaction checks `at(attempt)`, so an attempt that has ended creates nothing. The next
+  attempt thus starts with all records.
+- A suspended job is `waiting` for a child, or `scheduled` for the end of a sleep. Its wake-up is
+  derived from the state, so the child may finish at any moment.
+- A job is suspended at most once for each call, which bounds its attempts. A sleep that it has
+  woken from is over, even for a node whose clock is behind.
+- A new call or a suspension is progress, and resets the count of requeues.
+- An unfinished parent keeps its children in the store, and a finished parent's children are
+  cancelled (`owner.py`). Neither checks the parent, because it never becomes unfinished again.
+- A call's `digest` is the same in every release. Its `options` are recorded only if those of the
+  job's first call were, so a job keeps the rules of replay that it began with.
 """
 
 from __future__ import annotations
@@ -76,7 +76,7 @@ def record_call(
 
 
 def records_options(view: View, job_id: str) -> bool:
-    """Return whether a job records the options of its calls (U7)."""
+    """Return whether a job records its calls' options. It keeps the rule that it began with."""
     first = view.get(keys.call(job_id, 1))
     return level_of(view) >= CHILDREN_SCHEMA if first is None else bool(first.record.options)
 
@@ -100,7 +100,7 @@ def abandonment_warning(view: View, job_id: str) -> str:
 
 
 def may_await(view: View, job_id: str, number: int) -> bool:
-    """Return whether a job may still be suspended for a call (U4)."""
+    """Return whether a job may be suspended for a call. Once per call bounds its attempts."""
     call = view.get(keys.call(job_id, number))
     return call is not None and not call.record.was_awaited
 
@@ -108,7 +108,7 @@ def may_await(view: View, job_id: str, number: int) -> bool:
 def suspend(
     view: View, work: Work, number: int, *, now_ms: int, **changes: object
 ) -> tuple[Job | Task, Op]:
-    """Return the record of a job that waits for a call, and the change to that call (U3, U4)."""
+    """Return the record of a job that waits for a call, and the change to that call."""
     key = keys.call(work.job_id, number)
     entry = view.get(key)
     assert entry is not None, "the job may await it"
@@ -140,10 +140,10 @@ def has_finished(view: View, job_id: str) -> bool:
 
 
 def has_slept(parent: Job, number: int, call: CallRecord, now_ms: int) -> bool:
-    """Return whether a sleep is over (U4)."""
+    """Return whether a sleep is over. Once the job has woken, a slow clock can't undo that."""
     return now_ms >= call.wake_ms or (call.was_awaited and parent.awaits != number)
 
 
 def is_needed(view: View, job: Job) -> bool:
-    """Return whether a job is a child whose parent may still read its result (U6)."""
+    """Return whether a job is a child whose parent may still read its result."""
     return bool(job.parent) and not has_finished(view, job.parent)

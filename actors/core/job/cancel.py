@@ -1,4 +1,4 @@
-"""Cancel a job. Any node can make this decision (R8).
+"""Cancel a job. Any node can make this decision.
 
 A conflict means that the job has changed, so the caller reads and decides again until the job is
 flagged or finished. A concurrent claim needs no special care, because `at(job)` lets only one of

@@ -4,17 +4,17 @@ The worker reports them from its old state before it fetches the new state, so i
 state that lacks them. A repeated report changes nothing.
 
 Rules:
-O1  An attempt that both states show as running continues. If only the backup shows it, it has
-    ended, and is recorded as lost. Otherwise the worker would start it a second time.
-O2  A job's attempt numbers continue after those that the worker has used. The worker stops an
-    attempt that only the old state shows, with its grace period, before it claims work again (R4).
-    If a task doesn't exist yet or is running elsewhere, all of its job's tasks skip those numbers.
-O3  A dataset that was pushed after the backup gets its name back. If the restored cluster has used
-    that name since, or if the files are unknown artifacts, the name begins with `RECOVERED`.
-O4  A checkpoint that no job of the restored cluster owns stays until a user deletes it.
-O5  So does the folder of an attempt whose end the restored cluster has missed.
-O6  The logs and large outputs of such attempts are copied into a dataset, which never expires.
-    Those that still grow during their grace period are copied once they have ended.
+- An attempt that both states show as running continues. If only the backup shows it, it has ended,
+  and is recorded as lost. Otherwise the worker would start it a second time.
+- A job's attempt numbers continue after those that the worker has used. The worker stops an attempt
+  that only the old state shows, with its grace period, before it claims work again. If a task
+  doesn't exist yet or is running elsewhere, all of its job's tasks skip those numbers.
+- A dataset that was pushed after the backup gets its name back. If the restored cluster has used
+  that name since, or if the files are unknown artifacts, the name begins with `RECOVERED`.
+- A checkpoint that no job of the restored cluster owns stays until a user deletes it.
+- So does the folder of an attempt whose end the restored cluster has missed.
+- The logs and large outputs of such attempts are copied into a dataset, which never expires. Those
+  that still grow during their grace period are copied once they have ended.
 """
 
 from __future__ import annotations

@@ -1,12 +1,12 @@
 """Checkpoints: a directory on a job's node that outlives the job's attempts, and its failure.
 
-Rules (`checkpoint_wait.py` has K1, K4 and K6):
-K2  A node keeps the directory until its task succeeds or its owner can no longer be retried, even
-    if the task has run elsewhere. After a success, it can be resumed until its node gives it up.
-K3  A directory is named after the job that created it, on every node. Its `Custody` names its one
-    owner, and stays as long as either job, so that the creator can't become the owner again.
-K5  A node first commits that it gives a directory up, and then deletes it. So either
-    that commit or a resume (`resume.py`) conflicts on the `Custody`.
+Rules (`checkpoint_wait.py` has those for waiting and requeueing):
+- A node keeps the directory until its task succeeds or its owner can no longer be retried, even if
+  the task has run elsewhere. After a success, it can be resumed until its node gives it up.
+- A directory is named after the job that created it, on every node. Its `Custody` names its one
+  owner, and stays as long as either job, so that the creator can't become the owner again.
+- A node first commits that it gives a directory up, and then deletes it. So either that commit or a
+  resume (`resume.py`) conflicts on the `Custody`.
 """
 
 from __future__ import annotations
@@ -81,7 +81,7 @@ def node_with(by_node: TasksByNode, index: int) -> str:
 
 
 def saved_on(view: View, job_id: str, job: Job, index: int, record: Job | Task) -> str:
-    """Return the node that has the newest state of a task, or "" (M1 in `moves.py`)."""
+    """Return the node that has the newest state of a task, or "" (see `moves.py`)."""
     if node := node_with(custody_of(view, directory_of(job_id, job)).elsewhere, index):
         return node
     if (running := view.get(keys.attempt(job_id, index, record.n))) is not None:

@@ -1,19 +1,19 @@
 """Where a job with a checkpoint continues, and how long it waits for that node.
 
 Rules (`checkpoint.py` has the others):
-K1  A later attempt waits up to `checkpoint.wait` for the node that has the checkpoint, or until
-    that node is removed. Then it starts on any node, which fetches the checkpoint (`moves.py`). If
-    the old node can't send it, the claim leaves a warning on the job. If that node was lost, the
-    attempt has already waited (A5 in `absence.py`), so the job waits again only if it has returned.
-K4  A resumed job or task never starts afresh. It waits without a limit for a node that is away, and
-    fails if the directory is gone. If the node is removed, the job needs a node with an older copy.
-    With a copy of `copy_every`, K1 applies instead.
-K6  A shutdown of the machine evicts the attempt, as a pause does. An attempt that is lost without
-    such a chance requeues its job, unless the job has its own `node_lost`. That counts toward
-    `REQUEUES`, because the job may be what crashes the machine. The same holds for a container
-    engine that doesn't answer at the start, as after a reboot.
-K7  A job doesn't wait for a node that can send its checkpoint, but is drained or can't run the job.
-    After a move has failed, only that node may claim the job for a while.
+- A later attempt waits up to `checkpoint.wait` for the node that has the checkpoint, or until that
+  node is removed. Then it starts on any node, which fetches the checkpoint (`moves.py`). If the old
+  node can't send it, the claim leaves a warning on the job. If that node was lost, the attempt has
+  already waited (see `absence.py`), so the job waits again only if it has returned.
+- A resumed job or task never starts afresh. It waits without a limit for a node that is away, and
+  fails if the directory is gone. If the node is removed, the job needs a node with an older copy.
+  With a copy of `copy_every`, it waits like any later attempt instead.
+- A shutdown of the machine evicts the attempt, as a pause does. An attempt that is lost without
+  such a chance requeues its job, unless the job has its own `node_lost`. That counts toward
+  `REQUEUES`, because the job may be what crashes the machine. The same holds for a container engine
+  that doesn't answer at the start, as after a reboot.
+- A job doesn't wait for a node that can send its checkpoint, but is drained or can't run the job.
+  After a move has failed, only that node may claim the job for a while.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ class Bound(NamedTuple):
 def bound_to(
     view: View, job_id: str, job: Job, index: int, record: Job | Task, spec: JobSpec
 ) -> Bound | None:
-    """Return which node has the checkpoint of a record that is to start (K1, K4, K7)."""
+    """Return which node has the checkpoint of a record that is to start."""
     if spec.checkpoint is None:
         return None
     node = saved_on(view, job_id, job, index, record)
@@ -133,7 +133,7 @@ def way_out(view: View, node: str, spec: JobSpec) -> str | None:
 
 
 def survives_loss(spec: JobSpec, summary: Summary) -> bool:
-    """Return whether a job is requeued after this attempt because it has a checkpoint (K6)."""
+    """Return whether a job is requeued after this attempt because it has a checkpoint."""
     is_restartable = spec.checkpoint is not None and spec.server is None
     has_vanished = cause_of(summary) in ("vanished", "node_lost", "isolation")
     is_blameless = has_vanished or summary.reason == ENGINE_AWAY
@@ -141,7 +141,7 @@ def survives_loss(spec: JobSpec, summary: Summary) -> bool:
 
 
 def fresh_start(view: View, work: Work, node: str, n: int) -> FreshStart | None:
-    """Return the warning to store if a node claims attempt `n` without its checkpoint (K1)."""
+    """Return the warning to store if a node claims attempt `n` without its checkpoint."""
     if work.spec.checkpoint is None or level_of(view) < FRESH_START_SCHEMA:
         return None
     holder = saved_on(view, work.job_id, work.job, work.task_index, work.record)
@@ -269,7 +269,7 @@ def pinned(spec: JobSpec, node: str) -> JobSpec:
 
 
 def required_node(view: View, work: Work) -> str:
-    """Return the only node that may claim a resumed job's task, or "" (K4)."""
+    """Return the only node that may claim a resumed job's task, or ""."""
     if not resumed_on(view, work.job, work.task_index):
         return ""
     node = saved_on(view, work.job_id, work.job, work.task_index, work.record)

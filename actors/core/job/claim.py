@@ -1,24 +1,24 @@
-"""Claim a job or task: the transaction with which a node's scheduler starts an attempt (R3).
+"""Claim a job or task: the transaction with which a node's scheduler starts an attempt.
 
 Rules:
-C1  A claim checks `at(job)`, and `at(task)` for a task, so an earlier stop or hold wins (I-f).
-C2  It checks `absent(attempt)`, and attempt numbers only grow, so an attempt is claimed once (I-a).
-C3  It checks `at(session/<node>)`, so no claim from an ended session commits. The state therefore
-    shows exactly the slots that the node holds in its next session (I-k).
-C4  It checks `absent(permit)` for one free permit of each concurrency key (I-d).
-C5  It grants GPUs in the attempt's record, which all schedulers see and which survives a restart. A
-    node claims only for itself, so its reservations for claims in flight, together with C3, keep
-    two claims from taking the same capacity.
-C6  A claim that takes the capacity of a finishing attempt checks that this attempt is `absent`. The
-    two are written together, and the claim commits only if the finish commits first (I-k).
-C7  The transaction that creates a job may also claim it, unless other work may have to go first: a
-    waiting job that could start, or a job created in the same transaction.
-C8  A claim for a pool checks `at(pool/<name>)`, so only the pool's holder starts attempts in it.
-C9  The claim of a job that is `waiting` for a key also admits it, so the job doesn't lose its turn
-    to a job that is already `pending`.
-C10 The claim of a call by name checks `at(app/<name>)`, so no call starts on an outdated version.
+- A claim checks `at(job)`, and `at(task)` for a task, so an earlier stop or hold wins.
+- It checks `absent(attempt)`, and attempt numbers only grow, so an attempt is claimed once.
+- It checks `at(session/<node>)`, so no claim from an ended session commits. The state therefore
+  shows exactly the slots that the node holds in its next session.
+- It checks `absent(permit)` for one free permit of each concurrency key.
+- It grants GPUs in the attempt's record, which all schedulers see and which survives a restart. A
+  node claims only for itself, so its reservations for claims in flight and the check of its session
+  keep two claims from taking the same capacity.
+- A claim that takes the capacity of a finishing attempt checks that this attempt is `absent`. The
+  two are written together, and the claim commits only if the finish commits first.
+- The transaction that creates a job may also claim it, unless other work may have to go first: a
+  waiting job that could start, or a job created in the same transaction.
+- A claim for a pool checks `at(pool/<name>)`, so only the pool's holder starts attempts in it.
+- The claim of a job that is `waiting` for a key also admits it, so the job doesn't lose its turn to
+  a job that is already `pending`.
+- The claim of a call by name checks `at(app/<name>)`, so no call starts on an outdated version.
 
-Under C6, the finish and the claim stay separate transactions, because cancelling either job would
+A finish and the claim behind it stay separate transactions, because cancelling either job would
 otherwise undo the other job's step.
 """
 
@@ -161,13 +161,13 @@ def _obstacle(
 
 
 def only_new_job(txn: Txn) -> str:
-    """Return the id of the job that a transaction creates, or "" for none or several (C7)."""
+    """Return the id of the job that a transaction creates, or "" for none or several."""
     made = [key for key, value in txn.ops if key.startswith("spec/") and value is not None]
     return keys.last(made[0]) if len(made) == 1 else ""
 
 
 def frees_room_early(spec: JobSpec, ending: Ending) -> bool:
-    """Return whether a claim may take an attempt's capacity while its finish is committing (C6).
+    """Return whether a claim may take an attempt's capacity while its finish is committing.
 
     It may not if the finish could release work that has to go first: the same job again, or a job
     that waits for its permit. GPUs, containers and pools are also released later.

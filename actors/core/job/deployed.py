@@ -1,15 +1,16 @@
 """Fill in the spec of a call by name from the current version of its app.
 
 Rules:
-P1  A call chooses its arguments, start time, name, labels, priority, idempotency key and queue.
-    Everything else is the deployed function's, and the job acts as the deployer.
-P2  A call is outdated once its app's record has changed. It can't be claimed then, and a claim
-    checks that record, so no call starts on an outdated version. `redeploy.py` updates the call.
-P3  A durable function and a job with a checkpoint keep the version of their first attempt. So
-    does a resume.
-P4  A call that fits only the version that is being checked gets that version, and can't be claimed.
-    A node for which a check has waited claims none of the app's calls until that check has ended.
-    A deploy rewrites its app's record whenever either wait may be over, so P2 queues them again.
+- A call chooses its arguments, start time, name, labels, priority, idempotency key and queue.
+  Everything else is the deployed function's, and the job acts as the deployer.
+- A call is outdated once its app's record has changed. It can't be claimed then, and a claim checks
+  that record, so no call starts on an outdated version. `redeploy.py` updates the call.
+- A durable function and a job with a checkpoint keep the version of their first attempt. So does a
+  resume.
+- A call that fits only the version that is being checked gets that version, and can't be claimed. A
+  node for which a check has waited claims none of the app's calls until that check has ended. A
+  deploy rewrites its app's record whenever either wait may be over, which outdates the calls and
+  queues them again.
 """
 
 from __future__ import annotations

@@ -1,16 +1,16 @@
 """Decide what is due for a job or task, from the state alone. The owner node acts first.
 
 Rules:
-D1  Every decision checks `at(job)` or `at(task)`, so a terminal state wins over any timer.
-D2  `expires` and `total_timeout` count from the job's trigger time, or else from its submission.
-    `schedule_timeout` counts from when an attempt became eligible, or from the end of a hold.
-D3  `total_timeout` stops a running job like a cancel, but with its own reason: nothing more starts,
-    the slots stop the running attempts, and the job fails (timeout).
-D4  `expires` applies until the first attempt. A fan-out's expiry checks all its tasks, so that none
-    can start concurrently.
-D5  For a given view, `due` returns a decision exactly from `due_at` on. So an index that decides at
-    that time and then asks for the next time is never late and never spins.
-D6  An interrupted job waits to continue. Neither `schedule_timeout` nor `on_limit` ends it.
+- Every decision checks `at(job)` or `at(task)`, so a terminal state wins over any timer.
+- `expires` and `total_timeout` count from the job's trigger time, or else from its submission.
+  `schedule_timeout` counts from when an attempt became eligible, or from the end of a hold.
+- `total_timeout` stops a running job like a cancel, but with its own reason: nothing more starts,
+  the slots stop the running attempts, and the job fails (timeout).
+- `expires` applies until the first attempt. A fan-out's expiry checks all its tasks, so that none
+  can start concurrently.
+- For a given view, `due` returns a decision exactly from `due_at` on. So an index that decides at
+  that time and then asks for the next time is never late and never spins.
+- An interrupted job waits to continue. Neither `schedule_timeout` nor `on_limit` ends it.
 """
 
 from __future__ import annotations
@@ -209,7 +209,7 @@ def _total_at(work: Work) -> int | None:
 
 
 def _expire(view: View, work: Work, now_ms: int) -> Txn:
-    """D4: not started, or a fan-out of which no member started; then it ends as after a cancel."""
+    """Expire a job or a fan-out of which nothing has started. It ends as after a cancel."""
     if work.job.state != "running":
         return _end(
             work, "expire", "expired", now_ms, "expired", "it expired before it could start"

@@ -1,11 +1,11 @@
-"""Evict finished jobs (R10, R11 in `job-lifecycle.md`). `actors/core/retention` decides when.
+"""Evict finished jobs (see `job-lifecycle.md`). `actors/core/retention` decides when.
 
 Rules:
-E1  A bucket of ids is closed before any of its jobs is deleted. The current bucket is never closed
-    (B3 in `records/buckets.py`).
-E2  An eviction checks `at(job)` for every job that loses a record. A fan-out too large for one
-    transaction loses its tasks first and its job last, so the remainder can always be found.
-E3  An input or output blob is deleted with the record that refers to it, unless others refer to it.
+- A bucket of ids is closed before any of its jobs is deleted. The current bucket is never closed
+  (see `records/buckets.py`).
+- An eviction checks `at(job)` for every job that loses a record. A fan-out too large for one
+  transaction loses its tasks first and its job last, so the remainder can always be found.
+- An input or output blob is deleted with the record that refers to it, unless others refer to it.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """The file sets that a spec names: refer to them, and find the nodes that hold them.
 
 Rules:
-S1  A stored spec names only sets and URLs.
-S2  The transaction that stores a spec also refers to its sets, and the transaction that deletes the
-    spec drops those references. A set that a user has sent must be durable by then.
-S3  A job waits while every holder of one of its sets is away. If a set has no holder left, the job
-    is claimed, and its attempt fails with the reason `files`.
+- A stored spec names only sets and URLs.
+- The transaction that stores a spec also refers to its sets, and the transaction that deletes the
+  spec drops those references. A set that a user has sent must be durable by then.
+- A job waits while every holder of one of its sets is away. If a set has no holder left, the job is
+  claimed, and its attempt fails with the reason `files`.
 """
 
 from __future__ import annotations
@@ -182,7 +182,7 @@ class Holders(NamedTuple):
     """Where a job's files are.
 
     `best` are the nodes that hold the most bytes of them, if that is worth a preference. If
-    `away` is not empty, the job waits for one of those nodes (S3).
+    `away` is not empty, the job waits for one of those nodes.
     """
 
     best: frozenset[str] = frozenset()

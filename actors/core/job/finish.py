@@ -1,21 +1,21 @@
-"""End an attempt that finished or was lost, and decide what follows it (R5, R7).
+"""End an attempt that finished or was lost, and decide what follows it.
 
 Rules:
-F1  The transaction checks `at(attempt, fence)`, so a superseded attempt can't end its successor's
-    work (I-b). It also checks `at(job)` or `at(task)`, so it can't overwrite a cancel (I-f).
-F2  The attempt, its permits and a JavaScript job's receipt are deleted in one transaction (I-d).
-F3  `after_attempt` alone decides what follows a finish, retry or loss. Once a stop is requested,
-    nothing returns to `scheduled`, `waiting` or `pending` (I-f).
-F4  While a node's session is up, only that node ends its attempts (I-l). Any node can end a lost
-    node's attempts. It checks `at(session/<node>, lost)`, so the node's return cancels the loss.
-F5  An attempt in a pool is its holder's. Its end checks `at(pool/<name>)`, so a takeover wins over
-    both the former holder's finish and the loss of that holder.
-F6  A server's job is never requeued, because nobody may be asking for the server any more.
-F7  A durable function that waits for a call is suspended instead (`calls.py`), unless it must stop.
-    If a signal kills its process, its job continues as after the loss of its node.
-F8  An attempt that its pool lost before its start counts neither as a failure nor as a requeue. The
-    job's summaries bound the number of such attempts in a row.
-F9  A requeued job keeps its place in the queue, once the cluster can store that place.
+- The transaction checks `at(attempt, fence)`, so a superseded attempt can't end its successor's
+  work. It also checks `at(job)` or `at(task)`, so it can't overwrite a cancel.
+- The attempt, its permits and a JavaScript job's receipt are deleted in one transaction.
+- `after_attempt` alone decides what follows a finish, retry or loss. Once a stop is requested,
+  nothing returns to `scheduled`, `waiting` or `pending`.
+- While a node's session is up, only that node ends its attempts. Any node can end a lost node's
+  attempts. It checks `at(session/<node>, lost)`, so the node's return cancels the loss.
+- An attempt in a pool is its holder's. Its end checks `at(pool/<name>)`, so a takeover wins over
+  both the former holder's finish and the loss of that holder.
+- A server's job is never requeued, because nobody may be asking for the server any more.
+- A durable function that waits for a call is suspended instead (`calls.py`), unless it must stop.
+  If a signal kills its process, its job continues as after the loss of its node.
+- An attempt that its pool lost before its start counts neither as a failure nor as a requeue. The
+  job's summaries bound the number of such attempts in a row.
+- A requeued job keeps its place in the queue, once the cluster can store that place.
 """
 
 from __future__ import annotations
@@ -185,8 +185,9 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
         return None
     job_id, index, _ = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
-    assert work is not None, "an attempt has its job and spec (I-h)"
-    if not work.stopping and node in awaited_workers(view):  # H2 in `cluster/hold.py`
+    assert work is not None, "an attempt has its job and spec"
+    # A restored cluster that is on hold waits for its workers to bring their attempts back.
+    if not work.stopping and node in awaited_workers(view):
         return None
     if attempt.record.pool:
         wait_ms = pool_wait_ms(view, attempt.record, work.spec, is_stopping=work.stopping)
@@ -210,7 +211,7 @@ def _owner_of(view: View, attempt: Attempt) -> str:
 def after_attempt(
     work: Work, summary: Summary, *, now_ms: int, rand: float, delay_ms: int | None = None
 ) -> Job | Task:
-    """Return the record after an attempt ended (R7)."""
+    """Return the record after an attempt ended."""
     record, spec = work.record, work.spec
     last = _summaries(record, summary)
     why: dict[str, Any] = {"reason": summary.reason, "detail": summary.detail, "last": last}
@@ -301,8 +302,8 @@ def _end(
     ending = _storable(view, ending)
     job_id, index, n = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
-    assert work is not None, "an attempt has its job and spec (I-h)"
-    assert work.record.state == "running" and work.record.n == n, "running is one attempt (I-h)"
+    assert work is not None, "an attempt has its job and spec"
+    assert work.record.state == "running" and work.record.n == n, "running is one attempt"
     if ending.awaits and not calls.may_await(view, job_id, ending.awaits):
         ending = Ending("failed", REPLAY, detail=f"call {ending.awaits} can't be awaited again")
     summary = _summary(view, n, attempt := entry.record, ending, now_ms)
@@ -367,7 +368,7 @@ def _with_metrics(view: View, record: Job | Task, ending: Ending) -> Job | Task:
 
 
 def _requeued(view: View, work: Work, record: Job | Task, ending: Ending) -> Job | Task:
-    """Keep a requeued job's place (F9), and count the interruptions that discarded its work."""
+    """Keep a requeued job's place, and count the interruptions that discarded its work."""
     if ending.has_saved is not None:
         record = replace(record, unsaved=0 if ending.has_saved else record.unsaved + 1)
     record = replace(record, place_ms=work.record.place_ms or work.record.eligible_ms)

@@ -1,13 +1,13 @@
 """Decide which jobs an isolated job may start.
 
 Rules:
-C1  A child is a command or a Python job on a node, and is isolated whatever its spec says.
-C2  It gets no secret, dataset, repository, bucket or `cwd` that its parent lacks. It may get
-    uploaded files, public URLs, and the artifacts of its parent's other children.
-C3  It can't push other work aside: it is urgent, preempts or cancels only if its parent does.
-C4  A call by name goes to an isolated function of the parent's own app, and gets that function's
-    settings, since the deployer has chosen them.
-C5  Its idempotency key is never taken for that of a job without isolation.
+- A child is a command or a Python job on a node, and is isolated whatever its spec says.
+- It gets no secret, dataset, repository, bucket or `cwd` that its parent lacks. It may get uploaded
+  files, public URLs, and the artifacts of its parent's other children.
+- It can't push other work aside: it is urgent, preempts or cancels only if its parent does.
+- A call by name goes to an isolated function of the parent's own app, and gets that function's
+  settings, since the deployer has chosen them.
+- Its idempotency key is never taken for that of a job without isolation.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Report a late result, from an attempt that finished after its node was declared lost (R5, R7).
+"""Report a late result, from an attempt that finished after its node was declared lost.
 
 The job's result doesn't change, because another attempt may have done the work, or the job may have
 finished. An event reports the late result. If the record is still open, its summary also changes

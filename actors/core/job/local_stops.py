@@ -9,7 +9,7 @@ X3  A cancel names attempts. It cancels their job only while one of them is the 
 X4  Until a cancel is recorded or void, the node neither finishes its attempt nor claims work.
     Otherwise the kill would count as a failure, or the node itself would restart the job.
 X5  A local pause never shortens a recorded pause, and a local resume ends only a local pause.
-X6  A node that restarts while it is cut off has no session, and its view may be old (R2). It sends
+X6  A node that restarts while it is cut off has no session, and its view may be old. It sends
     its job supervisors only kills, and only for attempts that they list as unfinished.
 """
 
@@ -33,7 +33,7 @@ class LocalStops(msgspec.Struct, frozen=True):
     paused_until_ms: int = 0
 
     def pause_end_ms(self, view: View, node: str, now_ms: int) -> int:
-        """Return when both the recorded and the local pause are over, or 0 if they are (X5)."""
+        """Return when both the recorded and the local pause are over, or 0 if they are."""
         local_ms = self.paused_until_ms if self.paused_until_ms > now_ms else 0
         return max(local_ms, paused_until_ms(view, node, now_ms))
 

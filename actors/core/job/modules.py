@@ -1,11 +1,11 @@
 """Create, update and delete stored modules, and pin their code for the jobs that run them.
 
 Rules:
-M1  A module's code is a blob, to which its record and each of its jobs refer. So every attempt runs
-    the code from when the job was accepted, even if the module is later updated or deleted.
-M2  A module is stored with its imports. Stored modules are independent of each other.
-M3  The code of a large module is a file set instead, in which the module has its own name. That set
-    becomes the `files` of each job.
+- A module's code is a blob, to which its record and each of its jobs refer. So every attempt runs
+  the code from when the job was accepted, even if the module is later updated or deleted.
+- A module is stored with its imports. Stored modules are independent of each other.
+- The code of a large module is a file set instead, in which the module has its own name. That set
+  becomes the `files` of each job.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from actors.model.spec import JobSpec
 
 
 def put_module(view: View, name: str, code: dict[str, Any], now_ms: int) -> Txn:
-    """Return the transaction that puts a module: its `code` and `modules`, or its `set` (M3).
+    """Return the transaction that puts a module: its `code` and `modules`, or its `set`.
 
     Raises TooLarge, NotFound for an unknown set, and Busy when there are too many modules or blobs.
     """
@@ -82,7 +82,7 @@ def code_of(view: View, name: str) -> dict[str, Any]:
 def keep_module(view: View, job_id: str, spec: JobSpec) -> tuple[JobSpec, Change]:
     """Return a job's spec with the module that it names as it is now, and what keeps that.
 
-    A missing module is reported when the job starts. The caller must keep the spec's files (M3).
+    A missing module is reported when the job starts. The caller must keep the spec's files.
     """
     if not JOB_TYPES[spec.type].has_modules or "code" in spec.backend or spec.files:
         return spec, Change()

@@ -1,14 +1,14 @@
 """Decide when the saved state of a task moves to another node, and record its arrival.
 
 Rules:
-M1  One node has a task's newest state (`saved_on`). A claim by another node doesn't change that:
-    it notes the source in the `Custody`, and the attempt starts only after `arrive` has committed.
-M2  A node submits `arrive` once the whole state is durable on its disk. The source keeps its copy
-    (K2 in `checkpoint.py`), so a move that fails at any point loses nothing.
-M3  A `Move` names the state by its owner and its attempt. If either has changed, the copy is
-    outdated, and is neither installed nor recorded.
-M4  A start without the newest state *abandons* that state. It may hold more work than any later
-    state, so a move to its node sets it aside instead of replacing it.
+- One node has a task's newest state (`saved_on`). A claim by another node doesn't change that: it
+  notes the source in the `Custody`, and the attempt starts only after `arrive` has committed.
+- A node submits `arrive` once the whole state is durable on its disk. The source keeps its copy
+  (see `checkpoint.py`), so a move that fails at any point loses nothing.
+- A `Move` names the state by its owner and its attempt. If either has changed, the copy is
+  outdated, and is neither installed nor recorded.
+- A start without the newest state *abandons* that state. It may hold more work than any later
+  state, so a move to its node sets it aside instead of replacing it.
 """
 
 from __future__ import annotations

@@ -1,12 +1,12 @@
 """Compare the state of a worker with the backup from which its cluster was restored.
 
 The worker is *ahead* if its adoption would undo something that users can see. Rules:
-N1  The worker compares right before it reports its work, and with the same revision of its state.
-    So the result also holds for a worker that wakes up long after its adoption.
-N2  A worker that is ahead follows only if the admin insists. Unless the restore had a hold, a
-    request that doesn't choose insists, as it did up to release 0.4.0.
-N3  Datasets don't count, because they survive an adoption. Neither do the places that hooks and
-    triggers have reached in the events.
+- The worker compares right before it reports its work, and with the same revision of its state. So
+  the result also holds for a worker that wakes up long after its adoption.
+- A worker that is ahead follows only if the admin insists. Unless the restore had a hold, a request
+  that doesn't choose insists, as it did up to release 0.4.0.
+- Datasets don't count, because they survive an adoption. Neither do the places that hooks and
+  triggers have reached in the events.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class Differences(msgspec.Struct, frozen=True):
 
 
 class Verdict(msgspec.Struct, frozen=True):
-    """Whether the worker is to follow (N2)."""
+    """Whether the worker is to follow. If it is ahead, the admin must insist."""
 
     may_follow: bool
 
@@ -149,7 +149,7 @@ def _listed(names: Sequence[str]) -> str:
 
 
 def choose(view: View, node: str, now_ms: int, *, insists: bool | None) -> Txn | None:
-    """Return the transaction that records whether a worker follows even if it is ahead (N2)."""
+    """Return the transaction that records whether a worker follows even if it is ahead."""
     if (entry := view.get(keys.RESTORE)) is None:
         return None
     is_careful = entry.record.with_hold if insists is None else not insists

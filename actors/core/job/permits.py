@@ -1,11 +1,11 @@
 """Enforce concurrency keys with permits: the store keys `permit/<hash of the key>/<i>`, i < max.
 
 Rules:
-P1  A claim takes one permit for each key in its spec, and checks `absent(permit)`. So two claims
-    never hold the same permit, and the whole cluster holds at most `max`.
-P2  The transaction that deletes an attempt also deletes its permits, so none can leak (I-d). The
-    permits of rate limits expire instead (`rates`).
-P3  There is no counter: the permits that are held are those in the view.
+- A claim takes one permit for each key in its spec, and checks `absent(permit)`. So two claims
+  never hold the same permit, and the whole cluster holds at most `max`.
+- The transaction that deletes an attempt also deletes its permits, so none can leak. The permits of
+  rate limits expire instead (`rates`).
+- There is no counter: the permits that are held are those in the view.
 """
 
 from __future__ import annotations

@@ -1,12 +1,12 @@
 """Enforce rate limits with permits that outlive their attempts, which gives a sliding window.
 
 Rules:
-W1  Every claim takes a permit, including the claim of a retry, a requeue or a task. The attempt
-    doesn't own this permit, so finishing, deleting or evicting its job doesn't free it.
-W2  The job controller sets the permit's expiry when it sees the committed claim. So neither a slow
-    commit nor the claimant's clock can shorten the window.
-W3  The controller deletes the permit when it expires. Both steps check `at(permit)`, because the
-    next claim reuses the key.
+- Every claim takes a permit, including the claim of a retry, a requeue or a task. The attempt
+  doesn't own this permit, so finishing, deleting or evicting its job doesn't free it.
+- The job controller sets the permit's expiry when it sees the committed claim. So neither a slow
+  commit nor the claimant's clock can shorten the window.
+- The controller deletes the permit when it expires. Both steps check `at(permit)`, because the next
+  claim reuses the key.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ def due_at(permit: Permit) -> int | None:
 
 
 def due(key: str, entry: Entry[Permit], now_ms: int) -> Txn | None:
-    """Return the transaction that sets a permit's expiry (W2) or deletes the permit (W3)."""
+    """Return the transaction that sets a permit's expiry or deletes the permit."""
     permit, checks = entry.record, (at(key, entry.revision),)
     if not permit.per_ms or now_ms < permit.expires_ms:
         return None

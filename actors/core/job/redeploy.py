@@ -1,9 +1,9 @@
 """Give the queued calls of an app its new version.
 
 Rules:
-R1  The job controller replaces the spec of an outdated call (P2 in `deployed.py`) while the job is
-    queued. The same transaction rewrites the job, so that schedulers place it again.
-R2  If that is impossible, the job fails with both versions in its detail, and a retry tries again.
+- The job controller replaces the spec of an outdated call (see `deployed.py`) while the job is
+  queued. The same transaction rewrites the job, so that schedulers place it again.
+- If that is impossible, the job fails with both versions in its detail, and a retry tries again.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ OUTDATED: Final = "version"  # the reason of a call that doesn't fit its app's n
 
 
 def update_call(view: View, work: Work, now_ms: int) -> Txn:
-    """Return the transaction that gives an outdated call the current version (R1, R2)."""
+    """Return the transaction that gives an outdated call the current version."""
     call = work.spec.app_call
     assert call is not None, "only a call by name is outdated"
     key = keys.app(call.app)

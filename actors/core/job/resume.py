@@ -1,10 +1,10 @@
-"""Resume a finished job: a new job takes its checkpoint over (K3 to K5 in `checkpoint.py`).
+"""Resume a finished job: a new job takes its checkpoint over (see `checkpoint.py`).
 
 Rules:
-S1  One transaction accepts the new job and makes it the owner. It checks the `Custody`, so only one
-    of two resumes commits. It checks the old job's records, so an earlier eviction wins.
-S2  A task that has never started has no checkpoint to take over, nor has one that has succeeded in
-    an unsuccessful fan-out.
+- One transaction accepts the new job and makes it the owner. It checks the `Custody`, so only one
+  of two resumes commits. It checks the old job's records, so an earlier eviction wins.
+- A task that has never started has no checkpoint to take over, nor has one that has succeeded in an
+  unsuccessful fan-out.
 """
 
 from __future__ import annotations

@@ -1,26 +1,26 @@
-"""Reconcile one of this node's attempts between the store and the job supervisor (R4).
+"""Reconcile one of this node's attempts between the store and the job supervisor.
 
 Rules:
-L1  Reconciliation is level-triggered. It runs at boot and on every change notification, from a view
-    at or after the revision of the node's session.
-L2  An attempt that is in the store but unknown to its supervisor instance was never spawned, so it
-    is started. If it must stop, it is killed instead, which registers the kill for any start in
-    flight to find. No attempt ends here without a record from the supervisor (I-o).
-L3  An attempt of a dead instance ends with its exit record. Without one, it is reported lost once
-    its processes are killed, by this node only (I-n). If the next instance can resume the attempt,
-    `start` is sent again.
-L4  The supervisor forgets an attempt only once its exit is recorded and the change feed shows that
-    it was deleted.
-L5  When a drain requires it, a node kills its attempts just as it does for a stop.
-L6  An attempt that is held or displaced, or whose GPU is lost or reclaimed, ends as in a drain.
-L7  An isolated node starts nothing, and stops the attempts that have `on_isolation: stop`.
-    It still gives way on its GPUs, and obeys a cancel (`local_stops.py`).
-L8  A node does nothing about an attempt in a pool unless its supervisor has the current epoch,
-    or the attempt is gone. Above all, it doesn't acknowledge an exit that a new holder still needs.
-L9  An attempt in a pool outlives job supervisors. If this instance doesn't know one that another
-    may have handed over, it is told to adopt it, even before a kill, which has to reach the pool.
-    So is an inherited attempt before its kill, because its log can't be masked without its launch.
-L10 A drain doesn't stop the attempts of a pool that can be passed on.
+- Reconciliation is level-triggered. It runs at boot and on every change notification, from a view
+  at or after the revision of the node's session.
+- An attempt that is in the store but unknown to its supervisor instance was never spawned, so it is
+  started. If it must stop, it is killed instead, which registers the kill for any start in flight
+  to find. No attempt ends here without a record from the supervisor.
+- An attempt of a dead instance ends with its exit record. Without one, it is reported lost once its
+  processes are killed, by this node only. If the next instance can resume the attempt, `start` is
+  sent again.
+- The supervisor forgets an attempt only once its exit is recorded and the change feed shows that it
+  was deleted.
+- When a drain requires it, a node kills its attempts just as it does for a stop.
+- An attempt that is held or displaced, or whose GPU is lost or reclaimed, ends as in a drain.
+- An isolated node starts nothing, and stops the attempts that have `on_isolation: stop`. It still
+  gives way on its GPUs, and obeys a cancel (`local_stops.py`).
+- A node does nothing about an attempt in a pool unless its supervisor has the current epoch, or the
+  attempt is gone. Above all, it doesn't acknowledge an exit that a new holder still needs.
+- An attempt in a pool outlives job supervisors. If this instance doesn't know one that another may
+  have handed over, it is told to adopt it, even before a kill, which has to reach the pool. So is
+  an inherited attempt before its kill, because its log can't be masked without its launch.
+- A drain doesn't stop the attempts of a pool that can be passed on.
 """
 
 from __future__ import annotations
@@ -119,7 +119,8 @@ def slot_action(
     pool = entry.record.pool
     if pool and lease_of(view, entry.record).revision != epoch:
         return Leave()
-    if local_cancel is not None:  # X4 in `local_stops.py`
+    # Until the cancel is recorded, a finish would count the kill as a failure.
+    if local_cancel is not None:
         is_alive = held is not None and held.phase != "exited"
         return SendKill(CANCELLED + local_cancel) if is_alive else Leave()
     if held is not None and held.ending is not None:
@@ -128,7 +129,7 @@ def slot_action(
         return SendStart(adopts=True) if pool else ReportLost()
     job_id, index, _ = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
-    assert work is not None, "an attempt has its job and spec (I-h)"
+    assert work is not None, "an attempt has its job and spec"
     is_left, kill = held is not None and held.phase == "left", ""
     if work.stopping:
         kill = work.job.cancel_reason or "stop"

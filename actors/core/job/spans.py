@@ -1,10 +1,10 @@
 """Derive the trace spans of a job and its attempts from the state alone.
 
 Rules:
-T1  A job's span is a child of the submitting request, whose trace context is kept in the job's
-    record. A job without a context is the root of its own trace.
-T2  A span's id is a hash of the job or attempt that it describes. So every node computes the same
-    id without storing it, even after a restart, and a span exported twice is still one span.
+- A job's span is a child of the submitting request, whose trace context is kept in the job's
+  record. A job without a context is the root of its own trace.
+- A span's id is a hash of the job or attempt that it describes. So every node computes the same id
+  without storing it, even after a restart, and a span exported twice is still one span.
 """
 
 from __future__ import annotations

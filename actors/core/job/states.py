@@ -1,10 +1,10 @@
 """The transition tables of jobs, tasks and attempts, and the function that applies them.
 
 Rules:
-S1  A record changes its state only through `move`, which asserts that the table allows it.
-S2  No transition leaves a terminal state.
-S3  A record returns to `scheduled`, `waiting` or `pending` only if no stop was requested.
-    `finish.after_attempt` ensures this, and the model checker verifies it (I-f).
+- A record changes its state only through `move`, which asserts that the table allows it.
+- No transition leaves a terminal state.
+- A record returns to `scheduled`, `waiting` or `pending` only if no stop was requested.
+  `finish.after_attempt` ensures this, and the model checker verifies it.
 
 `docs/reference/job-states.md` is generated from these tables.
 """
@@ -98,7 +98,7 @@ def first(record: type[Progress], cause: str, state: JobState) -> JobState:
 
 
 def move(record: _Record, cause: str, target: JobState, *, now_ms: int, **changes: Any) -> _Record:
-    """Return the record in its next state. An illegal transition is a bug and asserts (S1)."""
+    """Return the record in its next state. An illegal transition is a bug and asserts."""
     step = record.state, cause, target
     assert step in _ALLOWED[type(record)], f"no {type(record).__name__} does this: {step}"
     return msgspec.structs.replace(record, state=target, since_ms=now_ms, **changes)

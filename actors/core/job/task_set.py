@@ -1,15 +1,15 @@
-"""Advance a fan-out: create its tasks in index order, stop them, and finish the job (R9).
+"""Advance a fan-out: create its tasks in index order, stop them, and finish the job.
 
 Rules:
-T1  Tasks are created contiguously, checking `at(job)` and that each is `absent`. Terminal states
-    are final, so a stale view can only overcount open tasks, and `open <= parallelism` holds (I-e).
-T2  The first such transaction makes the job `running`. Claims never write the job's record.
-T3  With `fail_fast`, once `min_success` is out of reach, a transaction sets `stop` under `at(job)`.
-T4  After a stop or a cancel, no tasks are created. Tasks that aren't running are cancelled, and the
-    slots stop the rest.
-T5  The job finishes, under `at(job)`, when no task is open and either all tasks exist or a stop or
-    cancel ended their creation. In the second case the next task must be `absent`, because a stale
-    `Census` may miss the newest tasks.
+- Tasks are created contiguously, checking `at(job)` and that each is `absent`. Terminal states are
+  final, so a stale view can only overcount open tasks, and `open <= parallelism` holds.
+- The first such transaction makes the job `running`. Claims never write the job's record.
+- With `fail_fast`, once `min_success` is out of reach, a transaction sets `stop` under `at(job)`.
+- After a stop or a cancel, no tasks are created. Tasks that aren't running are cancelled, and the
+  slots stop the rest.
+- The job finishes, under `at(job)`, when no task is open and either all tasks exist or a stop or
+  cancel ended their creation. In the second case the next task must be `absent`, because a stale
+  `Census` may miss the newest tasks.
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ def advance(view: View, job_id: str, now_ms: int, members: Census | None = None)
 
 
 def _make_members(work: Work, made: int, room: int, now_ms: int) -> Txn:
-    """T1, T2."""
+    """Create the next tasks, as `parallelism` allows. The first ones make the job `running`."""
     count = min(room, work.spec.tasks - made, limits.MEMBERS_PER_TXN)
     new = [keys.task(work.job_id, index) for index in range(made, made + count)]
     member = Task(state=first(Task, "fan_out", "pending"), since_ms=now_ms, eligible_ms=now_ms)
@@ -100,7 +100,7 @@ def _make_members(work: Work, made: int, room: int, now_ms: int) -> Txn:
 
 
 def _cancel_members(view: View, work: Work, now_ms: int) -> Txn | None:
-    """T4: cancel members that wait, as many as a transaction takes."""
+    """Cancel the tasks that wait, as many as fit into a transaction."""
     reason = "cancelled" if work.job.cancel_ms else "fail_fast"
     checks, ops, events = [], [], []
     for key, entry in view.scan(keys.tasks_of(work.job_id)):
@@ -117,7 +117,7 @@ def _cancel_members(view: View, work: Work, now_ms: int) -> Txn | None:
 
 
 def _end(work: Work, members: Census, now_ms: int) -> Txn:
-    """T5: what the job ends as. A cancel counts only if it kept a member from its own end."""
+    """Decide how the job ends. A cancel counts only if it kept a task from its own end."""
     spec, succeeded = work.spec, members.of("succeeded")
     cut_short = members.made < spec.tasks or members.of("cancelled") > 0
     detail = f"{succeeded} of {spec.tasks} tasks succeeded, {spec.needed} needed"

@@ -127,7 +127,7 @@ def load_task(view: View, key: str) -> Work | None:
 def open_jobs(state: State) -> Iterator[tuple[Key[Job], Job]]:
     """Yield the unfinished jobs, without filling the cache of decoded records.
 
-    No other job has unfinished tasks (T5 in `task_set.py`).
+    No other job has unfinished tasks, because a fan-out finishes after its tasks.
     """
     for key in state.jobs.unfinished():
         if (entry := state.peek(key)) is not None:

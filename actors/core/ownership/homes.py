@@ -1,15 +1,15 @@
 """Choose a key's owner node (its home), and how long the other voters wait before taking over.
 
 Rules:
-H1  The voters whose sessions are up *in the view* are ranked by rendezvous hash. So nodes at the
-    same revision agree, and only a transaction can move ownership, never a heartbeat. If no session
-    is up, all voters are ranked.
-H2  The owner has rank 0 and acts at once. The node of rank k acts k x `RANK_MS` later, unless the
-    change feed has shown the decision. Briefly having two owners is harmless, since the store
-    arbitrates; having none would be worse.
-H3  Related records share an owner: a job with its tasks and attempts, a run with its steps, the
-    jobs that wait for one concurrency key, and the jobs of one bucket.
-H4  A node without a vote owns nothing.
+- The voters whose sessions are up *in the view* are ranked by rendezvous hash. So nodes at the same
+  revision agree, and only a transaction can move ownership, never a heartbeat. If no session is up,
+  all voters are ranked.
+- The owner has rank 0 and acts at once. The node of rank k acts k x `RANK_MS` later, unless the
+  change feed has shown the decision. Briefly having two owners is harmless, since the store
+  arbitrates; having none would be worse.
+- Related records share an owner: a job with its tasks and attempts, a run with its steps, the jobs
+  that wait for one concurrency key, and the jobs of one bucket.
+- A node without a vote owns nothing.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def ranks(view: View, voters: Sequence[str], key: str) -> tuple[str, ...]:
 
 
 def home_key(view: View, key: str) -> str:
-    """Return the key whose home decides for an entity of the due index (H3)."""
+    """Return the key whose owner decides for an entity. Related records share an owner."""
     kind, _, rest = key.partition("/")
     if kind in ("task", "attempt"):
         return keys.job(rest.partition("/")[0])

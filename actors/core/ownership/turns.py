@@ -1,11 +1,11 @@
 """Track which records are due for a decision, and when this node should make it.
 
 Rules:
-T1  The owner node decides a due record at once. The node of rank k decides it k x `RANK_MS` later,
-    unless the change feed has shown a change to it (H2 in `homes`). A node without a vote or a
-    trusted clock never decides.
-T2  A change to the record restarts the other nodes' wait. Merely re-examining the record doesn't,
-    or activity on related records could postpone the takeover forever.
+- The owner node decides a due record at once. The node of rank k decides it k x `RANK_MS` later,
+  unless the change feed has shown a change to it (see `homes`). A node without a vote or a trusted
+  clock never decides.
+- A change to the record restarts the other nodes' wait. Merely re-examining the record doesn't, or
+  activity on related records could postpone the takeover forever.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class Turns:
         self._due.set(key, due_ms)
 
     def set(self, key: str, due_ms: int | None) -> None:
-        """Set when an entity is due whose record is the same: the others' wait goes on (T2)."""
+        """Set when an unchanged entity is due, without postponing other nodes' takeover."""
         self._due.set(key, due_ms)
 
     def is_due(self, key: str, now_ms: int) -> bool:

@@ -1,14 +1,14 @@
-"""Time buckets of job ids, which keep an id from being accepted again after eviction (R11).
+"""Time buckets of job ids, which keep an id from being accepted again after eviction.
 
 Rules:
-B1  An id belongs to a 10-second ("fine") bucket and a one-hour bucket. The time in the id
-    determines both, not the time of acceptance.
-B2  Accepting a job checks that neither bucket is closed, and jobs are evicted only from closed
-    buckets. So a late duplicate of a submission conflicts, even if the job's record is gone.
-B3  The current bucket is never closed.
-B4  The transaction that writes an hour's key also deletes that hour's fine keys, so a closed bucket
-    never appears open at any revision.
-B5  Hour keys are kept for `CLOSED_HOURS_KEEP_S`. The API never gives a new job an id that old.
+- An id belongs to a 10-second ("fine") bucket and a one-hour bucket. The time in the id determines
+  both, not the time of acceptance.
+- Accepting a job checks that neither bucket is closed, and jobs are evicted only from closed
+  buckets. So a late duplicate of a submission conflicts, even if the job's record is gone.
+- The current bucket is never closed.
+- The transaction that writes an hour's key also deletes that hour's fine keys, so a closed bucket
+  never appears open at any revision.
+- Hour keys are kept for `CLOSED_HOURS_KEEP_S`. The API never gives a new job an id that old.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ def open_from_ms(view: View, time_ms: int) -> int:
 def evicted_before_ms(state: State, now_ms: int, began_ms: int) -> int:
     """Return a time that is later than every evicted id, or 0 if there is no sign of an eviction.
 
-    Old buckets are forgotten (B5), which matters if the store `began_ms` that long ago.
+    Old buckets are forgotten, which matters if the store `began_ms` that long ago.
     """
     forgotten_ms = now_ms - limits.CLOSED_HOURS_KEEP_S * 1000
     ends_ms = [forgotten_ms if began_ms < forgotten_ms else 0]
@@ -74,13 +74,13 @@ def mint(view: View, now_ms: int, random80: int) -> str:
 
 
 def is_over(job_id: str, now_ms: int) -> bool:
-    """Return whether an id's fine bucket is past and may be closed (B3)."""
+    """Return whether an id's fine bucket is past and may be closed."""
     return now_ms // FINE_MS > id_time_ms(job_id) // FINE_MS
 
 
 def close(job_ids: list[str], now_ms: int) -> Txn:
     """Close the fine buckets of these ids; each is past and open in the caller's view."""
-    assert all(is_over(job_id, now_ms) for job_id in job_ids), "B3: a running bucket stays open"
+    assert all(is_over(job_id, now_ms) for job_id in job_ids), "a running bucket stays open"
     fine = sorted({buckets_of(job_id)[0] for job_id in job_ids})
     return Txn(
         checks=tuple(absent(key) for key in fine),
@@ -99,7 +99,7 @@ def due_at(key: str) -> int:
 
 
 def compact(view: View, key: str, now_ms: int) -> Txn | None:
-    """Put a fine key's hour key and delete the hour's fine keys (B4), or drop an old hour's key."""
+    """Put a fine key's hour key and delete the hour's fine keys, or drop an old hour's key."""
     entry = view.get(key)
     if entry is None or now_ms < due_at(key):
         return None

@@ -1,12 +1,12 @@
 """Blobs (content): values too large for a record, stored once per digest in compressed chunks.
 
 Rules:
-B1  A blob is immutable, and is deleted with its last reference.
-B2  The first reference writes the blob, and checks `absent(head)`. Each further reference rewrites
-    the head, and checks `exists(head)`. A deletion checks `at(head)`, so it conflicts if it missed
-    a new reference.
-B3  A transaction that deletes a reference either checks that another exists or deletes the blob
-    too. So if the last two references are deleted concurrently, one conflicts and is retried.
+- A blob is immutable, and is deleted with its last reference.
+- The first reference writes the blob, and checks `absent(head)`. Each further reference rewrites
+  the head, and checks `exists(head)`. A deletion checks `at(head)`, so it conflicts if it missed a
+  new reference.
+- A transaction that deletes a reference either checks that another exists or deletes the blob too.
+  So if the last two references are deleted concurrently, one conflicts and is retried.
 """
 
 from __future__ import annotations

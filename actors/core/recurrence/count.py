@@ -1,10 +1,10 @@
 """Count the nominal times in a time range without listing them all.
 
 Rules of this file:
-K1  The count agrees with `times.nominal_times`, which finds the times one by one.
-K2  While the UTC offset is constant, a local day has the times of the expressions that match it, so
-    the count is cached for each set of matching expressions. Times are examined one by one only at
-    the ends of such a stretch, at the ends of the range, and where the clock skips an hour.
+- The count agrees with `times.nominal_times`, which finds the times one by one.
+- While the UTC offset is constant, a local day has the times of the expressions that match it, so
+  the count is cached for each set of matching expressions. Times are examined one by one only at
+  the ends of such a stretch, at the ends of the range, and where the clock skips an hour.
 """
 
 from __future__ import annotations
@@ -104,7 +104,7 @@ def count_times(recurrence: Recurrence, name: str, after_ms: int, until_ms: int)
 
 
 def _parts(text: str, days: _Days, recurrence: Recurrence, stretch: Stretch) -> Iterator[_Part]:
-    """Yield where an expression holds in a stretch, by its rules for clock changes (N2, N3)."""
+    """Yield where an expression holds in a stretch, by its rules for clock changes."""
     dst = REAL_TIME if has_any_hour(text) else recurrence.dst
     start_s = stretch.start_s + (stretch.repeated_s if dst.overlap == "first" else 0)
     end_s = stretch.end_s - (stretch.to_repeat_s if dst.overlap == "last" else 0)

@@ -3,19 +3,19 @@
 croniter does the validation and the stepping. Syntax that it lacks or reads differently is first
 translated into its dialect:
 
-C1  An expression has 5 fields (minute hour day month weekday), or 6 with the seconds first. Aliases
-    such as `@daily` follow crontab(5). As in cron, if both the day of the month and the day of the
-    week are given, either may match.
-C2  `H`, `H(a-b)`, `H/n`, `~` and `a~b` choose a number from the schedule's name, which is always
-    the same on every node. For the day of the month, `H` is 1 to 28, so that every month has it.
-C3  The syntax of other schedulers is accepted. `LW` (the last weekday of the month) is the weekday
-    nearest to the 31st, and `5L` and `friL` are croniter's `L5`. Expressions are stored in
-    croniter's spelling, because nodes of an earlier version know no other.
-C4  Cases that croniter gets wrong are handled here: `5-5` means 5 rather than any value, `22-6/2`
-    keeps counting past midnight, and `1 * friL` means the first day or the last Friday rather than
-    a Friday that is both.
-C5  An error has an offset into the text, in characters. If no date can ever match (February 30),
-    the error points at the days.
+- An expression has 5 fields (minute hour day month weekday), or 6 with the seconds first. Aliases
+  such as `@daily` follow crontab(5). As in cron, if both the day of the month and the day of the
+  week are given, either may match.
+- `H`, `H(a-b)`, `H/n`, `~` and `a~b` choose a number from the schedule's name, which is always the
+  same on every node. For the day of the month, `H` is 1 to 28, so that every month has it.
+- The syntax of other schedulers is accepted. `LW` (the last weekday of the month) is the weekday
+  nearest to the 31st, and `5L` and `friL` are croniter's `L5`. Expressions are stored in croniter's
+  spelling, because nodes of an earlier version know no other.
+- Cases that croniter gets wrong are handled here: `5-5` means 5 rather than any value, `22-6/2`
+  keeps counting past midnight, and `1 * friL` means the first day or the last Friday rather than a
+  Friday that is both.
+- An error has an offset into the text, in characters. If no date can ever match (February 30), the
+  error points at the days.
 """
 
 from __future__ import annotations
@@ -97,7 +97,7 @@ class CronError(Exception):
 
 
 def check_cron(text: str) -> str:
-    """Check an expression and return it as it is kept (C3). Raises CronError."""
+    """Check an expression, and return it in croniter's spelling. Raises CronError."""
     if zone := _ZONE.match(text):
         raise CronError(0, f"set the time zone with its own key: timezone: {zone[1]}")
     expression = plain_cron(text, "", check=True)
@@ -133,7 +133,7 @@ def _next(
 
 
 def _sides(expression: str) -> tuple[str, ...]:
-    """Part an expression by its days where croniter would want those of both fields (C4)."""
+    """Split an expression where croniter would require both day fields to match."""
     *time, day, month, weekday = expression.split()
     is_marked = "W" in day.upper() or "#" in weekday or "L" in weekday
     if not is_marked or {day, weekday} & {"*", "?"}:
@@ -195,7 +195,7 @@ def _tokens(text: str) -> list[_Token]:
 
 
 def _unhashed(token: _Token, name: str) -> str:
-    """Put a number for `H` and `~` (C2)."""
+    """Replace `H` and `~` with a number that depends only on the schedule's name."""
     field = _FIELDS[token.field]
     if _RANDOM.fullmatch(token.text):
         raise CronError(
@@ -222,7 +222,7 @@ def _unhashed(token: _Token, name: str) -> str:
 
 
 def _spelled(token: _Token) -> str:
-    """Return an item as croniter writes it (C3)."""
+    """Return an item in croniter's spelling, which is the only one that older nodes know."""
     field, text = _FIELDS[token.field].name, token.text
     if field == "day of the month" and _LAST_WEEKDAY.fullmatch(text):
         return "31W"
@@ -234,7 +234,7 @@ def _spelled(token: _Token) -> str:
 
 
 def _counted(field: _Field, text: str) -> str:
-    """Name the numbers of a range that ends where it begins, or before that (C4)."""
+    """List the numbers of a range such as `5-5` or `22-6/2`, which croniter gets wrong."""
     match = _RANGE.fullmatch(text)
     if match is None:
         return text

@@ -1,17 +1,17 @@
 """Compute the nominal times of a recurrence from its cron expressions and zone, or its interval.
 
 Rules of this file:
-N1  A nominal time is an instant in UTC. It depends only on the recurrence, the name and the zone
-    data, never on when it is computed. So (schedule, nominal time) identifies a scheduled run.
-N2  Expressions that name hours follow the wall clock. A local time in a gap is either moved by the
-    gap's length (`shift`, as in RFC 5545) or dropped (`skip`). A local time that occurs twice is
-    due the first time, the last time or both times.
-N3  Expressions for any hour (`*`, `*/2`) follow real time. They are due whenever the clock shows a
-    matching time: twice for a repeated time, and never for a skipped one. Intervals ignore the wall
-    clock.
-N4  If two expressions, or a shifted time and another time, give the same instant, there is one run.
-N5  Jitter is a hash of (name, nominal time), so every node always finds the same delay. The delay
-    ends before the next nominal time, so runs stay in order and jitter makes none of them late.
+- A nominal time is an instant in UTC. It depends only on the recurrence, the name and the zone
+  data, never on when it is computed. So (schedule, nominal time) identifies a scheduled run.
+- Expressions that name hours follow the wall clock. A local time in a gap is either moved by the
+  gap's length (`shift`, as in RFC 5545) or dropped (`skip`). A local time that occurs twice is due
+  the first time, the last time or both times.
+- Expressions for any hour (`*`, `*/2`) follow real time. They are due whenever the clock shows a
+  matching time: twice for a repeated time, and never for a skipped one. Intervals ignore the wall
+  clock.
+- If two expressions, or a shifted time and another time, give the same instant, there is one run.
+- Jitter is a hash of (name, nominal time), so every node always finds the same delay. The delay
+  ends before the next nominal time, so runs stay in order and jitter makes none of them late.
 """
 
 from __future__ import annotations
@@ -90,7 +90,7 @@ def latest(
 
 
 def due_ms(recurrence: Recurrence, name: str, nominal_ms: int) -> int:
-    """Return when a fire is due: at its nominal time, or its jitter later (N5)."""
+    """Return when a fire is due: at its nominal time, or its jitter later."""
     return nominal_ms + (_delay_ms(recurrence, name, nominal_ms) if recurrence.jitter_ms else 0)
 
 

@@ -1,11 +1,11 @@
 """Divide a time zone into stretches of constant UTC offset, which `zoneinfo` does not expose.
 
 Rules of this file:
-Z1  Transitions are found by sampling each day's offset and bisecting the days on which it changes,
-    since no zone changes twice in a day. After 2037, transitions follow a rule and are weeks apart,
-    so weekly samples are enough.
-Z2  A stretch knows the offsets before and after it, and hence the gap or overlap at each end. A
-    growing offset leaves a gap in local time, and a shrinking offset leaves an overlap.
+- Transitions are found by sampling each day's offset and bisecting the days on which it changes,
+  since no zone changes twice in a day. After 2037, transitions follow a rule and are weeks apart,
+  so weekly samples are enough.
+- A stretch knows the offsets before and after it, and hence the gap or overlap at each end. A
+  growing offset leaves a gap in local time, and a shrinking offset leaves an overlap.
 """
 
 from __future__ import annotations
@@ -97,7 +97,7 @@ def _stretches(zone: str, year: int) -> tuple[tuple[int, ...], tuple[Stretch, ..
 
 @lru_cache(4096)
 def _changes(zone: str, year: int) -> tuple[int, ...]:
-    """Return the first moment of each new offset of a year (Z1)."""
+    """Return the first moment of each new offset of a year, found by sampling and bisecting."""
     found = []
     start, year_end = _year_s(year), _year_s(year + 1)
     step_s = _DAY_S if year <= _LAST_LISTED else 7 * _DAY_S

@@ -1,20 +1,20 @@
 """Decide what is due for a schedule: scheduled runs, queued runs and backfills.
 
 Rules of this file:
-F1  Each nominal time after the cursor is decided once, in order, under `at(schedule)`: its run
-    starts, is queued, or is recorded with the reason why it does neither. The same transaction
-    moves the cursor, so a scheduled run is one job, whichever nodes are up and whatever fails.
-F2  A run that a failover or a stall delays by at most `SCHEDULE_ON_TIME_S` is on time. A later run
-    is overdue, and `catchup` decides whether it still starts. A sleeping laptop, a clock jump and a
-    cluster outage are all treated alike.
-F3  `starting_deadline` applies to every run, including overdue and queued runs.
-F4  Overlap is decided from the jobs that the record lists as started and the view shows as
-    unfinished. A lagging view may take a finished job for an unfinished one, but never the reverse.
-F5  A transaction starts at most one job. The next nominal time is decided from the resulting state.
-F6  For a given view, `due` returns a decision exactly from the time `due_at` on, as it does for
-    jobs (D5 in `actors.core.job.due`).
-F7  A clock that was ahead leaves the cursor in the future. An interval then continues from now.
-    Other schedules wait for their cursor, because each of their times must run only once.
+- Each nominal time after the cursor is decided once, in order, under `at(schedule)`: its run
+  starts, is queued, or is recorded with the reason why it does neither. The same transaction moves
+  the cursor, so a scheduled run is one job, whichever nodes are up and whatever fails.
+- A run that a failover or a stall delays by at most `SCHEDULE_ON_TIME_S` is on time. A later run is
+  overdue, and `catchup` decides whether it still starts. A sleeping laptop, a clock jump and a
+  cluster outage are all treated alike.
+- `starting_deadline` applies to every run, including overdue and queued runs.
+- Overlap is decided from the jobs that the record lists as started and the view shows as
+  unfinished. A lagging view may take a finished job for an unfinished one, but never the reverse.
+- A transaction starts at most one job. The next nominal time is decided from the resulting state.
+- For a given view, `due` returns a decision exactly from the time `due_at` on, as it does for jobs
+  (see `actors.core.job.due`).
+- A clock that was ahead leaves the cursor in the future. An interval then continues from now. Other
+  schedules wait for their cursor, because each of their times must run only once.
 
 Long-overdue runs are not enumerated, so finding the most recent times costs the same however old
 the cursor is.
@@ -85,7 +85,7 @@ def retimed(view: View, key: str, *, now_ms: int) -> Txn | None:
     """Return the transaction that corrects a schedule's next time, or None if it is right.
 
     The time zone data may have changed since the time was recorded. A run that is already due
-    according to the old or the new data is left to `due` (F6).
+    according to the old or the new data is left to `due`.
     """
     entry = view.get(key) if keys.is_under(key, keys.SCHEDULES) else None
     if entry is None or entry.record.paused or not entry.record.recurrence.cron:
@@ -100,7 +100,7 @@ def retimed(view: View, key: str, *, now_ms: int) -> Txn | None:
 
 
 def rewound(view: View, key: str, *, now_ms: int) -> Txn | None:
-    """Return the transaction that lets an interval continue from now, if it must (F7)."""
+    """Return the transaction that lets an interval continue from now, if a clock was ahead."""
     entry = view.get(key) if keys.is_under(key, keys.SCHEDULES) else None
     if entry is None or not (entry.record.recurrence.every_ms and entry.record.is_ahead(now_ms)):
         return None
@@ -125,7 +125,7 @@ def _is_later(turn: Turn, name: str, now_ms: int) -> bool:
 
 
 def _decide(turn: Turn, name: str, now_ms: int) -> None:
-    """Decide the nominal times that are due, up to the first that starts something (F5)."""
+    """Decide the nominal times that are due, up to the first that starts something."""
     if turn.schedule.recurrence.cron and _is_later(turn, name, now_ms):
         return
     schedule = turn.schedule
@@ -165,7 +165,7 @@ def _decide_one(turn: Turn, name: str, now_ms: int) -> None:
 
 
 def _missed(schedule: Schedule, name: str, nominal_ms: int, left: int, now_ms: int) -> str:
-    """Return why a due run is missed, or "" if it isn't (F2, F3)."""
+    """Return why a due run is missed, or "" if it isn't."""
     recurrence = schedule.recurrence
     late_ms = now_ms - due_ms(recurrence, name, nominal_ms)
     catchup, deadline_ms = recurrence.catchup, recurrence.starting_deadline_ms
@@ -219,7 +219,7 @@ def _start(turn: Turn, name: str, nominal_ms: int, reason: str) -> bool:
 
 
 def _start_queued(turn: Turn, name: str, now_ms: int) -> None:
-    """Start the first queued run, unless it has waited past its deadline (F3)."""
+    """Start the first queued run, unless it has waited past its deadline."""
     nominal_ms, *rest = turn.schedule.queued
     turn.change(queued=tuple(rest))
     late_ms = now_ms - due_ms(turn.schedule.recurrence, name, nominal_ms)

@@ -1,15 +1,16 @@
 """A scheduler's backlog: the work that waits for a slot, grouped by the resources it requests.
 
 Rules:
-B1  Whether a node can start a job depends only on the job's shape (`placement.shape_of`). So if one
-    job doesn't fit, no job of that shape does.
-B2  The order is that of a single pending queue. A shape is only ever skipped as a whole.
-B3  The first job of a shape that needs GPUs is yielded even if it doesn't fit, because it may
-    reserve capacity (P5 in `placement`).
-B4  Jobs that need GPUs take hours, so among themselves they age at `GPU_PACE`. Beside other jobs,
-    each still has its turn by B2. In that turn, the GPU jobs that are ahead of it go first.
-B5  GPU shapes that differ only in their sizes form a family. While not even the smallest size of
-    any family fits, B3 yields only each family's first job. So a busy GPU's queue slows no job.
+- Whether a node can start a job depends only on the job's shape (`placement.shape_of`). So if one
+  job doesn't fit, no job of that shape does.
+- The order is that of a single pending queue. A shape is only ever skipped as a whole.
+- The first job of a shape that needs GPUs is yielded even if it doesn't fit, because it may reserve
+  capacity (see `placement`).
+- Jobs that need GPUs take hours, so among themselves they age at `GPU_PACE`. Beside other jobs,
+  each still has its turn in the single queue. In that turn, the GPU jobs that are ahead of it go
+  first.
+- GPU shapes that differ only in their sizes form a family. While not even the smallest size of any
+  family fits, only each family's first job is yielded. So a busy GPU's queue slows no job.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """The queues of concurrency keys, which hold `pending` and `waiting` work alike.
 
 Rules:
-L1  Work with a full key stands in one of that key's lines, and not in the backlog.
-L2  The order is that of `rank_of`. Work ages only from the moment at which it leaves its line, so
-    a long wait for a key never outweighs a priority.
-L3  Each free permit lets the first entry of every line into the backlog, where the best entry that
-    fits takes the permit. So work that can't start blocks no other work.
+- Work with a full key stands in one of that key's lines, and not in the backlog.
+- The order is that of `rank_of`. Work ages only from the moment at which it leaves its line, so a
+  long wait for a key never outweighs a priority.
+- Each free permit lets the first entry of every line into the backlog, where the best entry that
+  fits takes the permit. So work that can't start blocks no other work.
 """
 
 from __future__ import annotations

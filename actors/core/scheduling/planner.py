@@ -4,11 +4,11 @@ The scheduler acts on the answers of `plan`. `job why`, the queue and a server's
 report the same answers.
 
 Rules:
-E1  Tenants give way only if the job fits no node now, and fits this node without them.
-E2  No victim could be spared.
-E3  Each plan builds on the plans before it, so two jobs never count on the same room or permit.
-E4  A job reserves the room that is being freed for it. It is planned again until it starts, and
-    loses a reservation that it can no longer use, for example during a game.
+- Tenants give way only if the job fits no node now, and fits this node without them.
+- No victim could be spared.
+- Each plan builds on the plans before it, so two jobs never count on the same room or permit.
+- A job reserves the room that is being freed for it. It is planned again until it starts, and loses
+  a reservation that it can no longer use, for example during a game.
 """
 
 from __future__ import annotations
@@ -120,7 +120,7 @@ class _Round:
     def _book_after_calls(self, answer: NoPlan) -> None:
         """Note the room that a job would get if no call were running or about to start.
 
-        While the job keeps those GPUs (P5 in `placement`), none of their tenants gives way to a
+        While the job keeps those GPUs (see `placement`), none of their tenants gives way to a
         call behind it. Otherwise functions that evict each other would reserve them in turns. So
         steady calls never keep a GPU from a job that is ahead of them.
         """

@@ -1,9 +1,9 @@
 """The slots of this node: which attempt or claim holds each slot, and how many slots are free.
 
 Rules:
-1. A slot actor has one holder at a time (I-k): an attempt, or a job or task that is being claimed.
+1. A slot actor has one holder at a time: an attempt, or a job or task that is being claimed.
 2. An executor that offers slots of its own uses only those. All other executors share the node's.
-3. An attempt's capacity counts as free while its finish is committing (C6 in `job/claim.py`), but
+3. An attempt's capacity counts as free while its finish is committing (see `job/claim.py`), but
    the attempt keeps its slot actor. At most as many attempts are in this state as the node has
    shared slots.
 4. An attempt in a pool takes a slot of that pool, and counts against its `ahead` until it starts.
@@ -150,7 +150,7 @@ class SlotTable:
         while len(self.holders) <= slot:
             self._add_actor(len(self.holders))
             self.holders.append(None)
-        assert self.holders[slot] is None, "a slot holds one attempt (I-k)"
+        assert self.holders[slot] is None, "a slot holds one attempt"
         self.holders[slot] = holder
         self._held[holder] = (slot, taken, job_id)
         self._count(holder, 1)

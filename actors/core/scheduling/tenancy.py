@@ -1,11 +1,11 @@
 """Who holds, has reserved or has lent the room of a node, and which room that leaves to a job.
 
 Rules:
-T1  Room that is about to be free counts as free, so nobody gives way twice for one job.
-T2  A reservation keeps out all work, except work that would displace the reserving job anyway.
-T3  Work that may not borrow from a lender must also fit once the lender has replaced its borrowers.
-    The job that was interrupted last returns first.
-T4  A loan is suspended while the lender couldn't start even without its borrowers, as in a game.
+- Room that is about to be free counts as free, so nobody gives way twice for one job.
+- A reservation keeps out all work, except work that would displace the reserving job anyway.
+- Work that may not borrow from a lender must also fit once the lender has replaced its borrowers.
+  The job that was interrupted last returns first.
+- A loan is suspended while the lender couldn't start even without its borrowers, as in a game.
 """
 
 from __future__ import annotations

@@ -328,7 +328,7 @@ class WaitingWork:
     def ahead_of(self, job_id: str, task_index: int) -> int | None:
         """Return how many entries go first, or None unless the entry waits for its turn.
 
-        While a permit is free, the rest of a line follows the entries that compete for it (L3).
+        While a permit is free, the rest of a line follows the entries that compete for it.
         """
         now_ms = self._now_ms()
         if (place := self.blocked.place_of(job_id, task_index)) is None:
@@ -399,7 +399,7 @@ class WaitingWork:
 
 
 def keeps_for_ms(work: Work, now_ms: int) -> int:
-    """Return how much longer work keeps the GPUs that it waits for (P5 in `placement`), or 0."""
+    """Return how much longer work keeps the GPUs that it waits for (see `placement`), or 0."""
     if work.spec.local_gpu is None or work.record.state == "waiting":
         return 0
     waited_ms = now_ms - work.record.eligible_ms

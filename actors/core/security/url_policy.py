@@ -1,16 +1,16 @@
 """Restrict outgoing requests, so that a user's URL can't reach the node's own network (SSRF).
 
 Rules of this file:
-U1  A URL must be http or https and have a host, but no user or fragment. A numeric host must have
-    four decimal parts.
-U2  A name is resolved first, and is rejected if *any* of its addresses is. The caller connects to a
-    checked address and never resolves the name again, which prevents DNS rebinding.
-U3  Only public unicast addresses are allowed. That excludes loopback, private, link-local
-    (including cloud metadata), shared, multicast, reserved and unspecified addresses. An IPv4
-    address embedded in an IPv6 address (mapped, compatible, 6to4, Teredo, NAT64) is checked too.
-U4  The node's configuration can allow a network. That covers only the network's own addresses, not
-    IPv6 addresses that embed them.
-U5  The target of a redirect is checked like the original URL.
+- A URL must be http or https and have a host, but no user or fragment. A numeric host must have
+  four decimal parts.
+- A name is resolved first, and is rejected if *any* of its addresses is. The caller connects to a
+  checked address and never resolves the name again, which prevents DNS rebinding.
+- Only public unicast addresses are allowed. That excludes loopback, private, link-local (including
+  cloud metadata), shared, multicast, reserved and unspecified addresses. An IPv4 address embedded
+  in an IPv6 address (mapped, compatible, 6to4, Teredo, NAT64) is checked too.
+- The node's configuration can allow a network. That covers only the network's own addresses, not
+  IPv6 addresses that embed them.
+- The target of a redirect is checked like the original URL.
 """
 
 from __future__ import annotations

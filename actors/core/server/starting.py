@@ -1,17 +1,17 @@
 """Decide what a request to a server does next, on the node that received the request.
 
 Rules:
-V1  A job is accepted only if the trigger's last job has ended, in a transaction that checks
-    `at(trigger)` and names the new job as the last. Simultaneous requests therefore start one job.
-V2  A job that hasn't started yet is cancelled in that transaction if the definition has changed.
-V3  After a failed start, no job is accepted until the backoff of the spec's `retry` has passed. A
-    changed definition ends the backoff. It lasts the whole `max_delay` while the server could
-    displace work that has started on its node since, such as the job that it had interrupted.
-V4  A request fails with the start for which it has waited, instead of causing start after start.
-V5  A server's job holds a concurrency key, so it can't overlap with the job of a deleted trigger
-    of the same name, which may listen on the same port.
-V6  A request from a running job marks the server's pending job, which then takes no slot, and may
-    use the room that its caller has borrowed.
+- A job is accepted only if the trigger's last job has ended, in a transaction that checks
+  `at(trigger)` and names the new job as the last. Simultaneous requests therefore start one job.
+- A job that hasn't started yet is cancelled in that transaction if the definition has changed.
+- After a failed start, no job is accepted until the backoff of the spec's `retry` has passed. A
+  changed definition ends the backoff. It lasts the whole `max_delay` while the server could
+  displace work that has started on its node since, such as the job that it had interrupted.
+- A request fails with the start for which it has waited, instead of causing start after start.
+- A server's job holds a concurrency key, so it can't overlap with the job of a deleted trigger of
+  the same name, which may listen on the same port.
+- A request from a running job marks the server's pending job, which then takes no slot, and may use
+  the room that its caller has borrowed.
 """
 
 from __future__ import annotations

@@ -1,14 +1,14 @@
 """Decide when the servers on this node are ready, admit connections, and stop the servers.
 
 Times are monotonic, except in transactions. Rules:
-W1  The node first closes a server to new connections, and then asks for its stop in the store, like
-    a cancel. So a rejected connection has sent nothing, and can wait for the next job. The stop
-    outlives a restart of the node.
-W2  A server that is ready stops after `idle`. It stops after `yield_after` without work if the
-    planner names it, or if the owner of the machine uses its GPU.
-W3  A server whose trigger was changed or paused stops as soon as it has neither a connection nor
-    load, or after `yield_after` without work. After a deletion, only connections delay the stop.
-W4  A server that isn't ready after `start_timeout` fails.
+- The node first closes a server to new connections, and then asks for its stop in the store, like a
+  cancel. So a rejected connection has sent nothing, and can wait for the next job. The stop
+  outlives a restart of the node.
+- A server that is ready stops after `idle`. It stops after `yield_after` without work if the
+  planner names it, or if the owner of the machine uses its GPU.
+- A server whose trigger was changed or paused stops as soon as it has neither a connection nor
+  load, or after `yield_after` without work. After a deletion, only connections delay the stop.
+- A server that isn't ready after `start_timeout` fails.
 """
 
 from __future__ import annotations

@@ -3,15 +3,15 @@
 There are two clocks. Any use resets the clock for `idle`, but only work delays yielding.
 
 Rules:
-U1  Both clocks start at readiness. A new connection and bytes in either direction are work, except
-    that a completed probe is only use, and a WebSocket's ping is neither.
-U2  A request through the HTTP route is work until it ends, however long its response pauses.
-U3  On a forward, a request is work for at most `SERVER_RESPONSE_S`. Browser apps keep streams of
-    heartbeats open, so after `SERVER_QUIET_RESPONSE_S` a response has to deliver data to count.
-U4  Outside HTTP, a connection on which the client spoke last is busy, because its answer may take
-    long. If the server spoke last it is not, so a connection pool can't hold a GPU.
-U5  The server's load on a GPU is work. Load that may be another program's can only prolong work.
-U6  However short `yield_after` is, a new server and a new connection get time for a first request.
+- Both clocks start at readiness. A new connection and bytes in either direction are work, except
+  that a completed probe is only use, and a WebSocket's ping is neither.
+- A request through the HTTP route is work until it ends, however long its response pauses.
+- On a forward, a request is work for at most `SERVER_RESPONSE_S`. Browser apps keep streams of
+  heartbeats open, so after `SERVER_QUIET_RESPONSE_S` a response has to deliver data to count.
+- Outside HTTP, a connection on which the client spoke last is busy, because its answer may take
+  long. If the server spoke last it is not, so a connection pool can't hold a GPU.
+- The server's load on a GPU is work. Load that may be another program's can only prolong work.
+- However short `yield_after` is, a new server and a new connection get time for a first request.
 """
 
 from __future__ import annotations
@@ -107,7 +107,7 @@ class Connection:
             self.end_between_requests(now_ms)
 
     def _delivers_data(self, size_bytes: int, now_ms: int) -> bool:
-        """Count a piece of a response, and return whether it is more than a heartbeat (U3)."""
+        """Count a piece of a response, and return whether it is more than a heartbeat."""
         if not self._talk.open or self._talk.open[0].is_probe:
             return False
         is_enough, self._streamed_bytes = divmod(self._streamed_bytes + size_bytes, _DATA_BYTES)
@@ -157,7 +157,7 @@ class Traffic:
         self.last_work = work
 
     def measured(self, load: GpuLoad, now_ms: int) -> None:
-        """Note the load on the server's GPUs (U5)."""
+        """Note the load on the server's GPUs."""
         prolongs = load == "unattributed" and self.quiet_ms(now_ms) < _PROLONGS_MS
         self.is_computing = load == "own" or prolongs
         if self.is_computing:

@@ -3,14 +3,14 @@
 A slow check would block its node, and then the node that takes over. So this validator uses the
 keywords of `jsonschema` with these changes:
 
-B1  A check has a budget of steps (`effort.py`), so nested references can't run for hours.
-    Evaluating a keyword or applying a subschema to a value costs a step, and long lists and
-    messages cost several. The result of a subschema for a value is cached, so repeated references
-    cost only as much as their target.
-B2  Patterns use RE2, which takes linear time. With Python's engine, `^(a+)+$` would run for years
-    on sixty letters from anyone's webhook, and could not be interrupted.
-B3  `enum` and `uniqueItems` look values up by hash. `jsonschema` compares them one by one, which
-    takes a minute for nine thousand values.
+- A check has a budget of steps (`effort.py`), so nested references can't run for hours. Evaluating
+  a keyword or applying a subschema to a value costs a step, and long lists and messages cost
+  several. The result of a subschema for a value is cached, so repeated references cost only as much
+  as their target.
+- Patterns use RE2, which takes linear time. With Python's engine, `^(a+)+$` would run for years on
+  sixty letters from anyone's webhook, and could not be interrupted.
+- `enum` and `uniqueItems` look values up by hash. `jsonschema` compares them one by one, which
+  takes a minute for nine thousand values.
 """
 
 from __future__ import annotations
@@ -165,7 +165,7 @@ def _classes() -> tuple[Any, Any]:
 
 
 def _counted(name: str, keyword: Callable[..., Any]) -> Callable[..., Any]:
-    """Have a look at a keyword cost what it takes (B1)."""
+    """Charge each evaluation of a keyword to the check's budget."""
     is_deep = name in _DEEP
 
     def check(validator: Any, value: Any, instance: Any, schema: Any) -> Iterator[Any]:
@@ -178,7 +178,7 @@ def _counted(name: str, keyword: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _asked_once(descend: Callable[..., Any]) -> Callable[..., Any]:
-    """Check a value against a part of a schema, or return the remembered result (B1)."""
+    """Check a value against a part of a schema, or return the remembered result."""
 
     def look(
         validator: Any,
@@ -226,7 +226,7 @@ def _copied(error: Any) -> Any:
 
 
 def _found_once(name: str, find: Callable[..., Any]) -> Callable[..., Any]:
-    """Have what a part says of names or places found once for each value (B1)."""
+    """Cache the properties or items that a subschema evaluates, for each value."""
 
     def look(validator: Any, instance: Any, schema: Any) -> Any:
         take(1)
@@ -285,7 +285,7 @@ def _pattern(text: str, most_bytes: int = _STORED_PATTERN_BYTES) -> Any:
 
 
 def _searching(keyword: Callable[..., Any]) -> Callable[..., Any]:
-    """Have a keyword that holds each name against each pattern cost as much (B1)."""
+    """Charge the budget for matching each name against each pattern."""
 
     def check(validator: Any, patterns: Any, instance: Any, schema: Any) -> Any:
         if isinstance(instance, dict):
@@ -296,7 +296,7 @@ def _searching(keyword: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _enum(validator: Any, values: list[Any], instance: Any, schema: Any) -> Iterator[Any]:
-    """Look among the values, which are hashed once for a check (B3)."""
+    """Look a value up by its hash, because comparing thousands of values is too slow."""
     from jsonschema import ValidationError
 
     enums = validator.format_checker.enums

@@ -6,12 +6,11 @@ Rules of this file:
 2. Nothing is parsed twice: a `JobSpec` holds milliseconds, bytes and resolved keys.
 
 Invariants of every resulting `JobSpec`:
-I1  `encode(spec)` is at most `SPEC_BYTES`, not counting the job's input and shared code, and
-    decodes to an equal spec.
-I2  A command has an argv of at least one item. The argv and the environment are within their
-    limits.
-I3  The input satisfies the input schema, and both schemas are usable.
-I4  `needed` is between 1 and `tasks`.
+- `encode(spec)` is at most `SPEC_BYTES`, not counting the job's input and shared code, and decodes
+  to an equal spec.
+- A command has an argv of at least one item. The argv and the environment are within their limits.
+- The input satisfies the input schema, and both schemas are usable.
+- `needed` is between 1 and `tasks`.
 """
 
 from __future__ import annotations

@@ -2,12 +2,12 @@
 
 Rules:
 
-M1. Each row carries the CRC-32C of its key, revision and value.
-M2. The `Mark` is written in the same atomic batch as the rows. It holds their count and the sum of
-    their digests modulo 2**128, which reveals any missing, extra or changed row. The sum needs no
-    ordering or rescan: a batch adds its new rows and subtracts those that it replaces (AdHash:
-    Bellare and Micciancio, EUROCRYPT 1997). It detects accidents, not forgery.
-M3. The same revision and rows give the same digest in every storage engine.
+- Each row carries the CRC-32C of its key, revision and value.
+- The `Mark` is written in the same atomic batch as the rows. It holds their count and the sum of
+  their digests modulo 2**128, which reveals any missing, extra or changed row. The sum needs no
+  ordering or rescan: a batch adds its new rows and subtracts those that it replaces (AdHash:
+  Bellare and Micciancio, EUROCRYPT 1997). It detects accidents, not forgery.
+- The same revision and rows give the same digest in every storage engine.
 """
 
 from __future__ import annotations

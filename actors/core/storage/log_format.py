@@ -13,15 +13,15 @@ CRC-32C (Castagnoli, RFC 3720 B.4)::
 
 Rules:
 
-F1. Every checksum except the header's is seeded with the segment's first index and random salt. So
-    a record from another segment, or from a file that once used these disk blocks, is invalid.
-F2. A record's checksum covers its length, index, kind, schema and payload. The index reveals a
-    misplaced record.
-F3. The high bit of `kind` marks the first record of a group, the records of one durable append. So
-    a marked record after a damaged record proves that the damaged record was acknowledged.
-F4. A group is written twice under one fdatasync: among the records, and to the mirror slot that
-    doesn't hold the previous group. So while a group is being written, the last acknowledged group
-    is intact in two places.
+- Every checksum except the header's is seeded with the segment's first index and random salt. So a
+  record from another segment, or from a file that once used these disk blocks, is invalid.
+- A record's checksum covers its length, index, kind, schema and payload. The index reveals a
+  misplaced record.
+- The high bit of `kind` marks the first record of a group, the records of one durable append. So a
+  marked record after a damaged record proves that the damaged record was acknowledged.
+- A group is written twice under one fdatasync: among the records, and to the mirror slot that
+  doesn't hold the previous group. So while a group is being written, the last acknowledged group is
+  intact in two places.
 """
 
 from __future__ import annotations

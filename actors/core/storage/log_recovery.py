@@ -8,7 +8,7 @@ Rules:
   appends anything.
 
 The table is correct because groups are synced one at a time, and each is in a mirror slot when it
-is acknowledged (F4 in `log_format`). So only the last group can be unacknowledged. Where a
+is acknowledged (see `log_format`). So only the last group can be unacknowledged. Where a
 segment's valid records stop, there are three cases. If the next index is in a slot, its bytes are
 known, whether or not it was acknowledged. Otherwise, if a later group is known, the record was
 acknowledged and is lost. If neither holds, it was never acknowledged. Two faults that together hide
@@ -231,7 +231,7 @@ def _written_end(image: bytes, at: int) -> int:
 
 
 def _group_after(image: bytes, header: SegmentHeader, at: int, end: int, index: int) -> bool:
-    """Whether a valid record that begins a later group stands anywhere behind a bad one (F3)."""
+    """Whether a valid record that begins a later group stands anywhere behind a bad one."""
     high = index >> 32
     prefix = b"|".join(re.escape(h.to_bytes(4, "big")) for h in (high, high + 1))
     start = re.compile(rb"(?=(?:" + prefix + rb").{4}[\x80-\xff])", re.DOTALL)

@@ -4,15 +4,15 @@ An *original* is a log or an output. It consists of numbered *parts*: the chunks
 one file of an output. The worker sends the parts in pieces. The store has no record of any of this.
 
 Rules:
-C1  An original enters the worker's outbox before the job supervisor may forget its attempt, and
-    leaves it when a voter has all of it, or when the original itself has been deleted.
-C2  A voter adds a piece only at the position where its copy ends, and always answers with that
-    position. Lost and repeated messages and restarts of either node therefore need no other care.
-C3  Readers see a copy only when it is complete.
-C4  The copy of an output is named by its digest, so it can't be mistaken for the output of another
-    attempt of the same task.
-C5  The log of a running attempt with `copy_every` is a separate original, which is sent again
-    whenever it has grown. Its copy is readable at once, and goes when the ended log has arrived.
+- An original enters the worker's outbox before the job supervisor may forget its attempt, and
+  leaves it when a voter has all of it, or when the original itself has been deleted.
+- A voter adds a piece only at the position where its copy ends, and always answers with that
+  position. Lost and repeated messages and restarts of either node therefore need no other care.
+- Readers see a copy only when it is complete.
+- The copy of an output is named by its digest, so it can't be mistaken for the output of another
+  attempt of the same task.
+- The log of a running attempt with `copy_every` is a separate original, which is sent again
+  whenever it has grown. Its copy is readable at once, and goes when the ended log has arrived.
 """
 
 from __future__ import annotations

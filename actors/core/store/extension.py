@@ -1,10 +1,10 @@
 """Merge a transaction with the decision that would follow it, so that one commit does both.
 
 Rules:
-X1  The second decision reads the view as the first transaction will leave it.
-X2  The checks of both are kept, so the result commits exactly when the two would have committed
-    back to back. The second's checks on keys that the first writes are evaluated here.
-X3  A transaction is not extended if the result would be too large.
+- The second decision reads the view as the first transaction will leave it.
+- The checks of both are kept, so the result commits exactly when the two would have committed back
+  to back. The second's checks on keys that the first writes are evaluated here.
+- A transaction is not extended if the result would be too large.
 """
 
 from __future__ import annotations

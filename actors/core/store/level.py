@@ -1,13 +1,13 @@
 """The cluster schema version (`level`): the newest value schema that nodes may write.
 
 Rules:
-V1  The level is the highest version that every voter, and every other node whose session is up, can
-    read according to its node record. It doesn't rise while any of them has no record.
-V2  A transaction that writes a value above the level is rejected: some node couldn't read it.
-V3  The level never falls. A node that can't read that version neither joins nor keeps running,
-    because it would mistake unreadable values for missing ones.
-V4  A node that accepts remote upgrades counts for V1 even while it is away, until it is removed.
-    It has to be able to start, or nobody could upgrade it without logging in to its machine.
+- The level is the highest version that every voter, and every other node whose session is up, can
+  read according to its node record. It doesn't rise while any of them has no record.
+- A transaction that writes a value above the level is rejected: some node couldn't read it.
+- The level never falls. A node that can't read that version neither joins nor keeps running,
+  because it would mistake unreadable values for missing ones.
+- A node that accepts remote upgrades counts for the level even while it is away, until it is
+  removed. It has to be able to start, or nobody could upgrade it without logging in to its machine.
 
 A node's record has the flag `remote_upgrades` at every level. Older nodes ignore the flag. If one
 of them rewrites the record without it, the node sets it again.
@@ -66,7 +66,7 @@ def _counted(view: View, voters: Iterable[str]) -> set[str]:
 
 
 def not_yet(view: View, txn: Txn) -> Conflict | None:
-    """Return the error for a transaction that writes a value that some node can't read (V2)."""
+    """Return the error for a transaction that writes a value that some node can't read."""
     level = level_of(view)
     if level >= SCHEMA or _needed(txn) <= level:
         return None
@@ -85,7 +85,7 @@ def not_yet(view: View, txn: Txn) -> Conflict | None:
 
 
 def wake_or_remove(name: str) -> str:
-    """Return the remedy for a node that is away and holds the level back (V4)."""
+    """Return the remedy for a node that is away and holds the level back."""
     return (
         f"{name} is away, so wake it and run `jobctl node upgrade {name}`, or give it up with "
         f"`jobctl cluster remove {name}`"
@@ -122,7 +122,7 @@ def _older(view: View, txn: Txn) -> list[tuple[NodeRecord, bool]]:
 
 
 def check_level(view: View, reads: int = SCHEMA) -> None:
-    """Raise DataDirectory if the data is newer than the schema version `reads` (V3)."""
+    """Raise DataDirectory if the data is newer than the schema version `reads`."""
     level = level_of(view)
     if level > reads:
         raise DataDirectory(

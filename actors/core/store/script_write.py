@@ -1,9 +1,9 @@
 """Commit a JavaScript job's write at most once, however often it is sent.
 
 Rules:
-W1  The transaction checks the attempt's fence and the last receipt seen, and writes the next
-    receipt. So one of two tries conflicts, as does any try after the attempt has finished.
-W2  A job makes one write at a time, so the last receipt is enough to answer a repeat.
+- The transaction checks the attempt's fence and the last receipt seen, and writes the next receipt.
+  So one of two tries conflicts, as does any try after the attempt has finished.
+- A job makes one write at a time, so the last receipt is enough to answer a repeat.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class ScriptWrite(NamedTuple):
     after: int
 
     def guarded(self, txn: Txn) -> Txn:
-        """Return the transaction with its checks and its receipt (W1)."""
+        """Return the transaction with its checks and its receipt, so only one try commits."""
         receipt = keys.receipt(self.attempt)
         made = (keys.last(key) for kind in _MADE for key, _ in txn.ops if keys.kind(key) == kind)
         return replace(
@@ -51,6 +51,6 @@ def next_write(view: View, attempt: str, fence: int, call: int) -> ScriptWrite:
 
 
 def receipt_of(view: View, attempt: str, call: int) -> Entry[Receipt] | None:
-    """Return the receipt of a call, None while it has not committed (W2)."""
+    """Return the receipt of a call, None while it has not committed."""
     last = view.get(keys.receipt(attempt))
     return last if last is not None and last.record.call == call else None

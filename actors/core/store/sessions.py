@@ -1,11 +1,11 @@
 """Session tables deduplicate transactions: each (session, seq) always gets the same result.
 
-Rules (R1 of docs/internals/job-lifecycle.md):
-S1  A session's transaction is evaluated only while `session/<node>` is at that session's revision.
-    Otherwise the result is `Stale`.
-S2  Every result, including `Conflict`, is kept until the submitter releases it with `done_below`. A
-    seq below `done_below` is `Stale`, and is never evaluated again.
-S3  A node's table is dropped when its session key changes.
+Rules (see `docs/internals/job-lifecycle.md`):
+- A session's transaction is evaluated only while `session/<node>` is at that session's revision.
+  Otherwise the result is `Stale`.
+- Every result, including `Conflict`, is kept until the submitter releases it with `done_below`. A
+  seq below `done_below` is `Stale`, and is never evaluated again.
+- A node's table is dropped when its session key changes.
 """
 
 from __future__ import annotations

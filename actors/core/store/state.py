@@ -1,13 +1,13 @@
 """The replicated state machine: versioned keys, changed only by `apply`.
 
 Rules:
-A1  `apply` is generic and deterministic. It uses no clock, randomness, floats, I/O or domain logic,
-    and never compares times. A transaction's `now_ms` only stamps events and ages the local feed.
-A2  A commit takes the next revision. `Conflict`, `Stale` and repeated transactions take none.
-A3  All checks see the state before the transaction, and all operations get its revision.
-A4  Values are immutable bytes. Decoded records are cached by (key, revision), once per node. Plain
-    bytes are not cached, since that would only copy them.
-A5  The index `jobs` is derived from the values, and has no effect on a transaction's result.
+- `apply` is generic and deterministic. It uses no clock, randomness, floats, I/O or domain logic,
+  and never compares times. A transaction's `now_ms` only stamps events and ages the local feed.
+- A commit takes the next revision. `Conflict`, `Stale` and repeated transactions take none.
+- All checks see the state before the transaction, and all operations get its revision.
+- Values are immutable bytes. Decoded records are cached by (key, revision), once per node. Plain
+  bytes are not cached, since that would only copy them.
+- The index `jobs` is derived from the values, and has no effect on a transaction's result.
 """
 
 from __future__ import annotations

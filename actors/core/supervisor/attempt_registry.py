@@ -8,7 +8,7 @@ effects in order, before it passes in the next event, and reports their results.
     unknown --adopt--> exited, or left (by an earlier supervisor instance, and possibly running)
     left --Start, Kill--> registered, to be continued
 
-Invariants (R4 and R6 in `docs/internals/job-lifecycle.md`)
+Invariants (see `docs/internals/job-lifecycle.md`)
 1. An attempt is durably registered before it is spawned, and is spawned at most once.
 2. A repeated `Start` of a known attempt spawns nothing, and is answered with the attempt's status.
 3. After a newer `Hello`, frames from an older incarnation or connection have no effect.

@@ -1,23 +1,23 @@
 """The cluster clock: the median of the voters' wall clocks.
 
 Rules:
-K1  A single node uses its own clock. A node in a cluster uses the median of the times in the
-    voters' heartbeats, advanced by its own monotonic clock. So its own wall clock is only one of
-    several, even if it shows 2099 or 1970.
-K2  A reading is corrected only for the time since it arrived, and the least delayed of a voter's
-    recent readings counts. With an even number of voters, the lower middle value is used, unless it
-    is earlier than a timestamp that the cluster has already stored.
-K3  The clock is set once all voters have been heard, or a majority agrees, or a majority has been
-    heard and the wait for the rest has expired. Until then the node opens no session, so its time
-    is never visible to others.
-K4  Once set, the clock never goes back: while it is ahead of the median, it runs at half speed. It
-    jumps forward at once, even by hours (after a resume from sleep).
-K5  A node whose own clock is off by more than `SKEW_MS` proposes nothing that depends on time,
-    although its actors still see the cluster's time. A worker may be off by `_WORKER_SKEW_MS`.
+- A single node uses its own clock. A node in a cluster uses the median of the times in the voters'
+  heartbeats, advanced by its own monotonic clock. So its own wall clock is only one of several,
+  even if it shows 2099 or 1970.
+- A reading is corrected only for the time since it arrived, and the least delayed of a voter's
+  recent readings counts. With an even number of voters, the lower middle value is used, unless it
+  is earlier than a timestamp that the cluster has already stored.
+- The clock is set once all voters have been heard, or a majority agrees, or a majority has been
+  heard and the wait for the rest has expired. Until then the node opens no session, so its time is
+  never visible to others.
+- Once set, the clock never goes back: while it is ahead of the median, it runs at half speed. It
+  jumps forward at once, even by hours (after a resume from sleep).
+- A node whose own clock is off by more than `SKEW_MS` proposes nothing that depends on time,
+  although its actors still see the cluster's time. A worker may be off by `_WORKER_SKEW_MS`.
 
 The delay of heartbeats isn't estimated, so the nodes' times can differ by the latency of their
-links. With only two voters, there is no way to tell which clock is right, so K2 prefers the earlier
-time.
+links. With only two voters, there is no way to tell which clock is right, so JobD prefers the
+earlier time.
 """
 
 from __future__ import annotations
@@ -126,7 +126,7 @@ class ClusterClock:
         return sorted(ahead)
 
     def _may_be_set(self, ahead: list[int], waited_ms: int) -> bool:
-        """Return whether this is enough to begin with (K3)."""
+        """Return whether enough voters have been heard to set the clock."""
         if len(ahead) == len(self._voters):
             return True
         most = len(self._voters) // 2
@@ -154,7 +154,7 @@ class ClusterClock:
 
     @property
     def keeps_time(self) -> bool:
-        """Whether this node may propose what depends on time (K5)."""
+        """Whether this node's own clock is close enough to propose decisions based on time."""
         # Only the voters' clocks set the cluster's time.
         tolerance_ms = SKEW_MS if self._node in self._voters else _WORKER_SKEW_MS
         return self.is_set and abs(self.skew_ms) <= tolerance_ms

@@ -5,11 +5,11 @@ A log is a sequence of batches and epoch markers. A marker takes no offset; it i
 far as both contain that epoch.
 
 Rules of this file:
-C1  A replica accepts nothing from an epoch below the one that it has promised.
-C2  A replica removes records only where its log differs from the owner's, and adopts the owner's
-    markers in the same write.
-C3  A replica without files has forgotten its promises and its records. It accepts only epochs that
-    were granted after the loss, and is whole again once it has the marker of such an epoch.
+- A replica accepts nothing from an epoch below the one that it has promised.
+- A replica removes records only where its log differs from the owner's, and adopts the owner's
+  markers in the same write.
+- A replica without files has forgotten its promises and its records. It accepts only epochs that
+  were granted after the loss, and is whole again once it has the marker of such an epoch.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def agreed_end(log: LogState, owners: tuple[EpochStart, ...]) -> int:
 
 
 def first_safe_epoch(grant: Grant, session: int) -> int:
-    """Return the first epoch that no earlier process of this node can have known (C3)."""
+    """Return the first epoch that no earlier process of this node can have known."""
     return grant.epoch if grant.granted >= session else grant.epoch + 1
 
 
@@ -78,7 +78,7 @@ class Copy:
         return self.durable if is_known else replace(self.durable, promised=self._floor)
 
     def promise(self, epoch: int) -> None:
-        """Take nothing from earlier epochs any more (C1)."""
+        """Take nothing from earlier epochs any more."""
         if epoch >= self.promised and epoch != self.log.promised:
             self._write(replace(self.log, promised=epoch), self.log.end)
 

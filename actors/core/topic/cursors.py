@@ -1,14 +1,14 @@
 """Move the cursors of a consumer group: by a member's commit, by a reset or by a skip.
 
 Rules of this file:
-C1  A commit is valid only for partitions that its member has owned since the commit's generation or
-    earlier. It never moves a cursor back, so it is safe to repeat.
-C2  A reset or a skip writes new cursors, so jobs of the old cursors no longer count. It also
-    reassigns the partitions, so a commit of records that were read earlier can't undo it.
-C3  A cursor that points at records removed by retention is reported once, and is not moved.
+- A commit is valid only for partitions that its member has owned since the commit's generation or
+  earlier. It never moves a cursor back, so it is safe to repeat.
+- A reset or a skip writes new cursors, so jobs of the old cursors no longer count. It also
+  reassigns the partitions, so a commit of records that were read earlier can't undo it.
+- A cursor that points at records removed by retention is reported once, and is not moved.
 
-Under C3, readers continue from the start of the partition anyway, and the group shows how many
-records it lost until its next commit.
+After retention, readers continue from the start of the partition anyway, and the group shows how
+many records it lost until its next commit.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ def commit(
 ) -> Txn | None:
     """Return the transaction that commits a member's offsets, None when they are committed.
 
-    Raises Conflict, for all of them, when one is fenced (C1).
+    Raises Conflict for all of them, unless the member has owned each since that generation.
     """
     owns = next((dict(each.owns) for each in found.group.members if each.id == id_), {})
     fenced = [
@@ -62,7 +62,7 @@ def move(
     reason: Literal["reset", "skip"],
     now_ms: int,
 ) -> Txn:
-    """Return the transaction that sets cursors to these offsets, forward or back (C2).
+    """Return the transaction that sets cursors to these offsets, forward or back.
 
     A skip is relative, so it holds only while the cursors are where they were read.
     """
@@ -82,7 +82,7 @@ def move(
 
 
 def tell_expired(view: View, found: Found, starts: Mapping[int, int], now_ms: int) -> Txn | None:
-    """Return the transaction that tells of cursors below the starts of their partitions (C3).
+    """Return the transaction that tells of cursors below the starts of their partitions.
 
     None when there is nothing new to tell.
     """

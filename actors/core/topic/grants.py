@@ -1,14 +1,14 @@
 """Decide which node owns a partition and which nodes hold its replicas. The store arbitrates.
 
 Rules of this file:
-G1  Ownership is tied to a node's session. When that session ends, the first replica in the order of
-    preference claims the next epoch. The owner makes every other change.
-G2  The order of preference comes from rendezvous hashing, which spreads owners across the nodes.
-    Draining nodes and nodes without a vote come last.
-G3  Replicas change one at a time, and only when the voters change. First the new replica catches
-    up. Then a new epoch seals (fences) the old replicas and writes its marker to the new ones. Only
-    then does the store name the new replicas. Every change except this last one begins a new epoch.
-G4  A node is not removed while a partition can't be sealed without it.
+- Ownership is tied to a node's session. When that session ends, the first replica in the order of
+  preference claims the next epoch. The owner makes every other change.
+- The order of preference comes from rendezvous hashing, which spreads owners across the nodes.
+  Draining nodes and nodes without a vote come last.
+- Replicas change one at a time, and only when the voters change. First the new replica catches up.
+  Then a new epoch seals (fences) the old replicas and writes its marker to the new ones. Only then
+  does the store name the new replicas. Every change except this last one begins a new epoch.
+- A node is not removed while a partition can't be sealed without it.
 """
 
 from __future__ import annotations
@@ -63,14 +63,14 @@ def plan_of(view: View, voters: Sequence[str], partition: str, grant: Grant) -> 
 
 
 def claimed(grant: Grant, plan: Plan, node: str) -> Grant | None:
-    """Return the grant with which a node takes over, None when it is not to (G1)."""
+    """Return the grant with which a node succeeds an owner whose session ended, or None."""
     if plan.sessions.get(grant.owner) == grant.session or plan.order[:1] != (node,):
         return None
     return _next_epoch(grant, plan, node)
 
 
 def heir_of(owner: Owner, plan: Plan, *, is_unfit: bool) -> str:
-    """Return the node to which a serving owner is to hand over, "" when it stays (G2)."""
+    """Return the node to which a serving owner is to hand over, "" when it stays."""
     for node in plan.order:
         if node == owner.grant.owner:
             if not is_unfit:
@@ -102,7 +102,7 @@ def owners_change(owner: Owner, plan: Plan, heir: str) -> Grant | None:
 
 
 def check_removal(view: View, node: str) -> None:
-    """Raise Conflict when a partition needs a node that is to be removed (G4)."""
+    """Raise Conflict when a partition needs a node that is to be removed."""
     for key, entry in view.scan(keys.partition("")):
         copies = entry.record.copies
         others = [each for each in copies if each != node and _session(view, each)]

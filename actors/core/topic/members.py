@@ -1,14 +1,13 @@
 """Membership of a consumer group of clients: joining, leaving and rebalancing partitions.
 
 Rules of this file:
-M1  A partition has at most one owner. It moves to its assigned member only after the current owner
-    has released it or been removed. There is no barrier, so reading continues on other partitions.
-M2  A member releases a partition with a heartbeat that names the generation in which it was told
-    to.
-M3  The generation since which a member has owned a partition fences its commits (`cursors.py`).
-M4  A heartbeat writes only to release partitions, or to move the lease to another node's session.
-M5  Few partitions move, unless a Kafka client asks for `range`. The assignment then depends only on
-    the members' ids, because such clients expect equal partitions of their topics to stay together.
+- A partition has at most one owner. It moves to its assigned member only after the current owner
+  has released it or been removed. There is no barrier, so reading continues on other partitions.
+- A member releases a partition with a heartbeat that names the generation in which it was told to.
+- The generation since which a member has owned a partition fences its commits (`cursors.py`).
+- A heartbeat writes only to release partitions, or to move the lease to another node's session.
+- Few partitions move, unless a Kafka client asks for `range`. The assignment then depends only on
+  the members' ids, because such clients expect equal partitions of their topics to stay together.
 """
 
 from __future__ import annotations
@@ -80,7 +79,7 @@ def remove(found: Found, ids: Collection[str], reason: Reason, now_ms: int) -> T
 def heartbeat(
     found: Found, id_: str, generation: int, node: str, session: int, now_ms: int
 ) -> Txn | None:
-    """Return what a heartbeat at a node changes (M4), None for nothing.
+    """Return the change with which a heartbeat releases partitions or moves its lease, or None.
 
     The member reads nothing but what it was assigned in `generation`. Raises NotFound; Conflict for
     a generation that this member never had.
@@ -121,7 +120,7 @@ def reassign(found: Found, elsewhere: Mapping[str, int], now_ms: int) -> Txn:
 def targets_of(
     found: Found, members: Sequence[Member], elsewhere: Mapping[str, int]
 ) -> dict[str, tuple[int, ...]]:
-    """Return the partitions that each of these members should have (M5)."""
+    """Return the partitions that each of these members should have."""
     if any(each.seat and each.seat.protocol == "range" for each in members):
         return ranges(found.topic.partitions, [each.id for each in members])
     # A member keeps first what it reads already: the rest changes hands anyway.
@@ -148,7 +147,7 @@ def _rebalance(
 
 
 def _next_generation(group: Group, members: Iterable[Member], now_ms: int) -> Group:
-    """Give each partition without an owner to the member that is to have it (M1)."""
+    """Give each partition without an owner to the member that is to have it."""
     members, generation = list(members), group.generation + 1
     before = {member.id: member.reads for member in group.members}
     owned = {number for member in members for number, _ in member.owns}

@@ -1,13 +1,13 @@
 """After a restore or `force-epoch`, make this node the only replica of every partition.
 
 Rules of this file:
-Y1  Each log's end moves `LEAP` beyond its old end and beyond every cursor. So no offset names a
-    different record than it did in the old cluster, and every cursor continues across the gap.
-    A Kafka client can commit any number, so a cursor that no log could have reached is ignored.
-Y2  A partition without a replica on this node starts empty. It is reported, as is a partition whose
-    replica was still catching up.
-Y3  The grant has no session, and an epoch above all epochs in the log. The node then claims the
-    next epoch.
+- Each log's end moves `LEAP` beyond its old end and beyond every cursor. So no offset names a
+  different record than it did in the old cluster, and every cursor continues across the gap. A
+  Kafka client can commit any number, so a cursor that no log could have reached is ignored.
+- A partition without a replica on this node starts empty. It is reported, as is a partition whose
+  replica was still catching up.
+- The grant has no session, and an epoch above all epochs in the log. The node then claims the next
+  epoch.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ def only_copy(view: View, node: str, logs: Logs, now_ms: int) -> OnlyCopy:
 
 
 def lacking(view: View, logs: Logs) -> list[str]:
-    """Return a sentence for each topic of which the node lacks records that it knows of (Y2)."""
+    """Return a sentence for each topic of which the node lacks records that it knows of."""
     sentences = []
     for name, partitions in _topics(view):
         found = list(enumerate(logs.get(partition, LogState()) for partition in partitions))

@@ -4,17 +4,17 @@ To seal a replica is to make it promise to reject earlier epochs. A replica is w
 no records (see `copy.py`).
 
 Rules of this file:
-O1  An epoch is owned only once. A process that finds the epoch already promised needs a new epoch,
-    because it does not know what it sent before.
-O2  The owner seals enough whole replicas to intersect every majority. It begins only if none of
-    them has a later log than its own, compared by (last epoch, end). Otherwise that replica must
-    take over.
-O3  The owner serves requests once a majority has its marker and the store names these replicas.
-O4  A record is acknowledged when it is durable on the owner and on a majority, after that marker.
-O5  Each replica has one request in flight, so appends arrive in order on any channel. Records that
-    are appended in the meantime go into the next request.
-O6  A tombstone is kept until every replica has removed the values that it deletes. So repairing a
-    batch from another replica never brings back a deleted key.
+- An epoch is owned only once. A process that finds the epoch already promised needs a new epoch,
+  because it does not know what it sent before.
+- The owner seals enough whole replicas to intersect every majority. It begins only if none of them
+  has a later log than its own, compared by (last epoch, end). Otherwise that replica must take
+  over.
+- The owner serves requests once a majority has its marker and the store names these replicas.
+- A record is acknowledged when it is durable on the owner and on a majority, after that marker.
+- Each replica has one request in flight, so appends arrive in order on any channel. Records that
+  are appended in the meantime go into the next request.
+- A tombstone is kept until every replica has removed the values that it deletes. So repairing a
+  batch from another replica never brings back a deleted key.
 """
 
 from __future__ import annotations
@@ -79,8 +79,10 @@ class Owner:
         self.tail_bytes = 0
         self.acknowledged = -1  # until a majority has the marker
         self.has_begun = False
-        self.later_log = ""  # the node that must own instead (O2)
-        self.is_deposed = copy.log.promised >= self.epoch or copy.promised > self.epoch  # O1
+        # A node with a later log, which must own the partition instead.
+        self.later_log = ""
+        # An epoch is owned only once, because a new process doesn't know what the old one sent.
+        self.is_deposed = copy.log.promised >= self.epoch or copy.promised > self.epoch
         if not self.is_deposed:
             copy.promise(self.epoch)
 
@@ -93,7 +95,7 @@ class Owner:
 
     @property
     def is_serving(self) -> bool:
-        """Whether it takes requests (O3)."""
+        """Whether it takes requests: a majority has its marker, and its replicas are stored."""
         return self.has_majority and not self.grant.is_switching and not self.is_deposed
 
     @property
@@ -115,7 +117,7 @@ class Owner:
 
     @property
     def everywhere(self) -> int:
-        """The offset below which every copy is compacted, so that tombstones may go (O6)."""
+        """The offset below which every copy is compacted, so that tombstones may go."""
         others = [self._followers[n] for n in self.grant.nodes if n in self._followers]
         ends = [min(each.matched, each.compacted) for each in others]
         return max(0, min([self.acknowledged, self._copy.compacted, *ends]))
@@ -206,7 +208,7 @@ class Owner:
         return log if log.promised == self.epoch else None
 
     def _begin(self) -> None:
-        """Append the marker, or find that another copy must (O2)."""
+        """Append the marker, unless a replica with a later log must take over."""
         me, copies = self.grant.owner, self.grant.copies
         states = [(node, self._state_of(node)) for node in copies]
         sealed = {node: log for node, log in states if log is not None and log.is_whole}
@@ -240,7 +242,7 @@ class Owner:
         return Behind(base, on_disk) if base < on_disk else self._from_tail(node, base)
 
     def asked(self, node: str) -> None:
-        """Record that a copy has a question (O5)."""
+        """Record that a replica has a request in flight. One at a time keeps appends in order."""
         follower = self._followers[node]
         follower.is_asked, follower.is_due = True, False
         follower.wanted = max(0, self.acknowledged)

@@ -5,16 +5,16 @@ assignment only by joining again. Its `Seat` in each group records what it was t
 node can serve its next request.
 
 Rules of this file:
-S1  The client's generation is its seat's `round`, which each join raises in all its topics.
-S2  A join releases the partitions that the member has to give up, except those that the client is
-    still reading. A cooperative client stops reading them once its assignment lacks them.
-S3  A seat holds its old grant of a partition for as long as the client keeps reading. After a
-    reset, the partition is therefore withheld for one round, and read from the committed offset.
-S4  As in Kafka, a member commits for any partition in its current round. The exception is a
-    partition of which its seat holds an outdated grant, so a commit in progress can't undo a reset.
-    A client without a seat may commit while the group has no members. Both may move a cursor back.
-S5  A client that is asked to join again has the longest rebalance timeout of its group to do so.
-    Its seat records when it was asked, so every node counts from the same time.
+- The client's generation is its seat's `round`, which each join raises in all its topics.
+- A join releases the partitions that the member has to give up, except those that the client is
+  still reading. A cooperative client stops reading them once its assignment lacks them.
+- A seat holds its old grant of a partition for as long as the client keeps reading. After a reset,
+  the partition is therefore withheld for one round, and read from the committed offset.
+- As in Kafka, a member commits for any partition in its current round. The exception is a partition
+  of which its seat holds an outdated grant, so a commit in progress can't undo a reset. A client
+  without a seat may commit while the group has no members. Both may move a cursor back.
+- A client that is asked to join again has the longest rebalance timeout of its group to do so. Its
+  seat records when it was asked, so every node counts from the same time.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class Seated(NamedTuple):
         return is_told and not member.gives_up
 
     def may_commit(self, number: int) -> bool:
-        """Return whether the client's commit for a partition is valid (S4)."""
+        """Return whether the client's commit for a partition is valid."""
         since = dict(self.seat.holds).get(number)
         return since is None or (number, since) in self.member.owns
 
@@ -103,7 +103,7 @@ def _told(
     reading: Collection[int],
     held: Collection[tuple[int, int]],
 ) -> Group:
-    """Return the group once the member has its new lease, and a seat that holds its grants (S3)."""
+    """Return the group once the member has its new lease, and a seat that holds its grants."""
     old = next(member for member in group.members if member.id == new.id)
     grants = {number: _NEVER if number in reading else since for number, since in old.owns}
     grants |= {number: since for number, since in held if number in reading}
@@ -118,7 +118,7 @@ def _with(group: Group, new: Member) -> Group:
 
 
 def ask_to_join(found: Found, id_: str, round_: int, now_ms: int) -> Txn | None:
-    """Return the transaction that starts a client's rebalance timeout, if that is due (S5)."""
+    """Return the transaction that starts a client's rebalance timeout, if that is due."""
     seated = seat_in(found, id_)
     if not seated or seated.seat.round != round_ or not seated.seat.rejoin_ms:
         return None
@@ -127,7 +127,7 @@ def ask_to_join(found: Found, id_: str, round_: int, now_ms: int) -> Txn | None:
 
 
 def is_overdue(seats: Collection[Seated], now_ms: int) -> bool:
-    """Return whether the client with these seats has failed to join again in time (S5)."""
+    """Return whether the client with these seats has failed to join again in time."""
     asked_ms = max([each.seat.asked_ms for each in seats], default=0)
     timeouts = (m.seat.rejoin_ms for each in seats for m in each.found.group.members if m.seat)
     return asked_ms > 0 and now_ms > asked_ms + max(timeouts)
@@ -138,7 +138,7 @@ def commit(
 ) -> Txn | None:
     """Return the transaction that commits a client's offsets, or None if they are committed.
 
-    A negative round means that the client has no seat. Raises Conflict if it is fenced (S4).
+    A negative round means that the client has no seat. Raises Conflict if it is fenced.
     """
     group, checks = found.group, _fence(view, found, id_, round_, positions)
     ops: list[Op] = []
@@ -155,7 +155,7 @@ def commit(
 
 
 def _fence(view: View, found: Found, id_: str, round_: int, numbers: Iterable[int]) -> list[Check]:
-    """Return the checks under which a commit is valid. Raises Conflict (S4)."""
+    """Return the checks under which a commit is valid. Raises Conflict."""
     if found.group.kind == "jobs" or (round_ < 0 and found.group.members):
         raise Conflict(f"the group {found.name} is in use, so only its members can commit")
     if round_ < 0:

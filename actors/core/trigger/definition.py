@@ -1,10 +1,10 @@
 """Create, update and delete triggers, and reserve their webhook paths.
 
 Rules of this file:
-T1  A name has one owner: a pipeline can't overwrite the trigger of a job template, or vice versa.
-T2  A webhook path belongs to one trigger, which reserves it with the key `webhook/<path>`. A
-    topic's consumer group is reserved in the same way.
-T3  A redefined trigger continues from its position. A new trigger starts with the next event.
+- A name has one owner: a pipeline can't overwrite the trigger of a job template, or vice versa.
+- A webhook path belongs to one trigger, which reserves it with the key `webhook/<path>`. A topic's
+  consumer group is reserved in the same way.
+- A redefined trigger continues from its position. A new trigger starts with the next event.
 """
 
 from __future__ import annotations
@@ -131,7 +131,7 @@ def cancel_unstarted(view: View, name: str, now_ms: int) -> Txn | None:
 
 
 def released(view: View, name: str) -> tuple[Op, ...]:
-    """Return what frees the path or the group of a trigger, if it has one (T2)."""
+    """Return what frees the path or the group of a trigger, if it has one."""
     entry = view.get(keys.trigger(name))
     claimed = _claimed(entry.record) if entry is not None else ""
     return ((claimed, None),) if claimed else ()

@@ -1,23 +1,22 @@
 """Deliver each event to each hook's receiver at least once, and record the result.
 
 Rules of this file:
-L1  The transaction that creates deliveries checks `at(hook)` and advances the hook's position. So
-    an event becomes one delivery per hook, whichever node decides.
-L2  A delivery is sent first, then recorded under `at(delivery)`. If the node dies in between, the
-    delivery is resent with the same id, because `webhook_id` depends only on the hook and the
-    event.
-L3  At most `HOOK_PENDING` deliveries are pending. At that limit the position stops, and events wait
-    in the event log. One failed delivery is then retried every five minutes, outside the retry
-    schedule, so that events don't wait for hours after a receiver has recovered. No delivery is
-    retried before the `Retry-After` of its response, up to the longest retry delay.
-L4  The last `HOOK_DELIVERIES_KEPT` finished deliveries are kept. Enqueuing drops the oldest.
-L5  A 410 response disables the hook, because the receiver is gone.
-L6  A hook does not send events about itself.
-L7  Data that is too large for a record is stored in chunks, which are deleted with the record. Each
-    chunk counts as a delivery for L3 and L4, so that a hook and all of its keys fit into one
-    transaction.
-L8  An alert's news that has reached nobody stays pending after the last retry, as long as that
-    leaves half of the room in L3 to other deliveries.
+- The transaction that creates deliveries checks `at(hook)` and advances the hook's position. So an
+  event becomes one delivery per hook, whichever node decides.
+- A delivery is sent first, then recorded under `at(delivery)`. If the node dies in between, the
+  delivery is resent with the same id, because `webhook_id` depends only on the hook and the event.
+- At most `HOOK_PENDING` deliveries are pending. At that limit the position stops, and events wait
+  in the event log. One failed delivery is then retried every five minutes, outside the retry
+  schedule, so that events don't wait for hours after a receiver has recovered. No delivery is
+  retried before the `Retry-After` of its response, up to the longest retry delay.
+- The last `HOOK_DELIVERIES_KEPT` finished deliveries are kept. Enqueuing drops the oldest.
+- A 410 response disables the hook, because the receiver is gone.
+- A hook does not send events about itself.
+- Data that is too large for a record is stored in chunks, which are deleted with the record. Each
+  chunk counts as a delivery for both limits, so that a hook and all of its keys fit into one
+  transaction.
+- An alert's news that has reached nobody stays pending after the last retry, as long as that leaves
+  half of `HOOK_PENDING` to other deliveries.
 """
 
 from __future__ import annotations
@@ -111,7 +110,7 @@ def sends_for(name: str, record: HookRecord, event: Event) -> bool:
 
 
 def room_of(view: View, name: str) -> int:
-    """Return how many deliveries of a hook may be put yet (L3)."""
+    """Return how many more deliveries of a hook may be pending."""
     pending = [
         part for one in _of(view, name) if one.record.state == "pending" for part in one.keys
     ]
@@ -119,7 +118,7 @@ def room_of(view: View, name: str) -> int:
 
 
 def backlog(view: View, name: str) -> str:
-    """Return why a hook's new events must wait for its pending deliveries, or "" (L3)."""
+    """Return why a hook's new events must wait for its pending deliveries, or ""."""
     if room_of(view, name):
         return ""
     return (
@@ -248,7 +247,7 @@ def _with_recipients(record: Delivery, result: Sent) -> Delivery:
 
 
 def _given_up(view: View, name: str, hook: HookRecord, record: Delivery) -> HookRecord | None:
-    """Return a webhook with a failed delivery noted for its health. A test doesn't count (L6)."""
+    """Return a webhook with a failed delivery noted for its health. A test doesn't count."""
     key = keys.hook(name)
     if hook.sends is None or record.event.subject == key:
         return None
@@ -260,7 +259,7 @@ def _given_up(view: View, name: str, hook: HookRecord, record: Delivery) -> Hook
 
 
 def _is_still_owed(view: View, name: str, hook: HookRecord, record: Delivery) -> bool:
-    """Return whether a delivery outlasts its retries (L8)."""
+    """Return whether a delivery outlasts its retries, as news that has reached nobody does."""
     return (
         hook.alert is not None
         and record.event.type == ALERT_NEWS
@@ -271,7 +270,7 @@ def _is_still_owed(view: View, name: str, hook: HookRecord, record: Delivery) ->
 
 
 def _again(view: View, name: str, record: Delivery, now_ms: int, asked_ms: int) -> Delivery:
-    """Return a delivery that has failed with its next time (L3)."""
+    """Return a delivery that has failed with its next time."""
     pause_ms = RETRIES_MS[record.tries - 1]
     if pause_ms > _PROBE_MS and not room_of(view, name):
         others = [one.record.due_ms for one in _of(view, name)]
@@ -302,7 +301,7 @@ def _told(word: str, name: str, record: Delivery, **more: Any) -> EventDraft:
 
 
 def _made(view: View, key: str, event: Event, now_ms: int) -> list[Op]:
-    """Return what puts a delivery, with the chunks of data that is larger than its record (L7)."""
+    """Return what puts a delivery, with the chunks of data that is larger than its record."""
     made = Delivery(event=event, state="pending", created_ms=now_ms, due_ms=now_ms)
     data = _JSON.encode(event.data)
     if len(data) <= limits.HOOK_EVENT_BYTES:

@@ -1,21 +1,21 @@
 """Start exactly one job or run for each matching event, whichever node decides and however often.
 
 Rules of this file:
-E1  The transaction that starts the jobs or runs checks `at(trigger)` and moves the trigger's
-    position past their events. Of two nodes that decide the same, only one commits, and the events
-    are then consumed for all nodes.
-E2  The position only moves forward, over events that have all been examined. If none matched, the
-    record is left unchanged until `mark` moves it, before retention drops those events.
-E3  An event whose job or run can't start is skipped, and reported by `jobd:trigger:refused` (once
-    per transaction).
-E4  Events about triggers start nothing. A chain of causes may pass one trigger `CAUSE_REPEATS`
-    times, and `start` limits its depth, so a user's event storm ends and is reported. The depth
-    limit alone is not enough: each job emits three events, and 3 to the 16th jobs never finish.
-E5  Events that no node has any more are a gap, which `jobd:trigger:gap` reports.
-E6  If the store has no space for an event's data or its job's idempotency key, that event and all
-    later ones wait, because the event was already accepted.
-E7  A registered trigger starts nothing beyond its limit or its time to live.
-E8  An event that happened during a trigger's pause is skipped and counted.
+- The transaction that starts the jobs or runs checks `at(trigger)` and moves the trigger's position
+  past their events. Of two nodes that decide the same, only one commits, and the events are then
+  consumed for all nodes.
+- The position only moves forward, over events that have all been examined. If none matched, the
+  record is left unchanged until `mark` moves it, before retention drops those events.
+- An event whose job or run can't start is skipped, and reported by `jobd:trigger:refused` (once per
+  transaction).
+- Events about triggers start nothing. A chain of causes may pass one trigger `CAUSE_REPEATS` times,
+  and `start` limits its depth, so a user's event storm ends and is reported. The depth limit alone
+  is not enough: each job emits three events, and 3 to the 16th jobs never finish.
+- Events that no node has any more are a gap, which `jobd:trigger:gap` reports.
+- If the store has no space for an event's data or its job's idempotency key, that event and all
+  later ones wait, because the event was already accepted.
+- A registered trigger starts nothing beyond its limit or its time to live.
+- An event that happened during a trigger's pause is skipped and counted.
 """
 
 from __future__ import annotations
@@ -80,7 +80,7 @@ def fire(
 ) -> Txn | None:
     """Return the transaction that starts what the first of these events start.
 
-    None when there is nothing to decide: the record is gone, disabled or past them, or waits (E6).
+    Returns None if the record is gone, disabled or past them, or waits for space in the store.
     """
     entry = view.get(key)
     if entry is None or not _is_live(entry.record):
@@ -102,7 +102,7 @@ def fire(
 
 
 def may_fire(view: View, key: str, fires: int, now_ms: int) -> bool:
-    """Return whether a trigger or hook may fire again after this many fires (E7)."""
+    """Return whether a trigger or hook may fire again after this many fires."""
     entry = view.get(keys.registration(keys.last(key))) if keys.kind(key) == "trigger" else None
     return entry is None or entry.record.may_fire(fires, now_ms)
 
@@ -110,7 +110,7 @@ def may_fire(view: View, key: str, fires: int, now_ms: int) -> bool:
 def chained(kind: CauseKind, id_: str, key: str, behind: Cause | None) -> Cause | Refused:
     """Return the cause of what a trigger or hook does: a link behind that of its event or request.
 
-    Refused where the chain has passed it too often (E4).
+    Refused if the chain has passed it too often, which ends a storm of events.
     """
     via = (*behind.via, key) if behind is not None else (key,)
     if via.count(key) > limits.CAUSE_REPEATS:
@@ -167,7 +167,7 @@ class _Firing:
                     trace=event.trace,
                     date=date,
                 )
-            except Busy:  # it waits for room (E6)
+            except Busy:  # the event was already accepted, so it waits for space
                 return False
         self._checked += own.most - own.left
         if isinstance(made, Refused):
@@ -223,7 +223,7 @@ class _Firing:
 
 
 def mark(view: View, key: Key[Record], upto: Place, now_ms: int) -> Txn | None:
-    """Return the transaction that only moves the place, over events that match nothing (E2)."""
+    """Return the transaction that only moves the place, over events that match nothing."""
     entry = view.get(key)
     if entry is None or upto <= entry.record.after:
         return None

@@ -1,13 +1,13 @@
 """Start a job from a template, or a pipeline run, for a schedule, an event, a webhook or a hook.
 
 Rules of this file:
-S1  The caller merges the transaction with its own checks and ops, so the job or run and the record
-    of having started it are committed together.
-S2  The transaction checks `at(template)`, so it starts the template in the caller's view, never
-    part of a later definition.
-S3  If the target can't start, the result is `Refused` with a reason. The caller records it and
-    continues, so it never hangs. Only a lack of space for the input or the key raises `Busy`.
-S4  A chain of causes is at most `CAUSE_DEPTH` long, which ends any loop that a user creates.
+- The caller merges the transaction with its own checks and ops, so the job or run and the record of
+  having started it are committed together.
+- The transaction checks `at(template)`, so it starts the template in the caller's view, never part
+  of a later definition.
+- If the target can't start, the result is `Refused` with a reason. The caller records it and
+  continues, so it never hangs. Only a lack of space for the input or the key raises `Busy`.
+- A chain of causes is at most `CAUSE_DEPTH` long, which ends any loop that a user creates.
 """
 
 from __future__ import annotations
@@ -123,7 +123,7 @@ def _with_record(view: View, spec: JobSpec, cause: Cause, given_input: Any) -> J
 
 
 def shortage(view: View, target: Target) -> str:
-    """Return the lack of space for which a target's events may have to wait, or "" (S3)."""
+    """Return the lack of space for which a target's events may have to wait, or ""."""
     template = view.get(keys.template(target.name)) if target.kind == "job" else None
     if template is not None and (busy := _lack_of_room(view, template.record)):
         return f"{busy.message}; {busy.remedy}"
@@ -135,7 +135,7 @@ def shortage(view: View, target: Target) -> str:
 
 
 def too_deep(cause: Cause) -> Refused | None:
-    """Return why nothing starts for a cause whose chain is too long (S4)."""
+    """Return why nothing starts for a cause whose chain is too long."""
     if cause.depth <= limits.CAUSE_DEPTH:
         return None
     detail = (

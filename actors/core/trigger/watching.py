@@ -1,12 +1,12 @@
 """Track in memory which events each trigger or hook wants, and how far they were searched.
 
 Rules of this file:
-W1  Nearly all records are at the head of the event log, so each new event is examined once for all
-    of them, and looked up by its type and values. Lagging records have their own positions until
-    they catch up.
-W2  A record's position only moves over events that were examined for it. When a record is
-    redefined, the search restarts from its stored position.
-W3  Matched events are kept until the record has passed them. At `_MATCHED` events, it falls behind.
+- Nearly all records are at the head of the event log, so each new event is examined once for all of
+  them, and looked up by its type and values. Lagging records have their own positions until they
+  catch up.
+- A record's position only moves over events that were examined for it. When a record is redefined,
+  the search restarts from its stored position.
+- Matched events are kept until the record has passed them. At `_MATCHED` events, it falls behind.
 """
 
 from __future__ import annotations
@@ -106,7 +106,7 @@ class Watching:
         self.head = max(self.head, upto)
 
     def _take(self, key: Key[Record], event: Event) -> bool:
-        """Keep an event that a record waits for; say whether there is room for no more (W3)."""
+        """Keep an event that a record waits for; say whether there is room for no more."""
         if not self._wants(key, self._records[key], event):
             return False
         found = self.matched.setdefault(key, [])

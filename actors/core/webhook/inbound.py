@@ -1,11 +1,11 @@
 """Authenticate an incoming webhook with its sender's scheme, using the raw bytes of the body.
 
 Rules of this file:
-W1  The body is authenticated exactly as it arrived, before any of it is parsed.
-W2  Comparisons take constant time. All given secrets are tried; there are two during a rotation.
-W3  A signed timestamp must be within `WEBHOOK_WINDOW_S` of the current time, in either direction.
-W4  If the sender signs no id, the delivery is identified by its unsigned id (see `sender.py`).
-W5  The reason for a rejection is logged, and never returned to the sender.
+- The body is authenticated exactly as it arrived, before any of it is parsed.
+- Comparisons take constant time. All given secrets are tried; there are two during a rotation.
+- A signed timestamp must be within `WEBHOOK_WINDOW_S` of the current time, in either direction.
+- If the sender signs no id, the delivery is identified by its unsigned id (see `sender.py`).
+- The reason for a rejection is logged, and never returned to the sender.
 
     scheme    proof                                                  delivery
     standard  webhook-signature over id.timestamp.body               webhook-id
@@ -158,7 +158,7 @@ def _out_of_window(stamp: str, now_s: int) -> str:
 
 
 def _any_equal(given: Sequence[str], wanted: Sequence[str]) -> bool:
-    """Compare all with all: how long it takes says nothing of which was near (W2)."""
+    """Compare every pair in constant time, so that the duration reveals no near match."""
     equal = False
     for one in given:
         for other in wanted:

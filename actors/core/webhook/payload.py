@@ -1,8 +1,8 @@
 """Parse the headers, body and query of an authenticated webhook for the job, run or event.
 
 Rules of this file:
-P1  The payload is bounded in size, and omits headers and parameters that carry credentials.
-P2  A body is parsed in the format that it really has, whatever content type the sender declares.
+- The payload is bounded in size, and omits headers and parameters that carry credentials.
+- A body is parsed in the format that it really has, whatever content type the sender declares.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """The conventions of webhook senders: delivery ids, response timeouts and test requests.
 
 Rules of this file:
-N1  A delivery is identified by its sender's id, even if the id is not signed, so two deliveries
-    with equal bodies both count. Someone who intercepts a delivery from GitHub can therefore replay
-    it; HTTPS prevents that.
-N2  The response is sent before the sender stops waiting for it.
-N3  A test request starts nothing.
+- A delivery is identified by its sender's id, even if the id is not signed, so two deliveries with
+  equal bodies both count. Someone who intercepts a delivery from GitHub can therefore replay it;
+  HTTPS prevents that.
+- The response is sent before the sender stops waiting for it.
+- A test request starts nothing.
 
     sender           id of a delivery                      waits   test
     GitHub, Gitea    X-GitHub-Delivery                     10 s    the event ping

@@ -4,10 +4,10 @@ The engine delivers messages to mailboxes, runs handlers and carries out their e
 supplies the clock, the scheduling, the message transport and a place to run blocking work.
 
 Invariants:
-E1. A handler runs only during a step (`turn`) of its actor, on one message at a time.
-E2. A handler that raises has no effect, because effects are collected before they are carried out.
-E3. Every request ends: it is answered, its deadline passes, or the target actor stops.
-E4. Only the host's thread touches the engine's state.
+- A handler runs only during a step (`turn`) of its actor, on one message at a time.
+- A handler that raises has no effect, because effects are collected before they are carried out.
+- Every request ends: it is answered, its deadline passes, or the target actor stops.
+- Only the host's thread touches the engine's state.
 """
 
 from __future__ import annotations

@@ -1,17 +1,18 @@
 """Supervision: which actors restart after a crash, and what happens when restarts don't help.
 
 The design follows Erlang/OTP (https://www.erlang.org/doc/system/sup_princ.html). Invariants:
-S1. An address has at most one running incarnation. A restart creates a new object at the same
-    address, increments the incarnation and keeps the mailbox.
-S2. Children start after their parent and stop before it. Siblings stop in reverse start order.
-S3. A supervisor crashes if its children restart more than `RESTARTS_IN_WINDOW` times within
-    `RESTART_WINDOW_S`. A crash of the root calls `fatal`. An entity's restarts are counted
-    separately: after too many it stops, and its next message starts it again from the store.
-S4. A message that has crashed its actor `CRASHES_PER_MESSAGE` times becomes a dead letter. Until
-    then, it is redelivered to the next incarnation.
-S5. `on_stop` is not called for an actor that crashed.
-S6. A crash caused by a request (an ask, or any message from a client) doesn't count towards S3. The
-    request fails and its sender is told, so no sender can end the process by repeating it.
+- An address has at most one running incarnation. A restart creates a new object at the same
+  address, increments the incarnation and keeps the mailbox.
+- Children start after their parent and stop before it. Siblings stop in reverse start order.
+- A supervisor crashes if its children restart more than `RESTARTS_IN_WINDOW` times within
+  `RESTART_WINDOW_S`. A crash of the root calls `fatal`. An entity's restarts are counted
+  separately: after too many it stops, and its next message starts it again from the store.
+- A message that has crashed its actor `CRASHES_PER_MESSAGE` times becomes a dead letter. Until
+  then, it is redelivered to the next incarnation.
+- `on_stop` is not called for an actor that crashed.
+- A crash caused by a request (an ask, or any message from a client) doesn't count towards
+  `RESTARTS_IN_WINDOW`. The request fails and its sender is told, so no sender can end the process
+  by repeating it.
 """
 
 from __future__ import annotations

@@ -2,21 +2,21 @@
 
 A node has one port for both clients and other nodes. It dials every node whose address it knows and
 also accepts their connections. Messages use any connection that is up. Rules:
-M1. A node is admitted if it belongs to the same cluster and `admit` knows it. With encryption, it
-    is identified by the key that its connection proved. If either node has no cluster yet, each is
-    a guest of the other and can reach only `/formation` and `/join`.
-M2. A node's process is identified by its incarnation and a random key. An older incarnation is
-    rejected, and so is another process with the name of a linked node. A newer incarnation replaces
-    the current one if `admit` accepts it.
-M3. Messages are sent on one connection and accepted on any. The side that notices a broken
-    connection makes both sides resend their unanswered requests. Streams end, as on any link.
-M4. Both sides ping each channel from the event loop. A channel is lost after it has been silent for
-    the failure timeout, or at once if its connection is known to be closed. After a late tick of
-    this process, the silence timers restart.
-M5. A node keeps dialling a target until it is told to forget that target.
-M6. Nothing is queued for a node without a link: tells are dropped, and requests fail at once unless
-    another node can forward them (see `hop`). For a node that isn't reading, tells are queued up to
-    `NODE_OUTBOX_BYTES` and then dropped.
+- A node is admitted if it belongs to the same cluster and `admit` knows it. With encryption, it is
+  identified by the key that its connection proved. If either node has no cluster yet, each is a
+  guest of the other and can reach only `/formation` and `/join`.
+- A node's process is identified by its incarnation and a random key. An older incarnation is
+  rejected, and so is another process with the name of a linked node. A newer incarnation replaces
+  the current one if `admit` accepts it.
+- Messages are sent on one connection and accepted on any. The side that notices a broken connection
+  makes both sides resend their unanswered requests. Streams end, as on any link.
+- Both sides ping each channel from the event loop. A channel is lost after it has been silent for
+  the failure timeout, or at once if its connection is known to be closed. After a late tick of this
+  process, the silence timers restart.
+- A node keeps dialling a target until it is told to forget that target.
+- Nothing is queued for a node without a link: tells are dropped, and requests fail at once unless
+  another node can forward them (see `hop`). For a node that isn't reading, tells are queued up to
+  `NODE_OUTBOX_BYTES` and then dropped.
 """
 
 from __future__ import annotations

@@ -4,14 +4,14 @@ A call through the node takes four more hops between threads and processes, so p
 each other connect directly, as Ray's workers do. The caller is the guest, and the callee the host.
 
 Rules:
-D1. The guest requests an invitation through the node, which vouches for its name and scopes. The
-    invitation's ticket admits that process as that principal, once, within `VISIT_S`.
-D2. A direct link carries only the guest's calls. The guest gives the host no permissions on it, so
-    the host's calls to the guest go through the node.
-D3. Each side closes the link when the node reports that the other side is gone. A revoked or
-    expired token therefore closes it too.
-D4. Without a direct link, everything still works through the node. The route is chosen before the
-    first call to a process, so that calls keep their order.
+- The guest requests an invitation through the node, which vouches for its name and scopes. The
+  invitation's ticket admits that process as that principal, once, within `VISIT_S`.
+- A direct link carries only the guest's calls. The guest gives the host no permissions on it, so
+  the host's calls to the guest go through the node.
+- Each side closes the link when the node reports that the other side is gone. A revoked or expired
+  token therefore closes it too.
+- Without a direct link, everything still works through the node. The route is chosen before the
+  first call to a process, so that calls keep their order.
 """
 
 from __future__ import annotations

@@ -2,10 +2,10 @@
 
 Thousands of these actors share one thread, so their methods must never block it. Code that computes
 for long or waits without `await` belongs in a class with plain methods. Invariants:
-L1. At most `max_concurrency` calls run at once. With the default of 1, a call starts only after the
-    previous one has finished, even if that one is awaiting something (like turns in Orleans).
-L2. A task runs calls until none are waiting, so an idle actor has no task and a busy one doesn't
-    create a task per call. The task yields to others after `CALLS_PER_TURN` calls.
+- At most `max_concurrency` calls run at once. With the default of 1, a call starts only after the
+  previous one has finished, even if that one is awaiting something (like turns in Orleans).
+- A task runs calls until none are waiting, so an idle actor has no task and a busy one doesn't
+  create a task per call. The task yields to others after `CALLS_PER_TURN` calls.
 """
 
 from __future__ import annotations

@@ -3,11 +3,11 @@
 Actors, the link to the node and all responses live on that thread. Actors therefore work the same
 in a script, a REPL, a notebook or a program with its own event loop, and a blocking method can't
 delay a heartbeat. Rules:
-P1. Other threads post their work to the loop, in order. One wake-up serves many posts.
-P2. An address, `jobd://<process>/actor/<n>`, is valid for the life of the process, and process IDs
-    are never reused. Anyone who has the address can call it, even after a later `connect`.
-P3. A forked child inherits the memory but not the thread, so every operation raises there.
-P4. At interpreter exit, the actors stop and the node is notified. No wait exceeds `EXIT_S`.
+- Other threads post their work to the loop, in order. One wake-up serves many posts.
+- An address, `jobd://<process>/actor/<n>`, is valid for the life of the process, and process IDs
+  are never reused. Anyone who has the address can call it, even after a later `connect`.
+- A forked child inherits the memory but not the thread, so every operation raises there.
+- At interpreter exit, the actors stop and the node is notified. No wait exceeds `EXIT_S`.
 """
 
 from __future__ import annotations

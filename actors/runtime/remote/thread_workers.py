@@ -1,12 +1,11 @@
 """Runs the calls of a class with plain methods in the actor's own threads.
 
 These methods may block or compute, because they delay only their own actor. Invariants:
-T1. One thread constructs the instance before any call runs. If `max_concurrency` is 1, that thread
-    also runs every call.
-T2. One wake-up of a thread covers all waiting calls, and one wake-up of the loop covers all their
-    results. A thread sleeps only when no call is waiting, so under load there is no wake-up per
-    call.
-T3. No call starts after `end`. A running method can't be stopped, but its result is discarded.
+- One thread constructs the instance before any call runs. If `max_concurrency` is 1, that thread
+  also runs every call.
+- One wake-up of a thread covers all waiting calls, and one wake-up of the loop covers all their
+  results. A thread sleeps only when no call is waiting, so under load there is no wake-up per call.
+- No call starts after `end`. A running method can't be stopped, but its result is discarded.
 """
 
 from __future__ import annotations

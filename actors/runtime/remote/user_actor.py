@@ -1,14 +1,14 @@
 """`UserActor`: hosts a user's object at an address, and restarts the object after a crash.
 
 Invariants:
-U1. An exception from a method reaches the caller as a `TaskError` and doesn't affect the actor.
-    Anything that isn't an `Exception`, such as `SystemExit`, is a crash and ends the incarnation.
-U2. A crash uses up one of `max_restarts`. The constructor runs again with the same arguments, and
-    waiting calls are kept. If the constructor raises, the actor stops permanently, because it would
-    probably raise again.
-U3. A call that a crash interrupts is retried at most `max_task_retries` times. It then fails with
-    `ActorUnavailable(maybe_executed=True)`, or with `ActorDied` if the actor stopped permanently.
-U4. After the actor has stopped, every call fails with the same `ActorDied` (see `graveyard`).
+- An exception from a method reaches the caller as a `TaskError` and doesn't affect the actor.
+  Anything that isn't an `Exception`, such as `SystemExit`, is a crash and ends the incarnation.
+- A crash uses up one of `max_restarts`. The constructor runs again with the same arguments, and
+  waiting calls are kept. If the constructor raises, the actor stops permanently, because it would
+  probably raise again.
+- A call that a crash interrupts is retried at most `max_task_retries` times. It then fails with
+  `ActorUnavailable(maybe_executed=True)`, or with `ActorDied` if the actor stopped permanently.
+- After the actor has stopped, every call fails with the same `ActorDied` (see `graveyard`).
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """Deliver live events to listeners, which are indexed by their filters.
 
 Rules of this file:
-T1  Listeners are looked up by event type and subject. A listener costs time only for the events
-    that match its filter, so thousands of idle listeners cost nothing.
-T2  A tail receives, in order, every matching event that is published after it opens. A full tail
-    reports the overflow and accepts no more, and its listener continues from the event log. No
-    event is lost silently, and memory stays bounded.
+- Listeners are looked up by event type and subject. A listener costs time only for the events that
+  match its filter, so thousands of idle listeners cost nothing.
+- A tail receives, in order, every matching event that is published after it opens. A full tail
+  reports the overflow and accepts no more, and its listener continues from the event log. No event
+  is lost silently, and memory stays bounded.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class EventTail:
         self._is_full = False
 
     def push(self, event: Event) -> None:
-        """Add an event; at TAIL_EVENTS it and all after it are left to the event log (T2)."""
+        """Add an event; at TAIL_EVENTS it and all after it are left to the event log."""
         if len(self._events) >= limits.TAIL_EVENTS:
             self._is_full = True
         if not self._is_full:

@@ -7,8 +7,8 @@ In a *flexible* message, a length is a varint that is greater by one. Its header
 structs end with tagged fields, which JobD skips and never writes.
 
 Rules of this file:
-W1  A length is checked against the remaining bytes before anything is allocated.
-W2  All arrays of a message share a budget of `KAFKA_REQUEST_ITEMS`, which bounds the decoding time.
+- A length is checked against the remaining bytes before anything is allocated.
+- All arrays of a message share a budget of `KAFKA_REQUEST_ITEMS`, which bounds the decoding time.
 """
 
 from __future__ import annotations

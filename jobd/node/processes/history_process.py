@@ -3,14 +3,14 @@
 The node talks to the process over a dedicated socket in the data directory. The process exits with
 the node. Rules:
 
-P1  Only the caller waits for the process. A failed request is an error and never stops the node.
-P2  A process that is unresponsive or starts too slowly is killed. Its successor gets more time,
-    since restarts add to the load of an overloaded machine. The next request starts the successor,
-    after a delay that doubles as long as the processes are short-lived.
-P3  Only the process knows which rows it has stored, so the history actor asks again after an error.
-P4  A process that had no room to open the history gets no successor while the disk is full.
-P5  A process that has had no request for `HISTORY_IDLE_S` is dismissed, which is no failure. It
-    gets no more requests: they wait until it has exited, and then start its successor.
+- Only the caller waits for the process. A failed request is an error and never stops the node.
+- A process that is unresponsive or starts too slowly is killed. Its successor gets more time, since
+  restarts add to the load of an overloaded machine. The next request starts the successor, after a
+  delay that doubles as long as the processes are short-lived.
+- Only the process knows which rows it has stored, so the history actor asks again after an error.
+- A process that had no room to open the history gets no successor while the disk is full.
+- A process that has had no request for `HISTORY_IDLE_S` is dismissed, which is no failure. It gets
+  no more requests: they wait until it has exited, and then start its successor.
 """
 
 from __future__ import annotations
@@ -175,7 +175,7 @@ class HistoryProcess:
             elif now_s >= self._start_at_s:
                 try:
                     self._start()
-                except Exception as error:  # P1: no process to be had, or no socket
+                except Exception as error:  # a missing process or socket must not stop the node
                     raise Unavailable(f"the history process can't start: {error}") from error
             elif self._status == -signal.SIGILL:
                 raise Unavailable(

@@ -89,7 +89,7 @@ class ClusterSwitch:
     async def _visit(self, keys: Keys | None) -> str:
         """Fetch the other cluster's state, or return why not. Raises JobdError."""
         where = endpoint(("127.0.0.1", 0), has_keys=keys is not None)
-        only_voters = keys and Keys(keys.own)  # the entrance adds the keys that it dials (W1)
+        only_voters = keys and Keys(keys.own)  # the entrance adds the keys that it dials
         entrance = Entrance(self._config, self._directory, where, only_voters)
         try:
             voter = await entrance.visit(self._links.voter_contacts())
@@ -121,7 +121,7 @@ class ClusterSwitch:
         return ""
 
     def commit(self) -> None:
-        """Make a prepared switch durable (W4). Raises ReadOnly, StorageFailed."""
+        """Make a prepared switch durable. Raises ReadOnly, StorageFailed."""
         if self._reported is None:
             return
         if not self._may_leave(self._reported):

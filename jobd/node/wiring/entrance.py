@@ -402,7 +402,7 @@ def _why_end_visit(rows: list[LinkRow], waited_s: float) -> JobdError | None:
 
 
 def _write_epoch(directory: Path, epoch: Epoch) -> None:
-    """Make the first epoch durable in an empty log (F3)."""
+    """Make the first epoch durable in an empty log."""
     with closing(SegmentLog.open(directory)) as log:
         log.append([found(epoch)])
 

@@ -52,7 +52,7 @@ def start_gpus(
 
     def has_started(attempt: str) -> bool:
         spec = view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-        assert spec is not None, "an attempt has its spec (I-h)"
+        assert spec is not None, "an attempt has its spec"
         held = actors.get(addresses.supervisor(spec.record.executor), SupervisorLink).held(attempt)
         return held is not None and held.state == "running"
 

@@ -149,9 +149,9 @@ def install_arrived(data: Path) -> Arrived | None:
 
 
 def _place(data: Path, folder: Path, arrived: Arrived) -> bool:
-    """Give the new image the place of the old one in our log, once (T4).
+    """Give the new image the place of the old one in our log, once.
 
-    Returns False when the old one has come further by itself meanwhile (T5).
+    Returns False when the old one has come further by itself meanwhile.
     """
     if (folder / _PLACED).exists():
         return True

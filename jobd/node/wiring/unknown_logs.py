@@ -1,4 +1,4 @@
-"""Copy the logs that a restored cluster doesn't know into file sets (O6 in `carryover.py`)."""
+"""Copy the logs that a restored cluster doesn't know into file sets (see `carryover.py`)."""
 
 from __future__ import annotations
 

@@ -18,12 +18,12 @@ Bug = Callable[[pytest.MonkeyPatch], None]
 
 
 def late_accuses(patch: pytest.MonkeyPatch) -> None:
-    """F3: the timers of a late detector run on."""
+    """The timers of a late detector run on."""
     patch.setattr(FailureDetector, "_wake", lambda self, now_ms: None)
 
 
 def deaf_accuses(patch: pytest.MonkeyPatch) -> None:
-    """F3: who was out of contact believes its timers."""
+    """Who was out of contact believes its timers."""
     begin = FailureDetector.__init__
 
     def never_deaf(self: FailureDetector, node: str, **more: int) -> None:
@@ -34,12 +34,12 @@ def deaf_accuses(patch: pytest.MonkeyPatch) -> None:
 
 
 def one_word_is_enough(patch: pytest.MonkeyPatch) -> None:
-    """F2: a node is lost when one voter has not heard it."""
+    """A node is lost when one voter has not heard it."""
     patch.setattr(FailureDetector, "_calls_silent", lambda *_: True)
 
 
 def hears_is_contact(patch: pytest.MonkeyPatch) -> None:
-    """F4: to hear is enough, whether or not one is heard."""
+    """To hear is enough, whether or not one is heard."""
 
     def contact(self: FailureDetector, voter: str, now_ms: int) -> int:
         report = self._reports.get(voter)
@@ -49,7 +49,7 @@ def hears_is_contact(patch: pytest.MonkeyPatch) -> None:
 
 
 def waits_for_its_beat(patch: pytest.MonkeyPatch) -> None:
-    """F6: who begins to suspect says so with its next heartbeat only."""
+    """Who begins to suspect says so with its next heartbeat only."""
     tick = FailureDetector.tick
 
     def later(self: FailureDetector, now_ms: int) -> bool:
@@ -60,27 +60,27 @@ def waits_for_its_beat(patch: pytest.MonkeyPatch) -> None:
 
 
 def leads_alone(patch: pytest.MonkeyPatch) -> None:
-    """F5: a voter proposes itself as soon as it alone believes that it leads."""
+    """A voter proposes itself as soon as it alone believes that it leads."""
     patch.setattr(FailureDetector, "leads", lambda self, now: self.leader(now) == self._node)
 
 
 def mean_of_clocks(patch: pytest.MonkeyPatch) -> None:
-    """K1: the mean and not the median."""
+    """The mean and not the median."""
     patch.setattr(ClusterClock, "_median", lambda self, ahead: sum(ahead) // len(ahead))
 
 
 def set_by_two(patch: pytest.MonkeyPatch) -> None:
-    """K3: any majority sets the clock, agreed or not."""
+    """Any majority sets the clock, agreed or not."""
     patch.setattr(ClusterClock, "_may_be_set", lambda *_: True)
 
 
 def forgets_what_it_stamped(patch: pytest.MonkeyPatch) -> None:
-    """K2: of two clocks the lower, whatever was stamped before."""
+    """Of two clocks the lower, whatever was stamped before."""
     patch.setattr(ClusterClock, "_median", lambda self, ahead: ahead[(len(ahead) - 1) // 2])
 
 
 def own_wall_clock(patch: pytest.MonkeyPatch) -> None:
-    """K1: each has its own."""
+    """Each has its own."""
     patch.setattr(ClusterClock, "now_ms", lambda self: self.own_ms())
 
 

@@ -57,7 +57,7 @@ class Node:
         self.number, self.seq, self.hello = 0, 0, (0, 0)
         self.flight: dict[int, Flight] = {}
         self.cancels: set[str] = set()
-        self.ending: set[str] = set()  # attempts whose room a claim may take (C6)
+        self.ending: set[str] = set()  # attempts whose room a claim may take
         self.followed: set[str] = set()  # attempts that a claim was submitted behind
         self.abandoned: set[str] = set()  # never finished again: planted bug only
         self.feed(self.kept)

@@ -40,7 +40,7 @@ class World:
         r = random.Random(seed)
         self.bugs, self.flags, self.trace = bugs, bugs.flags, trace
         self.now, self.steps = _EPOCH_MS, 0
-        self.claims_early = seed % 4 == 2  # whether nodes claim behind a finish under way (C6)
+        self.claims_early = seed % 4 == 2  # whether nodes claim behind a finish under way
         self.store = Store()
         if bugs.tables is not None:
             self.store.state.sessions = bugs.tables()

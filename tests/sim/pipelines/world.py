@@ -1,7 +1,7 @@
 """A store, deciders with views that lag and crash, an executor, and people who stop runs.
 
-Every transaction that commits is looked at (I1 to I6, I8, I9); at the end all must have ended (I7)
-and, where nobody asked for a stop, as the oracle says (I3).
+Every transaction that commits is looked at (P1 to P6, P8, P9); at the end all must have ended (P7)
+and, where nobody asked for a stop, as the oracle says (P3).
 """
 
 from __future__ import annotations
@@ -121,7 +121,7 @@ class World:
 
     def _look_at(self, txn: Txn) -> None:
         if len(txn.ops) > limits.TXN_OPS:
-            raise Violation(f"I9: {len(txn.ops)} ops")
+            raise Violation(f"P9: {len(txn.ops)} ops")
         for key, value in txn.ops:
             record = None if value is None else decode(keys.kind(key), value)
             match keys.kind(key):
@@ -131,7 +131,7 @@ class World:
                     self._look_at_run(key, record)
                 case "job" if record is not None:
                     if self.ended.get(key, record) != record:
-                        raise Violation(f"I4: {key} changed after its end")
+                        raise Violation(f"P4: {key} changed after its end")
                     if record.state in TERMINAL:
                         self.ended[key] = record
                 case "spec" if record is not None:
@@ -139,14 +139,14 @@ class World:
                     self._look_at_input(key, record)
                 case "runslot":
                     if self.store.count("runslot") > self.plan.limit:
-                        raise Violation("I8: more runs go than the limit lets")
+                        raise Violation("P8: more runs go than the limit lets")
 
     def _look_at_step(self, key: str, step: Any) -> None:
         run_id, name, index = keys.step_parts(key)
         run = self.store.get(keys.run(run_id))
         assert run is not None
         if self.ended.setdefault(key, step) != step:
-            raise Violation(f"I4: {key} changed after its end")
+            raise Violation(f"P4: {key} changed after its end")
         if step.state not in STEP_TERMINAL:
             del self.ended[key]
         self._look_at_map(key, step, run_id, name, index)
@@ -164,10 +164,10 @@ class World:
     def _look_at_retry(self, key: str, step: Any, drawn: Any) -> None:
         last = self.store.get(keys.run(self.work_of[key]))
         if last is None or last.record.state != "failed":
-            raise Violation(f"I1: {key} has two jobs or sub-runs")
+            raise Violation(f"P1: {key} has two jobs or sub-runs")
         number = self.sub_runs[self.work_of[key]][1] + 1
         if number >= drawn.attempts or step.since_ms < last.record.since_ms + DELAY_MS:
-            raise Violation(f"I1: {key} is retried too often or too early")
+            raise Violation(f"P1: {key} is retried too often or too early")
         self.work_of[key], self.sub_runs[step.run] = step.run, (key, number)
         self.counts["retried"] += 1
         self.counts["timed out"] += last.record.reason == "timeout"
@@ -177,11 +177,11 @@ class World:
         if index is not None and step.state not in STEP_TERMINAL:
             whole = self.store.get(keys.step(run_id, name))
             if whole is None or whole.record.state in STEP_TERMINAL:
-                raise Violation(f"I6: {key} is open, and its map is not")
+                raise Violation(f"P6: {key} is open, and its map is not")
         if index is None and step.members > 0 and not step.reused and step.state in STEP_TERMINAL:
             for member, entry in self.store.scan(f"{key}/"):
                 if entry.record.state not in STEP_TERMINAL:
-                    raise Violation(f"I6: {key} ended before {member}")
+                    raise Violation(f"P6: {key} ended before {member}")
 
     def _look_at_start(self, run_id: str, run: Any, name: str, drawn: Any, index: Any) -> None:
         if drawn is None:
@@ -189,16 +189,16 @@ class World:
         for waited in drawn.waits_for if index is None else ():
             other = self.store.get(keys.step(run_id, waited))
             if other is None or other.record.state not in STEP_TERMINAL:
-                raise Violation(f"I2: {name} began before the end of {waited}")
+                raise Violation(f"P2: {name} began before the end of {waited}")
         if (run.stop_ms and not drawn.spec.is_final) or run.stop_finally:
-            raise Violation(f"I5: {name} began after a stop")
+            raise Violation(f"P5: {name} began after a stop")
         if drawn.spec.is_final:
             for other_name, main in self.plan.steps.items():
                 entry = self.store.get(keys.step(run_id, other_name))
                 if not main.spec.is_final and (
                     entry is None or entry.record.state not in STEP_TERMINAL
                 ):
-                    raise Violation(f"I2: {name} began before the end of {other_name}")
+                    raise Violation(f"P2: {name} began before the end of {other_name}")
 
     def _look_at_input(self, key: str, spec: Any) -> None:
         """A job gets the whole output of what it takes from, the last members included."""
@@ -222,7 +222,7 @@ class World:
             wanted = drawn.takes
         given = whole(self.store, spec).input
         if source.spec.gate is None and not source.spec.pipeline and given != wanted:
-            raise Violation(f"I10: {spec.name} got {given!r}, expected {wanted!r}")
+            raise Violation(f"P10: {spec.name} got {given!r}, expected {wanted!r}")
 
     def _look_at_limit(self) -> None:
         going = [
@@ -231,23 +231,23 @@ class World:
             if entry.record.state == "running" and entry.record.pipeline == "drawn"
         ]
         if self.plan.limit and len(going) > self.plan.limit:
-            raise Violation(f"I8: {len(going)} runs go, the limit is {self.plan.limit}")
+            raise Violation(f"P8: {len(going)} runs go, the limit is {self.plan.limit}")
 
     def _look_at_run(self, key: str, run: Any) -> None:
         if self.ended.setdefault(key, run) != run:
-            raise Violation(f"I4: {key} changed after its end")
+            raise Violation(f"P4: {key} changed after its end")
         if run.state not in RUN_TERMINAL:
             del self.ended[key]
             self._look_at_limit()
             return
         for step_key, entry in self.store.scan(keys.steps_of(keys.last(key))):
             if entry.record.state not in STEP_TERMINAL:
-                raise Violation(f"I6: {key} ended before {step_key}")
+                raise Violation(f"P6: {key} ended before {step_key}")
             if is_open(self.store, entry.record.run):
-                raise Violation(f"I6: {key} ended before the sub-run of {step_key}")
+                raise Violation(f"P6: {key} ended before the sub-run of {step_key}")
             job = self.store.get(keys.job(entry.record.job)) if entry.record.job else None
             if job is not None and job.record.state not in TERMINAL:
-                raise Violation(f"I6: {key} ended before a job of {step_key}")
+                raise Violation(f"P6: {key} ended before a job of {step_key}")
 
     # -- what happens
 
@@ -410,7 +410,7 @@ class World:
     # -- the end
 
     def settle(self) -> None:
-        """Let one node do all that is left; everything must end (I7)."""
+        """Let one node do all that is left; everything must end (P7)."""
         decider = self.deciders[0]
         for _ in range(3_000):
             self._catch_up(decider, len(self.log))
@@ -431,7 +431,7 @@ class World:
                 if self._all_ended():
                     return
                 self._pass_time()
-        raise Violation("I7: a run does not end")
+        raise Violation("P7: a run does not end")
 
     def _pass_time(self) -> None:
         """Go to the next time at which a node would wake up."""
@@ -439,20 +439,20 @@ class World:
         times += [dag.step_due_at(self.store, key) for key, _ in self.store.scan("step/")]
         ahead = [each for each in times if each is not None and each > self.now_ms]
         if not ahead:
-            raise Violation("I7: a run waits, and nothing is due")
+            raise Violation("P7: a run waits, and nothing is due")
         self.now_ms = min(ahead)
 
     def _all_ended(self) -> bool:
         return all(entry.record.state in RUN_TERMINAL for _, entry in self.store.scan("run/"))
 
     def check_oracle(self) -> None:
-        """Hold what became of each run that nobody stopped against the oracle (I3)."""
+        """Hold what became of each run that nobody stopped against the oracle (P3)."""
         wanted, state = expected(self.plan)
         for key, entry in self.store.scan("step/"):
             self.counts["taken over"] += bool(entry.record.reused)
             self.counts["items taken over"] += key.count("/") == 3 and bool(entry.record.reused)
             if entry.record.reused and keys.step_parts(key)[1].startswith("f"):
-                raise Violation(f"I3: {key} of finally was taken over")
+                raise Violation(f"P3: {key} of finally was taken over")
         for run_id in self.runs:
             run = self.store.get(keys.run(run_id))
             assert run is not None
@@ -465,8 +465,8 @@ class World:
                 if entry is not None
             }
             if found != wanted:
-                raise Violation(f"I3: {found}, expected {wanted}")
+                raise Violation(f"P3: {found}, expected {wanted}")
             if run.record.state != state:
-                raise Violation(f"I3: the run {run.record.state}, expected {state}")
+                raise Violation(f"P3: the run {run.record.state}, expected {state}")
         if self.store.count("runslot"):
-            raise Violation("I8: a place is never given back")
+            raise Violation("P8: a place is never given back")

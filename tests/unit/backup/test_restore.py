@@ -1,4 +1,4 @@
-"""A restore's leap, its ceiling and its lost nodes (rules B1 to B5 of core/cluster/restore.py)."""
+"""A restore's leap, its ceiling and its lost nodes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A restored node takes its predecessor's place (B10 in `core/cluster/restore.py`)."""
+"""A restored node takes its predecessor's place (see `core/cluster/restore.py`)."""
 
 import msgspec
 import pytest

@@ -71,7 +71,7 @@ def test_a_dead_member_can_be_removed_and_the_last_one_not() -> None:
 @pytest.mark.slow
 @given(st.lists(st.tuples(st.booleans(), st.sampled_from("abcdefgh")), max_size=30))
 def test_majorities_of_epochs_in_sequence_meet(steps: list[tuple[bool, str]]) -> None:
-    """V1: any majority of an epoch meets any majority of the next one."""
+    """Any majority of an epoch meets any majority of the next one."""
     epochs = [Epoch(1, "c", (Member("a"),), 1)]
     for is_add, node in steps:
         try:

@@ -160,7 +160,7 @@ def test_fine_buckets_go_into_their_hour_at_once(given: Given) -> None:
 
 
 def test_a_running_bucket_is_not_closed() -> None:
-    with pytest.raises(AssertionError, match="B3"):
+    with pytest.raises(AssertionError, match="a running bucket stays open"):
         buckets.close([make_id(NOW, 1)], NOW)
 
 

@@ -1,4 +1,4 @@
-"""A claim that is submitted right behind the finish of the attempt whose room it takes (C6)."""
+"""A claim that is submitted right behind the finish of the attempt whose room it takes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""On a node alone one commit makes a job and claims it (C7), also behind the end of a step."""
+"""On a node alone one commit makes a job and claims it, also behind the end of a step."""
 
 from __future__ import annotations
 

@@ -72,7 +72,7 @@ class Scheduled(Given):
         for _ in range(400):
             due_ms = schedule.due_at(self.state, KEY)
             txn = schedule.due(self.state, KEY, now_ms=self.now)
-            assert (txn is not None) == (due_ms is not None and due_ms <= self.now), "F6"
+            assert (txn is not None) == (due_ms is not None and due_ms <= self.now)
             if txn is None:
                 return said
             self.state.apply(txn)

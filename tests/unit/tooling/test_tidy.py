@@ -29,32 +29,36 @@ CLEAN = {
 }
 
 BREACHES = {
-    "T1 a long function": (
+    "size: a long function": (
         "actors/due.py",
         '"""Due."""\n\n\ndef f() -> None:\n' + "    print()\n" * 60,
         "f has 61 lines",
     ),
-    "T1 inside other blocks": (
+    "size: inside other blocks": (
         "actors/due.py",
         '"""Due."""\ntry: pass\nexcept OSError:\n class A:\n  def f():\n' + "   print()\n" * 60,
         "f has 61 lines",
     ),
-    "T2 no docstring": ("actors/due.py", "x = 1\n", "no module docstring"),
-    "T2 a test without": ("tests/test_x.py", "x = 1\n", "no module docstring"),
-    "T3 a dead module": ("actors/lost.py", '"""Lost."""\n', "no product module imports it"),
-    "T3 imports itself": (
+    "docstring: no docstring": ("actors/due.py", "x = 1\n", "no module docstring"),
+    "docstring: a test without": ("tests/test_x.py", "x = 1\n", "no module docstring"),
+    "dead: a dead module": ("actors/lost.py", '"""Lost."""\n', "no product module imports it"),
+    "dead: imports itself": (
         "actors/lost.py",
         '"""Lost."""\nimport actors.lost\n',
         "no product module imports it",
     ),
-    "T4 a promise": ("actors/due.py", '"""Due."""\n# TOD' + "O: later\n", "without an issue"),
-    "T5 the changelog lags": ("CHANGELOG.md", "## 1.2.2\n", "newest version 1.2.2"),
-    "T5 no version": ("CHANGELOG.md", "# Changelog\n", "newest version none"),
-    "T6 a home": ("docs/start/page.md", "see /hom" + "e/ann/notes\n", "belongs to a machine"),
-    "T6 a registry": ("docs/start/page.md", "from pyp" + "i.org\n", "belongs to a machine"),
-    "T6 out of it": ("docs/start/page.md", "../" * 3 + "notes.md\n", "leaves the repository"),
-    "T7 a new folder": ("utils/x.md", "x\n", "utils: the top level is fixed"),
-    "T8 a helper among tests": (
+    "promises: a promise": (
+        "actors/due.py",
+        '"""Due."""\n# TOD' + "O: later\n",
+        "without an issue",
+    ),
+    "changelog: the changelog lags": ("CHANGELOG.md", "## 1.2.2\n", "newest version 1.2.2"),
+    "changelog: no version": ("CHANGELOG.md", "# Changelog\n", "newest version none"),
+    "places: a home": ("docs/start/page.md", "see /hom" + "e/ann/notes\n", "belongs to a machine"),
+    "places: a registry": ("docs/start/page.md", "from pyp" + "i.org\n", "belongs to a machine"),
+    "places: out of it": ("docs/start/page.md", "../" * 3 + "notes.md\n", "leaves the repository"),
+    "top level: a new folder": ("utils/x.md", "x\n", "utils: the top level is fixed"),
+    "helpers: a helper among tests": (
         "tests/test_x.py",
         '"""X."""\nfrom tests.test_y import helper\n',
         "move the helper from tests.test_y",

@@ -56,7 +56,8 @@ class JobType(msgspec.Struct, Generic[Keys, Rules], frozen=True, kw_only=True):
     has_shells: bool = False  # a client may run any other command in its jobs
     # The slots and the default limits
     slots: int | None = None  # its own, 0 for one per core; None shares the slots of the node
-    frees_room_early: bool = False  # see C6 in `job/claim.py`
+    # The next claim may take an attempt's capacity while its finish is committing.
+    frees_room_early: bool = False
     memory_bytes: int = 0  # 0: no limit
     timeout_ms: int = 0
     # The launch

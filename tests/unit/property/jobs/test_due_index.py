@@ -63,7 +63,7 @@ _SPECS = st.fixed_dictionaries(
 @examples(150)
 @given(st.lists(_SPECS, min_size=1, max_size=3), st.lists(st.integers(0, 40), max_size=25))
 def test_due_decides_exactly_from_due_at_on(specs: list[dict[str, Any]], moves: list[int]) -> None:
-    """D5 of core/job/due.py, in the states that random decisions lead to."""
+    """`due` decides exactly from `due_at` on, in the states that random decisions lead to."""
     world = Given()
     jobs = [world.accept(**spec) for spec in specs]
     for number, move in enumerate(moves):
