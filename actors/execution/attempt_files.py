@@ -23,13 +23,12 @@ from actors.core.job.artifacts import (
     has_artifacts,
     how_to_fetch,
     is_uncollected,
-    may_forget_artifacts,
     may_return_its_input,
     with_artifacts,
     works_in_node_folder,
 )
 from actors.core.job.finish import LOST, Ending, unmoved
-from actors.core.job.folder_fate import folder_fate, was_given_up
+from actors.core.job.folder_fate import folder_fate, may_forget_artifacts, was_given_up
 from actors.core.job.launch import with_checkpoint
 from actors.core.job.moves import awaited_by, keeps_copies
 from actors.core.job.reuse import without_worker_files

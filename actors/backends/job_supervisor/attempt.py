@@ -26,7 +26,6 @@ from actors.backends.job_supervisor.complaints import complain_of
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.output import find_output
 from actors.backends.job_supervisor.spool import Spawned, left_directory
-from actors.core.files.work_port import is_costly
 from actors.core.python.durable import SUSPENSIONS
 from actors.core.security.masking import secret_part, secrets_of, with_texts
 from actors.core.security.redact import Redactor
@@ -364,11 +363,6 @@ class Attempt:
         places = filter(None, (self.launch.checkpoint, self.launch.folder))
         changes = {has_changed(place, self._writes_from_ms) for place in places}
         return True in changes or (None if None in changes else False)
-
-    def is_costly(self) -> bool:
-        """Return whether the node may keep the files of this attempt, whatever its outcome."""
-        launch, ran_ms = self.launch, _now_ms() - self._started_ms
-        return is_costly(ran_ms, has_checkpoint=bool(launch.checkpoint), has_gpu=bool(launch.gpus))
 
     def _report(self, exit_record: ExitRecord) -> None:
         if self.launch.isolation is not None and exit_record.obstacle not in SUSPENSIONS:

@@ -25,6 +25,7 @@ import os
 import re
 import stat
 import time
+from collections.abc import Iterable
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -126,13 +127,14 @@ def logged_seq(directory: Path) -> int:
         seq = record.seq + line_count(record.data)
 
 
-def left_directory(directory: str) -> str:
+def left_directory(directory: str, ignored: Iterable[str] = ()) -> str:
     """Return the temporary working directory in an attempt's directory, or "" if it is empty."""
-    work = Path(directory, "work")
-    with suppress(OSError):
-        if any(work.iterdir()):
-            return str(work)
-    return ""
+    work = f"{directory}/work"
+    try:
+        names = set(os.listdir(work))  # noqa: PTH208 - hot path
+    except OSError:
+        return ""
+    return work if names.difference(ignored) else ""
 
 
 def read_exit(spool: Path, attempt: str) -> ExitRecord | None:

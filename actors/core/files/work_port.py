@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import AsyncGenerator, Callable
 from typing import Final, Literal, NamedTuple
 
-from actors import limits
-
 WORK_ROOT: Final = "work"  # in the data directory
 FINISHED: Final = ".finished"  # follows the name of a project's folder while no attempt uses it
 # The names in an attempt's directory, which the node shares with the job supervisor.
@@ -43,8 +41,3 @@ class CopyReport(NamedTuple):
     at_ms: int
     problem: str
     busy: str = ""  # names the files that made the copy partial
-
-
-def is_costly(ran_ms: int, *, has_checkpoint: bool, has_gpu: bool) -> bool:
-    """Return whether the files that an attempt wrote outlast it, whatever its outcome."""
-    return has_checkpoint or has_gpu or ran_ms >= limits.COSTLY_WORK_S * 1000

@@ -17,9 +17,8 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.references import drop, gain
-from actors.core.files.work_port import is_costly
 from actors.core.job.calls import is_needed
-from actors.core.job.work import Work, load
+from actors.core.job.work import Work, is_costly_run, load
 from actors.core.records.content import Change
 from actors.core.records.retention_policy import policy_of
 from actors.core.store.level import level_of
@@ -61,11 +60,10 @@ def keep_artifacts(
 
 
 def _is_costly(work: Work, record: ArtifactRecord, *ended: Summary) -> bool:
-    has_checkpoint, has_gpu = bool(work.spec.checkpoint), bool(work.spec.gpu)
-    return record.files > 0 and any(
-        is_costly(each.ended_ms - each.started_ms, has_checkpoint=has_checkpoint, has_gpu=has_gpu)
-        for each in (*work.record.last, *ended)
+    durations_ms = (
+        summary.ended_ms - summary.started_ms for summary in (*work.record.last, *ended)
     )
+    return record.files > 0 and any(is_costly_run(work.spec, ran_ms) for ran_ms in durations_ms)
 
 
 def name_and_cost(view: View, key: Key[ArtifactRecord], record: ArtifactRecord) -> tuple[str, bool]:

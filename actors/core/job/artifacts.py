@@ -25,12 +25,12 @@ from msgspec.structs import replace
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import REPLACEABLE, is_costly
+from actors.core.files.work_port import REPLACEABLE
 from actors.core.job import launch
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.poll import is_unmet_check
 from actors.core.job.saves import is_bytecode_or_metadata
-from actors.core.job.work import brief, load, put
+from actors.core.job.work import brief, is_costly_run, load, put
 from actors.core.python.variables import RESULT_FILES
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn, at
@@ -170,11 +170,6 @@ def inherited(
     }
 
 
-def is_costly_run(spec: JobSpec, ran_ms: int) -> bool:
-    """Return whether work with this spec is costly if it runs for this long."""
-    return is_costly(ran_ms, has_checkpoint=bool(spec.checkpoint), has_gpu=bool(spec.gpu))
-
-
 def work_of(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> int:
     """Return how many milliseconds an attempt has worked, or 0 unless that work was costly."""
     ran_ms = max(exit_.ended_ms - exit_.started_ms, 1) if exit_.started_ms else 1
@@ -191,14 +186,6 @@ def recorded_work(view: View, attempt: str) -> int:
         return 0
     ran_ms = max([1, *(e.ended_ms - e.started_ms for e in work.record.last if e.n == n)])
     return ran_ms if is_costly_run(work.spec, ran_ms) else 0
-
-
-def may_forget_artifacts(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
-    """Return whether to warn a cheap success of the files that go with its folder."""
-    if ending.outcome != "succeeded" or spec.artifacts is not None or not has_own_folder(spec):
-        return False
-    is_program = spec.type in ("command", "python") and "function" not in spec.backend
-    return bool(exit_.left_in) or (is_program and bool(spec.files))
 
 
 def may_return_its_input(spec: JobSpec, ending: Ending) -> bool:

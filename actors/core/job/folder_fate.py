@@ -61,6 +61,19 @@ def folder_fate(
     return None
 
 
+def may_forget_artifacts(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
+    """Return whether to warn a job without artifacts of the files that go with its folder."""
+    if spec.artifacts is not None or not has_own_folder(spec):
+        return False
+    is_program = spec.type in ("command", "container", "python") and "function" not in spec.backend
+    may_have_files = bool(exit_.left_in) or (is_program and bool(spec.files))
+    if not may_have_files or not exit_.started_ms:
+        return False
+    if ending.outcome not in ("succeeded", "cancelled"):  # a repetition writes them again
+        return False
+    return folder_fate(spec, exit_, ending) is None
+
+
 def are_artifacts_saved(ending: Ending, is_carried: bool | None) -> bool:
     """Return whether an attempt's artifacts are in a record, or in the job folder."""
     return ending.artifacts is not None or bool(is_carried)

@@ -202,3 +202,8 @@ def event(noun: str, word: str, job_id: str, job: Job, pipeline: str, **data: ob
         about | data,
         job_span(job_id, job.trace).traceparent,
     )
+
+
+def is_costly_run(spec: JobSpec, ran_ms: int) -> bool:
+    """Return whether work with this spec is costly if it runs for this long."""
+    return bool(spec.checkpoint or spec.gpu) or ran_ms >= limits.COSTLY_WORK_S * 1000

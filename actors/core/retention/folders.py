@@ -15,12 +15,11 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.files.kept import KeptFolder, is_job_folder
 from actors.core.health.subjects import subjects_of_job
-from actors.core.job.artifacts import is_costly_run
 from actors.core.job.checkpoint import give_up, is_promised, lineage_of
 from actors.core.job.folders import is_needed, kept_until, owner_of, work_in
 from actors.core.job.keeping import kept_until_ms, record_deletion
 from actors.core.job.saves import are_cheap
-from actors.core.job.work import Work, load_job
+from actors.core.job.work import Work, is_costly_run, load_job
 from actors.core.records.retention_policy import policy_of
 from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View

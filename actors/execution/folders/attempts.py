@@ -24,7 +24,6 @@ from actors.core.job.artifacts import (
     has_ended_cleanly,
     has_own_folder,
     inherited,
-    may_forget_artifacts,
     may_return_its_input,
     own_files,
     secret_places,
@@ -36,6 +35,7 @@ from actors.core.job.finish import LOST, Ending
 from actors.core.job.folder_fate import (
     are_artifacts_saved,
     folder_fate,
+    may_forget_artifacts,
     summary_of,
     was_given_up,
     with_recorded_times,
@@ -269,7 +269,7 @@ class AttemptFolders:
         exit_ = with_recorded_times(self._view, attempt, exit_)
         work_ms = work_of(spec, exit_, ending)
         try:
-            if not work_ms and may_forget_artifacts(spec, exit_, ending):
+            if may_forget_artifacts(spec, exit_, ending):
                 return await self._discarded(attempt, spec, exit_)
             left = Leftovers()
             if not spec.is_resumable and (has_own_folder(spec) or exit_.left_in):

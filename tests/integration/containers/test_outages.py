@@ -36,6 +36,19 @@ def jobs(pc):
     return outages.start_training(pc, [CONTAINER | keys for keys in variants])
 
 
+def cut_power(engine, pc, job_ids):
+    outages.cut_power(pc)
+    for name in engine.containers():
+        if any(job_id in name for job_id in job_ids):
+            os.kill(engine.process(name), signal.SIGKILL)
+
+
+def check_loss_without_folder(pc, job_id):
+    assert pc.ended(job_id)["reason"] == "node_lost"
+    refusal = Laptop(pc, pc.data.parent)("job", "download", job_id, "--folder")
+    assert "(--send or --get)" in str(refusal.err)
+
+
 def test_the_files_outlast_a_power_cut(engine, pc, jobs, tmp_path):
     if ENGINE != "containerd":  # which can't read the directory of an image
         instructions = 'WORKDIR /app\nCOPY train.sh .\nCMD ["sh", "train.sh"]'
@@ -43,10 +56,7 @@ def test_the_files_outlast_a_power_cut(engine, pc, jobs, tmp_path):
         spec = next(spec for spec in jobs.values() if "artifacts" in spec)
         in_image = [spec | {"image": "trainer", "command": None}, spec | {"cwd": "/srv"}]
         jobs |= outages.start_training(pc, in_image)
-    outages.cut_power(pc)
-    for name in engine.containers():
-        if any(job_id in name for job_id in jobs):
-            os.kill(engine.process(name), signal.SIGKILL)
+    cut_power(engine, pc, jobs)
     pc.start()
     for job_id, spec in jobs.items():
         outages.check_download(pc, job_id, spec, ["best.pt"])
@@ -69,10 +79,15 @@ def test_a_container_without_a_folder_is_stopped_at_a_shutdown_and_says_how_to_k
     (job_id,) = outages.start_training(pc, [CONTAINER | {"command": ["sh", "-c", script]}])
     outages.shut_down(pc)
     pc.start()
-    assert pc.ended(job_id)["reason"] == "node_lost"
+    check_loss_without_folder(pc, job_id)
     assert "stopped\n" in [line["text"] for line in pc.logs(job_id)]
-    refusal = Laptop(pc, pc.data.parent)("job", "download", job_id, "--folder")
-    assert "(--send or --get)" in str(refusal.err)
+
+
+def test_a_container_without_a_folder_says_how_to_keep_files_after_a_power_cut(engine, pc):
+    (job_id,) = outages.start_training(pc, [CONTAINER])
+    cut_power(engine, pc, [job_id])
+    pc.start()
+    check_loss_without_folder(pc, job_id)
 
 
 def test_a_resumable_container_does_not_run_twice_after_a_move_of_the_data(engine, tmp_path):

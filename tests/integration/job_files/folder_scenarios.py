@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from tests.integration.job_files.conftest import (
     artifacts,
     kept_files,
@@ -83,6 +85,26 @@ class FolderScenarios:
         spec = {"files": [upload(node, {"model/w": b""})], "artifacts": ["model"]}
         job_id = succeeded(node, self.submit(node, "rm model/w; echo new >w", **spec))
         assert kept_files(node, job_id) == {"w": b"new\n"}
+
+    @pytest.mark.parametrize("is_cancelled", [False, True])
+    def test_a_short_job_names_the_files_that_go_with_its_folder(self, node, is_cancelled):
+        self.check_discarded_files(node, is_cancelled, files=[upload(node, {"code": b""})])
+
+    def check_discarded_files(self, node, is_cancelled, **spec):
+        job_id = self.submit(node, f"touch model .cache; {WAITS if is_cancelled else ''}", **spec)
+        if is_cancelled:
+            until(lambda: log_of(node, job_id))
+            node.call("POST", f"/jobs/{job_id}/cancel")
+        assert node.ended(job_id)["state"] == ("cancelled" if is_cancelled else "succeeded")
+        (warning,) = node.job(job_id)["file_warnings"]
+        assert "these files: model;" in warning
+        until(lambda: not work_directories(node, job_id))
+
+    def test_a_job_that_fails_only_for_its_output_keeps_its_folder(self, node):
+        script = 'echo >model; truncate -s 65M "$JOBD_OUTPUT"'
+        job_id = self.submit(node, script, files=[upload(node, {"code": b""})])
+        assert node.ended(job_id)["reason"] == "output"
+        assert kept_files(node, job_id)["model"] == b"\n"
 
     def test_artifacts_of_a_failed_attempt_stay_in_its_folder(self, node):
         script = "mkdir m; echo $JOBD_ATTEMPT >m/last; test $JOBD_ATTEMPT = 2 || ! echo x >m/best"

@@ -4,7 +4,7 @@ from typing import ClassVar
 
 import pytest
 
-from tests.integration.job_files.conftest import kept_files, succeeded, upload, work_directories
+from tests.integration.job_files.conftest import kept_files, succeeded, work_directories
 from tests.integration.job_files.folder_scenarios import (
     RAW,
     RESUMABLE,
@@ -29,13 +29,9 @@ class TestCommands(FolderScenarios):
         assert left(node, job_id) == {"folder": [".model"]}
         assert kept_files(node, job_id) == {".model": b"model\n"}
 
-    @pytest.mark.parametrize("has_sent_files", [True, False])
-    def test_a_short_job_names_the_files_that_go_with_its_folder(self, node, has_sent_files):
-        files = [upload(node, {"code": b""})] if has_sent_files else []
-        job_id = self.submit(node, "touch model .cache", files=files)
-        (warning,) = node.job(succeeded(node, job_id))["file_warnings"]
-        assert "these files: model;" in warning
-        until(lambda: not work_directories(node, job_id))
+    @pytest.mark.parametrize("is_cancelled", [False, True])
+    def test_a_short_job_names_the_files_of_its_temporary_directory(self, node, is_cancelled):
+        self.check_discarded_files(node, is_cancelled)
 
     def test_a_users_own_directory_is_resumed_and_never_freed(self, node, tmp_path):
         spec = {"checkpoint": RESUMABLE, "cwd": str(tmp_path)}

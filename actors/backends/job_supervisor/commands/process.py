@@ -42,6 +42,7 @@ from actors.backends.job_supervisor.process_tree import (
     group_of,
     kill_all,
 )
+from actors.backends.job_supervisor.spool import left_directory
 from actors.backends.proc import name_of, parent_of
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
@@ -307,16 +308,13 @@ class Process:
 
     def _left_directory(self) -> str:
         """Return the temporary working directory if it has files. The node decides their fate."""
-        attempt, directory = self.attempt, f"{self.attempt.directory}/work"
-        if attempt.launch.cwd is not None:
+        launch = self.attempt.launch
+        if launch.cwd is not None:
             return ""
-        try:
-            names = set(os.listdir(directory))  # noqa: PTH208 - hot path
-        except OSError:
-            return ""
-        if python := attempt.launch.python:  # the job's runner wrote its module
-            names -= {python.module.partition("/")[0], "__pycache__"}
-        return directory if names else ""
+        if launch.python is None:
+            return left_directory(self.attempt.directory)
+        written_by_runner = (launch.python.module.partition("/")[0], "__pycache__")
+        return left_directory(self.attempt.directory, written_by_runner)
 
     def _why(self, code: int) -> tuple[ExitReason, str]:
         """Return the reason of the end, and a sentence where the reason alone says too little."""

@@ -52,7 +52,6 @@ class ContainerFiles:
         # Whether artifacts may lie outside of the work volume, which outlasts the container.
         has_absolute = any(map(posixpath.isabs, work.artifacts))
         self._needs_container = has_absolute or not is_within(self._places.start, [WORK])
-        self.unmatched = set(work.artifacts)  # the patterns without any file
 
     def copy_out(self) -> str:
         """Write the artifacts to the attempt's directory. Return why that is impossible, or ""."""
@@ -116,7 +115,6 @@ class ContainerFiles:
         unwritten = {pattern: Patterns([as_collected(pattern)]) for pattern in patterns}
         for member in _files_from(archive, offset):
             matched = [pattern for pattern, own in unwritten.items() if own.covers(member.name)]
-            self.unmatched.difference_update(matched)
             as_sent = self._sent.get(posixpath.join(base, member.name))
             if as_sent != (member.size, int(member.mtime)):
                 for pattern in matched:

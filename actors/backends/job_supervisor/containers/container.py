@@ -320,13 +320,8 @@ class Container:
         files = ContainerFiles(handle, launch.work, launch.folder) if launch.work else None
         uncopied = files.copy_out() if files is not None else ""
         why = handle.loss(was_away=self._was_engine_away)
-        was_stopped = self.kill_at != NEVER or bool(why)
         ran_ms = found.ended_ms - found.started_ms
-        has_succeeded = not (found.code or uncopied or was_stopped)
-        # `folder_fate` never keeps the folder of a cheap success that has all its artifacts, and
-        # handing a folder over costs a copy and a second container.
-        is_cheap_success = has_succeeded and not self.attempt.is_costly()
-        if files is not None and (files.unmatched or not is_cheap_success):
+        if files is not None:  # the node decides whether they stay
             self._is_removable = keep_files(self._engine, self.attempt.key, files.directory)
         elif self.is_continued and launch.container is None:  # it was killed without its launch
             self._is_removable = hand_over_folder(self._engine, self.attempt.key, self._work_root)
