@@ -195,7 +195,7 @@ PAGES = {
     "reference/import.md": lambda: NOTICE.format(source="jobd/cli/importers") + import_page(),
     "reference/job-types.md": lambda: NOTICE.format(source=FEATURES) + features_page(),
     "decisions/README.md": decisions_page,
-    "../tests/unit/golden/http/openapi.json": openapi_page,
+    "../tests/unit/http/openapi.json": openapi_page,
 }
 
 

@@ -267,7 +267,7 @@ def http_page() -> str:
 
 
 def openapi_page() -> str:
-    """Return tests/unit/golden/http/openapi.json: it shows changes of the API to reviewers."""
+    """Return tests/unit/http/openapi.json: it shows changes of the API to reviewers."""
     document = openapi(route_table(), "golden")
     return json.dumps(document, indent=1, ensure_ascii=False, sort_keys=True) + "\n"
 

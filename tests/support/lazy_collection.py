@@ -24,8 +24,11 @@ _LONGEST_FIRST = (
     "integration",
     "integration/npm",
     "sim",
-    "unit/property",
-    "unit/golden",
+    "unit/bad_input",
+    "unit/topic_log",
+    "unit/jobs",
+    "unit/schedule",
+    "unit/spec",
     "unit",
 )
 _PROGRESS_EVERY_S = 10

@@ -38,8 +38,8 @@ from actors.runtime.link.handshake import Introduction
 from actors.runtime.link.link import Link
 from actors.runtime.link.mesh import Mesh
 from actors.runtime.transport.sockets import BULK_LANE, NODE_LANE
-from tests.unit.golden.wire.frames import HELLO, messages
 from tests.unit.runtime.messages import Bang, Count, Finish
+from tests.unit.wire.frames import HELLO, messages
 
 _SLOW_S: Final = 1.0
 _SETTLE_EVERY: Final = 500

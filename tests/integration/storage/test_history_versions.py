@@ -39,7 +39,7 @@ from actors.model.job import Job
 from actors.model.run import Run, RunSummary, Step, StepSummary
 from actors.model.spec import JobSpec
 
-FIRST = Path("tests/unit/golden/history/version_1.sql")
+FIRST = Path("tests/integration/storage/history_version_1.sql")
 DAY_MS = 86_400_000
 ANY_TIME_MS = 20_000 * DAY_MS
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from actors.core.topic.batch import Record, decode, encode, placed, with_id
 from actors.core.topic.port import LogState, TopicLog, Write
-from tests.unit.property.topic_log.model import read_all
+from tests.unit.topic_log.model import read_all
 
 Pair = tuple[bytes | None, bytes | None]
 

@@ -17,8 +17,8 @@ from actors.backends.topic_log.crc import with_crc
 from actors.core.topic.port import LogState
 from actors.errors import Corrupt, DataDirectory
 from tests.integration.topic_log.conftest import append, pairs_of
-from tests.unit.property.topic_log.disk import ShadowedDisk
-from tests.unit.property.topic_log.model import contents, read_all
+from tests.unit.topic_log.disk import ShadowedDisk
+from tests.unit.topic_log.model import contents, read_all
 
 Contents = dict[str, tuple[LogState, bytes]]
 

@@ -13,7 +13,7 @@ from actors.backends.topic_log import TopicFiles
 from actors.core.topic.damage import Damaged
 from actors.errors import Corrupt
 from tests.integration.topic_log.conftest import append, pairs_of
-from tests.unit.property.topic_log.disk import ShadowedDisk
+from tests.unit.topic_log.disk import ShadowedDisk
 
 BATCHES = 100
 

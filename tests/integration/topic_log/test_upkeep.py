@@ -18,8 +18,8 @@ from actors.core.topic.batch import decode
 from actors.core.topic.port import LogState, Write
 from actors.errors import NotFound, ReadOnly
 from tests.integration.topic_log.conftest import append, appending, pairs_of, trim
-from tests.unit.property.topic_log.disk import ShadowedDisk
-from tests.unit.property.topic_log.model import contents
+from tests.unit.topic_log.disk import ShadowedDisk
+from tests.unit.topic_log.model import contents
 
 DAY_MS = 24 * 3600 * 1000
 

@@ -1,1 +1,0 @@
-"""Pipelines: their specs, their names, their doors."""
