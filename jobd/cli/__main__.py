@@ -121,15 +121,13 @@ def _say_usage(error: click.ClickException, args: list[str]) -> None:
         return
     from jobd.cli.base.shown import one_line
     from jobd.cli.base.suggestions import suggest_options, with_options
-    from jobd.cli.guesses.hints import usage_remedy
+    from jobd.cli.guesses.hints import explain_usage
     from jobd.cli.guesses.rules import split_line
 
     root, words = split_line(cli, args)
     suggest_options(**{name: root.params.get(name) for name in ("url", "data", "context")})
-    is_unknown = isinstance(error, click.NoSuchCommand | click.NoSuchOption)
-    cause = error.message if is_unknown else error.format_message()
-    remedy = one_line(with_options(usage_remedy(root, error, words)))
-    click.echo(f"jobctl: {cause}\n  {remedy}", err=True)
+    cause, remedy = explain_usage(root, error, words)
+    click.echo(f"jobctl: {cause}\n  {one_line(with_options(remedy))}", err=True)
 
 
 def _say(failure: JobdError) -> None:

@@ -36,7 +36,7 @@ def with_own_flags(reading: Reading) -> Reading:
             if not (own_filter := _own_filter(reading, condition)):
                 return reading
             words.append(own_filter)
-        elif own := _own_spelling(reading, flag):
+        elif own := own_spelling(reading, flag):
             words += [*own[:-1], own[-1] + equals + value]
             has_value = equals or len(own) > 1
             if not has_value and not options[own[0]].is_flag:
@@ -47,7 +47,7 @@ def with_own_flags(reading: Reading) -> Reading:
     return Reading(reading.ctx, [*words, *remaining], moved)
 
 
-def _own_spelling(reading: Reading, flag: str) -> list[str]:
+def own_spelling(reading: Reading, flag: str) -> list[str]:
     """Return the command's flag, perhaps with a value, that a flag stands for; or nothing."""
     if reading.takes_command and flag == "-t":
         return []  # Docker's -t has no value, so the next word may begin the job's command
@@ -60,13 +60,21 @@ def _own_spelling(reading: Reading, flag: str) -> list[str]:
         words = spelling.split(" ")
         if words[0] in reading.options:
             return words
+    if flag.lstrip("-") == "name":
+        return []  # it is also an output format, but a name follows it
+    # A flag may be a value of another flag, as in --json and --failed.
+    value = flag.lstrip("-")
+    for own in ("--output", "--state"):
+        option = reading.options.get(own)
+        if option and value in getattr(option.type, "choices", ()):
+            return [own, value]
     return []
 
 
 def _own_filter(reading: Reading, condition: str) -> str:
     """Return a list's flag for a condition such as `status=failed`, or ""."""
     field, _, value = condition.partition("=")
-    own = _own_spelling(reading, f"--{field}")
+    own = own_spelling(reading, f"--{field}")
     is_list = reading.ctx.command.name == "list"
     return f"{own[0]}={value}" if is_list and value and len(own) == 1 else ""
 

@@ -2,12 +2,27 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import click
 
 from jobd.cli.commands import descend
+
+_DESTRUCTIVE_VERBS: Final = (
+    "cancel",
+    "delete",
+    "delete-group",
+    "demote",
+    "kill",
+    "prune",
+    "remove",
+    "replace",
+    "reset",
+    "revoke",
+    "skip",
+)
 
 
 class Reading(NamedTuple):
@@ -54,6 +69,45 @@ class Reading(NamedTuple):
     def takes_command(self) -> bool:
         """Whether the line may end with a job's own command."""
         return "words" in self.arguments
+
+    @property
+    def is_group(self) -> bool:
+        """Whether the command has commands of its own."""
+        return isinstance(self.ctx.command, click.Group)
+
+    @property
+    def is_destructive(self) -> bool:
+        """Whether the command ends work or removes data."""
+        return self.ctx.command.name in _DESTRUCTIVE_VERBS
+
+    @property
+    def only_shows(self) -> bool:
+        """Whether the command's help says that it shows something."""
+        return (self.ctx.command.help or "").startswith(("Draw ", "List ", "Print ", "Show "))
+
+    def placeholder(self, param: click.Parameter) -> str:
+        """Return the word that stands for a parameter's value in the help."""
+        found = re.search(r"\w[\w/=-]*", param.make_metavar(self.ctx))
+        return found[0] if found else "VALUE"
+
+    def with_placeholder(self, flag: str) -> list[str]:
+        """Return one of the command's flags, with a placeholder if it takes a value."""
+        option = self.options[flag]
+        return [flag] if option.is_flag else [flag, self.placeholder(option)]
+
+    def flag_error(self) -> click.UsageError | None:
+        """Return the error for an unknown flag, or for a value that isn't among its choices."""
+        try:
+            values, _, _ = self.ctx.command.make_parser(self.ctx).parse_args(list(self.own_words))
+            for option in self.options.values():
+                if isinstance(option.type, click.Choice):
+                    for text in _texts(values.get(option.name)):
+                        option.type.convert(text, option, self.ctx)
+        except (click.NoSuchOption, click.BadParameter) as error:
+            return error
+        except click.UsageError:
+            return None
+        return None
 
     def fits(self) -> bool:
         """Return whether the words have the form that the command needs."""

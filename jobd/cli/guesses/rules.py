@@ -16,11 +16,11 @@ from jobd.cli.guesses.flags import with_own_flags
 from jobd.cli.guesses.reading import Reading
 from jobd.cli.guesses.vocabulary import IMPLIED_NOUNS, NOUNS, PHRASES, VERBS
 
-_FILE_VERBS: Final = ("apply", "diff", "plan", "validate")
+_FILE_VERBS: Final = ("apply", "diff", "lint", "plan", "validate")
 _DEFINITION_VERBS: Final = ("delete", "get", "pause", "resume", "start")
 _LIST_VERBS: Final = ("list", "ls")
 _LISTS_WITHOUT_VERB: Final = ("audit", "definitions", "queue")
-_TIME_FLAGS: Final = frozenset({"--at", "--cron", "--every", "--schedule"})
+TIME_FLAGS: Final = frozenset({"--at", "--cron", "--every", "--schedule"})
 
 
 def split_line(jobctl: click.Group, args: Sequence[str]) -> tuple[click.Context, list[str]]:
@@ -56,6 +56,13 @@ def first_fitting(proposed: Iterable[Reading]) -> Reading | None:
         if respelled.fits():
             return respelled
     return None
+
+
+def first_command(root: click.Context, words: Sequence[str]) -> Reading | None:
+    """Return the first reading that fits, or else the first that at least names a command."""
+    proposed = list(readings(root, words))
+    commands = (reading for reading in proposed if _is_near_miss(reading))
+    return first_fitting(proposed) or next(commands, None)
 
 
 def readings(root: click.Context, words: Sequence[str]) -> Iterator[Reading]:
@@ -109,6 +116,17 @@ def is_spec_file(word: str) -> bool:
     return word.endswith((".yaml", ".yml", ".json"))
 
 
+def _is_near_miss(reading: Reading) -> bool:
+    """Return whether a reading that doesn't fit still names the command that you meant."""
+    command = reading.ctx.command
+    if reading.is_group or (command.hidden and command.name == "put"):
+        return False  # `apply` has replaced the hidden forms of `put`
+    if command.name not in _LIST_VERBS:
+        return True
+    has_name = bool(reading.words) and not reading.words[0].startswith("-")
+    return not has_name and not TIME_FLAGS.intersection(reading.words)
+
+
 def _noun_first(root: click.Context, noun: str, words: Sequence[str]) -> Iterator[Reading]:
     """Read a line such as `secrets`, `secrets list` or `workflow view etl`."""
     group = find_noun(root, noun)
@@ -121,17 +139,17 @@ def _noun_first(root: click.Context, noun: str, words: Sequence[str]) -> Iterato
     if not literal.words or literal.words[0].startswith("-"):
         yield from _with_verb(literal.ctx, "list", literal.words)
         return
-    if not isinstance(literal.ctx.command, click.Group) and literal.ctx is not group:
+    if not literal.is_group and literal.ctx is not group:
         return  # the verb is known, and its arguments are wrong
     verb, *rest = literal.words
     flags = {word.partition("=")[0] for word in literal.own_words}
-    if group.info_name == "schedule" and verb in ("add", "create") and flags & _TIME_FLAGS:
+    if group.info_name == "schedule" and verb in ("add", "create") and flags & TIME_FLAGS:
         yield Reading.of(root, ["job", "create", *rest])
     if group.info_name in _LISTS_WITHOUT_VERB and verb in _LIST_VERBS:
         yield Reading(group, rest)
     is_for_any_definition = group.info_name == "definitions" and verb in _DEFINITION_VERBS
     if verb in _FILE_VERBS or is_for_any_definition:  # the file or the name implies the kind
-        yield Reading.of(root, literal.words)
+        yield from _with_verb(root, verb, rest)
     yield from _with_verb(literal.ctx, verb, rest)
 
 
@@ -168,6 +186,8 @@ def _implied_noun(root: click.Context, verb: str, words: Sequence[str]) -> Itera
             yield Reading.of(root, ["apply", *words])
         elif any(word.endswith(".py") for word in words):
             yield Reading.of(root, ["app", "deploy", *words])
+    if len(words) > 1 and words[0] in (*_LIST_VERBS, "download", "get"):
+        return  # in `artifacts list a`, the first word is the noun
     for spelling in (verb, *VERBS.get(verb, ())):
         for noun, verbs in IMPLIED_NOUNS.items():
             if spelling in verbs.split():

@@ -44,6 +44,7 @@ from jobd.cli.specs.documents import (
 )
 from jobd.cli.specs.working_directory import settle_document
 from jobd.cli.verbs.definition_screens import print_definition
+from jobd.cli.verbs.definitions import spec_file_remedy
 from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.definition_names import visible_definitions
@@ -179,6 +180,8 @@ def trigger(
         kinds = {definition.kind for definition in session.client.run(visible_definitions(name))}
         if kinds and "pipeline" not in kinds:
             error.remedy = f"Use `jobctl start {name}`."
+        elif not kinds:
+            error.remedy = spec_file_remedy(name) or error.remedy
         raise
 
 

@@ -139,12 +139,23 @@ def missing(client: Client, verb: str, text: str) -> Failure:
         return Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
     if not kind and (work := _kind_of_work(client, text)):
         return _error_for_work(client, verb, work, text)
+    if verb == "start" and (remedy := spec_file_remedy(name)):
+        return Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
     advice = _HOW_TO_SAVE
     if of_group := _group_remedy(verb, name.split("/", 1)):
         # A bare word like `backup` is a group, but also a usual name for a job.
         advice = of_group if "/" in name else f"{advice} {of_group}"
     remedy = f"`jobctl definitions` lists them. {advice}"
     return UnknownName(text, cause + _similar(client, name), remedy=remedy)
+
+
+def spec_file_remedy(name: str) -> str:
+    """Return the remedy for a spec file in the place of a definition to start, or ""."""
+    from jobd.cli.guesses.rules import is_spec_file  # only an error needs it
+
+    if not is_spec_file(name):
+        return ""
+    return f"Save the file with `jobctl apply -f {shlex.quote(name)}`, and then start it by name."
 
 
 def _error_for_work(client: Client, verb: str, kind: str, text: str) -> Failure:

@@ -51,6 +51,11 @@ def test_a_word_is_a_kind_only_if_nothing_has_that_name(served: Facade, jobctl: 
     assert jobctl("get", "jobs", "-o", "name").out.decode() == f"job/{namesake}\n"
 
 
+def test_a_spec_file_in_the_place_of_a_name_leads_to_apply(jobctl: InProcess) -> None:
+    for command in (["start"], ["pipeline", "run"]):
+        assert "`jobctl apply -f a.yaml`" in jobctl(*command, "a.yaml", code=66).err
+
+
 def test_a_schedule_is_created_and_deleted_as_in_other_tools(jobctl: InProcess) -> None:
     jobctl("schedule", "create", "a", "--cron", "0 3 * * *", "--", "date", code=0)
     jobctl("rm", "a", code=64)
@@ -69,6 +74,12 @@ def test_a_schedule_is_created_and_deleted_as_in_other_tools(jobctl: InProcess) 
         ("job create a -t container b --gpus all", "before the image"),
         ("run --image b --shm-size", "give it a value"),
         ("run --imag a", "Did you mean `--image`"),
+        ("run --max-retries 3 a", "Did you mean `--retry`? Retry up to N times"),
+        ("run --cpus-per-task 2 a", "Did you mean `--cpu`"),
+        ("run --interval 1h a", "Did you mean `--every`"),
+        ("run --no-wait a", "Did you mean `--detach`"),
+        ("kill -9 a", "No such option '-9'"),
+        ("ps --status done", "'done' is not one of"),
     ],
 )
 def test_a_wrong_flag_gets_a_hint(jobctl: InProcess, line: str, hint: str) -> None:

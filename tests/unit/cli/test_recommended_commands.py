@@ -15,7 +15,8 @@ import pytest
 import jobd.__main__
 import jobd.cli.__main__
 from jobd.cli.commands import ENTRY_POINTS
-from jobd.cli.guesses.hints import CHOICES, USAGES
+from jobd.cli.guesses.choices import CHOICES
+from jobd.cli.guesses.lines import USAGES
 
 ROOT = Path(jobd.__file__).parent.parent
 PROGRAMS = {"jobctl": jobd.cli.__main__.cli, "jobd": jobd.__main__.cli}
@@ -84,7 +85,7 @@ def test_a_wrong_command_is_noticed(line: str) -> None:
 
 @pytest.mark.slow
 def test_every_recommended_command_parses() -> None:
-    places = {f"jobctl {line}": "hints.py" for line in chain(USAGES.values(), *CHOICES.values())}
+    places = {f"jobctl {line}": "guesses" for line in chain(USAGES.values(), *CHOICES.values())}
     for path in (*ROOT.glob("actors/**/*.py"), *ROOT.glob("jobd/**/*.py")):
         source = path.read_text()
         if "jobctl" in source or "jobd " in source:
