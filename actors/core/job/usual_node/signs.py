@@ -24,7 +24,13 @@ _LOOPBACK: Final = re.compile(
 _ENGINE_HOST: Final = re.compile(r"host\.(?:docker|containers)\.internal")
 _COMMENT: Final = re.compile(r"^[ \t]*#.*", re.MULTILINE)
 _BEFORE_LOCAL_PATH: Final = re.compile(
-    r"(?:(?<![\w.-])(?:file|unix|local):(?://)?|sqlite:///|[?&]host=)(?=/)"
+    r"""
+    (?: (?<![\w.-]) (?:file|unix|local): (?://)? | sqlite:/// | [?&]host=
+      # the addresses of socat
+      | (?<![\w.-]) (?:unix-(?:connect|client|listen|sendto|recv|recvfrom)|g?open|create|pipe):
+    ) (?=/)
+    """,
+    re.VERBOSE | re.IGNORECASE,
 )
 _NO_PATH: Final = re.compile(
     r"""
