@@ -32,6 +32,7 @@ from jobd.cli.base.output import (
     print_one,
     rejected_spec,
     state,
+    warn,
 )
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, Target, pass_session
@@ -145,6 +146,9 @@ def show(session: Session, group_id: str, *, watching: bool, wait: bool, form: s
     _print(session.client, form, body)
     if body["detail"] and form in ("table", "wide") and not is_screen(form):
         print_lines([f"{body['state']}: {body['detail']}"])
+    if form in ("table", "wide"):
+        for warning in body.get("warnings", ()):  # older nodes send none
+            warn(warning)
 
 
 @broadcast.command("list")

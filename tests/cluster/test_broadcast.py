@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +13,7 @@ from actors.model import keys
 from tests.cluster.cluster import DEFAULTS, running
 from tests.cluster.network import Direct
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 _METRICS = {
     "name": "collect-metrics",
@@ -42,6 +44,11 @@ def test_every_node_answers_and_a_broadcast_outlives_its_coordinator(tmp_path: P
         assert "oops" in reduced(strategy="js", code="throw Error('oops')")["detail"]
         assert "no output" in reduced(strategy="js", code="function reduce() {}")["detail"]
         assert "nope" in reduced(strategy="sql", query="select nope from results")["detail"]
+
+        jobctl = Jobctl(os.environ | {"JOBD_DATA": str(door.data)}, tmp_path)
+        for words in (("run", "--name", "two", "--wait", "seq 2 >$JOBD_OUTPUT"), ("get", "two")):
+            said = jobctl("broadcast", *words, code=0).err
+            assert said.count("on n1, n2, n3: the output is only the last line") == 1
 
         spec = {
             "name": "held",

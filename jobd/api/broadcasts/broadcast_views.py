@@ -15,8 +15,10 @@ from actors.core.broadcast.strategies import BUILT_IN, Combined, combine
 from actors.core.records import content
 from actors.core.store.view import View
 from actors.errors import InvalidInput, TooLarge
+from actors.model import keys
 from actors.model.broadcast import BROADCAST_TERMINAL, Broadcast
 from jobd.api.base.stamp import stamp
+from jobd.api.view_builders.jobs import warning_of
 from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastView, NodeResult
 
 
@@ -56,6 +58,7 @@ def broadcast_detail(view: View, group_id: str, record: Broadcast) -> BroadcastD
         failed=nodes["failed"],
         missing=nodes["missing"],
         pending=nodes["pending"],
+        warnings=_warnings(view, record),
     )
 
 
@@ -71,3 +74,14 @@ def _nodes(view: View, record: Broadcast) -> Iterator[NodeResult]:
                 output, omitted = members.read_output(view, member.job), False
                 room -= size
         yield NodeResult(member.node, member.name, member.job or None, *status, output, omitted)
+
+
+def _warnings(view: View, record: Broadcast) -> list[str]:
+    nodes_by_warning: dict[str, list[str]] = {}
+    for member in record.members:
+        job = view.get(keys.job(member.job))
+        if job is None:
+            continue
+        if warning := warning_of(view, member.job, job.record, reads_tasks=False):
+            nodes_by_warning.setdefault(warning, []).append(member.name)
+    return [f"on {', '.join(sorted(nodes))}: {text}" for text, nodes in nodes_by_warning.items()]

@@ -346,7 +346,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job], *, reads_tasks: bool) ->
         "cancel_requested": job.cancel_ms > 0,
         "held": job.is_held,
         "timeout": duration_text(job.timeout_ms) if job.timeout_ms else None,
-        "warning": _warning(view, job_id, job, reads_tasks=reads_tasks),
+        "warning": warning_of(view, job_id, job, reads_tasks=reads_tasks),
         "metrics": metric_views(job.metrics),
         "archived": isinstance(view, PastJob),
         "retry_of": job.retry_of,
@@ -375,7 +375,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job], *, reads_tasks: bool) ->
     return fields
 
 
-def _warning(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> str | None:
+def warning_of(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> str | None:
     """Return all of a job's warnings in one line."""
     reads_outputs = job.state in TERMINAL and (reads_tasks or job.tasks == 1)
     image = job.last[-1].image if job.last else None

@@ -51,7 +51,10 @@ class BroadcastProgress(BroadcastView, frozen=True):
 
 
 class BroadcastDetail(BroadcastProgress, frozen=True):
-    """A broadcast and its nodes. `conflicts` lists the paths where `merge` found differences."""
+    """A broadcast and its nodes. `conflicts` lists the paths where `merge` found differences.
+
+    `warnings` are those of its jobs, each with the nodes that had it.
+    """
 
     result: Any
     conflicts: list[str]
@@ -60,6 +63,7 @@ class BroadcastDetail(BroadcastProgress, frozen=True):
     failed: list[NodeResult]
     missing: list[NodeResult]
     pending: list[NodeResult]
+    warnings: list[str] = []
 
 
 class BroadcastPage(Page[BroadcastView], frozen=True):

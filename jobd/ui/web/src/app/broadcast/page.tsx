@@ -70,6 +70,11 @@ function Progress(broadcast: BroadcastDetail) {
         )
       }
     >
+      {broadcast.warnings?.map((warning) => (
+        <div key={warning} className="notice ask">
+          <p>Warning: {warning}</p>
+        </div>
+      ))}
       <Facts
         facts={{
           Id: <Id id={id} />,
