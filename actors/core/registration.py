@@ -110,7 +110,7 @@ def _fingerprint(template: JobSpec, wanted: RegistrationSpec, principal: str) ->
     spec = _hashed(asdict(template) | parts | {"checkpoint": checkpoint}, up_to="source")
     events = wanted.events and _hashed(asdict(wanted.events), up_to="where")
     options = wanted._asdict() | {"job": "", "events": events}
-    del options["idempotent"], options["retry"]  # the template has these
+    del options["idempotent"], options["retry"], options["placement"]  # the template has these
     asked = _hashed(options, up_to="context")
     return hashlib.sha256(msgspec.json.encode((spec, asked, principal), order="sorted")).hexdigest()
 
@@ -176,6 +176,8 @@ def _template(view: View, name: str, wanted: RegistrationSpec) -> tuple[JobSpec,
     is_stream = wanted.stream is not None
     inherited = BATCH_RETRY if is_stream and parent.retry == Retry() else parent.retry
     idempotent = wanted.idempotent or is_stream
+    # It doesn't inherit the node of its parent, which may be lost.
+    placement = wanted.placement or Placement(parent.placement.labels)
     template = JobSpec(
         name=name,
         type=JS.name,
@@ -191,7 +193,7 @@ def _template(view: View, name: str, wanted: RegistrationSpec) -> tuple[JobSpec,
         secrets=parent.secrets,
         labels=parent.labels,
         resources=parent.resources,
-        placement=Placement(parent.placement.labels),  # not its node, which may be lost
+        placement=placement,
         timeout_ms=parent.timeout_ms,
         retry=wanted.retry or inherited,
         idempotent=idempotent,

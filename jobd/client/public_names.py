@@ -9,6 +9,7 @@ from actors.core.topic.batch import Record
 from actors.core.topic.json_form import Binary, RecordView
 from actors.lazy_names import export_lazily
 from actors.model.broadcast import NodeCounts
+from actors.model.unpinned import Unpinned
 from actors.runtime.messages.actor_row import ActorRow
 from jobd.api.base.message import ApiReply
 from jobd.api.base.problem import Place, ProblemDetails
@@ -343,6 +344,7 @@ __all__ = [
     "TriggerDetail",
     "TriggerPut",
     "TriggerView",
+    "Unpinned",
     "UpcomingFire",
     "Usage",
     "UsageSeries",

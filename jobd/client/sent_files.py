@@ -9,11 +9,12 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
+from actors.core.text.placement_advice import placement_advice
 from actors.errors import Conflict, Forbidden, InvalidSpec, Problem, TooLarge
 from actors.limits import SPEC_BYTES
 from jobd.client.durations import with_durations
 from jobd.client.endpoints import Ops
-from jobd.client.flow import Flow, Work
+from jobd.client.flow import Flow, Work, log_warning
 from jobd.client.json_value import json_fields, json_of
 from jobd.client.operation import Operation, Spec
 from jobd.files.local_paths import has_local_paths
@@ -27,12 +28,26 @@ def with_spec(
     operation: Operation[T], spec: Spec, *, uploads: bool = True, resumed: str = ""
 ) -> Flow[T]:
     """Perform an operation whose body is a spec, with file sets instead of local paths."""
+    written = spec
     if has_local_paths(values := _values(spec)):
         start = Path(spec).absolute().parent if isinstance(spec, os.PathLike) else Path()
         spec = yield from sent_values(values, start, uploads=uploads, resumed=resumed)
         operation = (yield from with_origin(operation, values, start)) if uploads else operation
     result: T = yield operation.with_body(_document(spec))
+    _log_placement_advice(result, written)
     return result
+
+
+def _log_placement_advice(result: object, spec: Spec) -> None:
+    """Few programs read a result's warnings, and this warning can save a backup."""
+    for warning in getattr(result, "warnings", ()):
+        if (unpinned := getattr(warning, "unpinned", None)) is None:
+            continue
+        from actors.core.python.app_name import APP
+
+        # The node's own message already suits a file or an app.
+        is_plain_mapping = isinstance(spec, Mapping) and APP not in (spec.get("labels") or ())
+        log_warning(placement_advice(unpinned, "mapping") if is_plain_mapping else warning.message)
 
 
 def check_takes_run_files() -> Flow[None]:

@@ -21,6 +21,7 @@ from jobd.files.ignore import IGNORED
 from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Pushed
 from jobd.files.outputs import EarlierJobs
+from jobd.files.sent_scripts import script_warnings
 from jobd.files.sources import Source, prepare, with_sets
 from jobd.files.transfer import Progress
 from jobd.files.upload import upload
@@ -33,12 +34,15 @@ def with_uploaded_sets(
     values: Any, start: Path, uploads: bool, call: Call, resumed: str = ""
 ) -> Any:
     """Return the values of a spec with file sets, which are only computed unless `uploads`."""
+    values = with_env_files(values, start, _warn_once)
     sent = with_sets(
-        with_env_files(values, start, _warn_once),
+        values,
         start,
         partial(_send, call, uploads),
         earlier_jobs(call, resumed, _warn_once),
     )
+    for advice in script_warnings(values, start, "mapping"):
+        _warn_once(advice)
     if uploads and (warning := ignored_lock_warning(sent, call)):
         _warn_once(warning)
     return sent

@@ -123,7 +123,7 @@ def with_sets(
     return map_jobs(spec, lambda job: with_modules_sent(job, send_made))
 
 
-def _located(job: dict[str, Any], start: Path) -> list[tuple[Path, str]]:
+def located(job: dict[str, Any], start: Path) -> list[tuple[Path, str]]:
     """Return the local paths in a job's `files`, each with its path in the job."""
     found = []
 
@@ -156,7 +156,7 @@ def _unsent_folders(job: Any, start: Path, *, is_resume: bool) -> tuple[str, ...
         return ()
     if is_resume and any(isinstance(entry, dict) and "set" in entry for entry in files):
         return ()  # it has inherited them with its other files
-    sources = [(path, place) for path, place in _located(job, start) if not place.startswith("/")]
+    sources = [(path, place) for path, place in located(job, start) if not place.startswith("/")]
     if (Path(os.path.realpath(start)), "") in sources:
         return ()
     has_own_directory = job.get("type") == "container" or job.get("cwd")
@@ -170,7 +170,7 @@ def _additions(job: dict[str, Any], top: Path, place: str, start: Path) -> tuple
     """Return the paths in a job's top folder that its other entries send."""
     if place or not top.is_dir():
         return ()
-    return tuple(inner for path, inner in _located(job, start) if inner and path == top / inner)
+    return tuple(inner for path, inner in located(job, start) if inner and path == top / inner)
 
 
 def _is_addition(job: dict[str, Any], path: Path, place: str, start: Path) -> bool:

@@ -15,6 +15,7 @@ from actors.core.python.conversion import Annotations
 from actors.core.python.durable import refuse
 from actors.core.python.public_methods import public_methods
 from actors.core.python.variables import MARK_UNSET
+from actors.core.text.placement_advice import placement_advice
 from actors.errors import TooLarge
 from actors.limits import CODE_BYTES
 from jobd.client import Accepted, Client
@@ -128,7 +129,9 @@ class Definition:
         with naming_arguments():
             accepted = self._send(spec, key)
         for warning in accepted.warnings:
-            (_warn if accepted.defined else _warn_once)("%s: %s", self.name, warning.message)
+            unpinned = warning.unpinned
+            message = placement_advice(unpinned, "decorator") if unpinned else warning.message
+            (_warn if accepted.defined else _warn_once)("%s: %s", self.name, message)
         return accepted
 
     def _send(self, spec: dict[str, Any], key: str | None) -> Accepted:

@@ -7,15 +7,18 @@ from actors.core.cluster.node_names import name_of
 from actors.core.health.usual_nodes import sign_of_definition
 from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.usual_node.nodes import usual_of
+from actors.core.python.app_name import APP
 from actors.core.store.view import View
+from actors.core.text.placement_advice import Syntax, placement_advice
 from actors.model import keys
+from actors.model.unpinned import Unpinned
 from actors.model.usual_node import UsualNode
 
 
-def placement_advice(view: View, subject: str, sign: str) -> str:
-    """Return the warning for a definition with this sign of its machine, or "" if it needs none."""
+def find_unpinned(view: View, subject: str, sign: str) -> Unpinned | None:
+    """Describe a definition with this sign of its machine, if it could run on another."""
     if not sign or view.count("node") < 2:
-        return ""
+        return None
     usual = usual_of(view, subject) or UsualNode()
     if is_member(view, usual.node):
         nodes = [usual.node]
@@ -26,15 +29,31 @@ def placement_advice(view: View, subject: str, sign: str) -> str:
     else:
         nodes = [keys.last(key) for key, _ in view.scan(keys.NODES)]
         fate = f"may have its first run on any node ({_names(view, nodes)})"
-    pin = f"`placement: {{node: {name_of(view, nodes[0])}}}`"
-    if len(nodes) > 1:
-        pin = f"a line like {pin}"
-    if subject.startswith(keys.PIPELINES):
-        pin += " to its steps or its `defaults`"
-    return (
-        f"{keys.last(subject)} names {sign}, but {fate}. To pin it, add {pin}. "
-        "To allow any node, add `placement: {spread: true}`"
-    )
+    problem = f"{keys.last(subject)} names {sign}, but {fate}"
+    node = name_of(view, nodes[0])
+    return Unpinned(problem, keys.kind(subject), node, is_example=len(nodes) > 1)
+
+
+def advice_for(view: View, subject: str) -> str:
+    """Return the warning about a stored definition's placement, or "" if it needs none."""
+    unpinned = find_unpinned(view, subject, sign_of_definition(view, subject))
+    return placement_advice(unpinned, syntax_of(view, subject)) if unpinned else ""
+
+
+def syntax_of(view: View, subject: str) -> Syntax:
+    """Return the syntax of the code that owns a definition, or else that of a spec file."""
+    name = keys.last(subject)
+    template = view.get(keys.template(name))
+    if template is None or keys.kind(subject) not in ("schedule", "trigger"):
+        return "yaml"
+    if view.get(keys.registration(name)):
+        return "javascript"
+    spec = template.record
+    if spec.app_call is not None:
+        return "decorator"
+    if APP not in spec.labels:
+        return "yaml"
+    return "decorator" if spec.type == "python" else "mapping"
 
 
 def placement_item(view: View, subject: str, usual: UsualNode, from_ms: int) -> Item | None:
@@ -46,7 +65,7 @@ def placement_item(view: View, subject: str, usual: UsualNode, from_ms: int) -> 
         return Item(subject, name, "ran elsewhere", move.detail, move.at_ms, "warning", move.work)
     if not usual.rivals and usual.joined_ms <= max(from_ms, 0):
         return None
-    if advice := placement_advice(view, subject, sign_of_definition(view, subject)):
+    if advice := advice_for(view, subject):
         return Item(subject, name, "isn't pinned", advice, usual.joined_ms, "warning")
     return None
 

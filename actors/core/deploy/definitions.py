@@ -38,10 +38,14 @@ def owned(view: View, app: str) -> Iterator[str]:
             yield name
 
 
+def key_of(view: View, name: str) -> str:
+    """Return the key of one of the `owned` definitions."""
+    return keys.schedule(name) if view.get(keys.schedule(name)) else keys.trigger(name)
+
+
 def remove(view: View, name: str, now_ms: int) -> Txn:
     """Return the transaction that deletes one of the `owned` definitions."""
-    key = keys.schedule(name) if view.get(keys.schedule(name)) else keys.trigger(name)
-    return _with_stop(view, name, remove_definition(view, key, now_ms))
+    return _with_stop(view, name, remove_definition(view, key_of(view, name), now_ms))
 
 
 def _with_stop(view: View, name: str, txn: Txn) -> Txn:

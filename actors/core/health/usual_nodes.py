@@ -3,24 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
 from actors.core.job.checkpoint_wait import is_member
+from actors.core.job.deployed import find_function
 from actors.core.job.usual_node.learning import first_record
 from actors.core.job.usual_node.nodes import absence_of, usual_of
-from actors.core.job.usual_node.signs import is_unplaced, is_unplaced_step, sign_in, sign_of
+from actors.core.spec.machine_signs import is_unplaced, is_unplaced_step, sign_in, sign_of
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
+from actors.errors import JobdError
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.health import HealthRecord
 from actors.model.hook import HookRecord
 from actors.model.pipeline import Pipeline, PipelineSpec
 from actors.model.schedule import Schedule
+from actors.model.spec import JobSpec
 from actors.model.trigger import TriggerRecord
 from actors.model.usual_node import USUAL_SCHEMA, UsualNode
 
@@ -91,6 +95,17 @@ def _signs(view: View, subject: str) -> Iterator[str]:
     if is_consumer or record.target is None or record.target.kind != "job":
         return
     template = view.get(keys.template(record.target.name))
-    if template is not None and is_unplaced(template.record):
+    if template is None:
+        return
+    spec = _with_function(view, template.record)
+    if is_unplaced(spec):
         is_server = isinstance(record, TriggerRecord) and record.serve is not None
-        yield sign_of(template.record, is_server=is_server)
+        yield sign_of(spec, is_server=is_server)
+
+
+def _with_function(view: View, template: JobSpec) -> JobSpec:
+    """A call by name gets its variables and its placement from the app's current version."""
+    if template.app_call is not None:
+        with suppress(JobdError):  # the function is gone, which its jobs will report
+            return find_function(view, template.app_call).template
+    return template

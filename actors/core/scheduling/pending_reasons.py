@@ -18,7 +18,6 @@ from actors.core.job.files import holders_for
 from actors.core.job.moves import can_send
 from actors.core.job.usual_node.choice import usual_wait
 from actors.core.job.usual_node.nodes import sole_node
-from actors.core.job.usual_node.signs import sign_of
 from actors.core.job.work import Work
 from actors.core.placement import NodeRoom
 from actors.core.scheduling.node_reasons import node_obstacles
@@ -32,6 +31,7 @@ from actors.core.scheduling.reasons import (
     unsaved_reasons,
 )
 from actors.core.scheduling.waiting import as_placed
+from actors.core.spec.machine_signs import sign_of
 from actors.core.spec.quantity import duration_text
 from actors.core.store.view import View
 from actors.model import keys

@@ -15,7 +15,7 @@ from actors.core.spec.sources import EVENT
 from actors.core.spec.stream import REGISTERED_STREAM, with_name
 from actors.model.ids import ID_RE
 from actors.model.recurrence import Overlap
-from actors.model.spec import Retry
+from actors.model.spec import Placement, Retry
 from actors.model.trigger import EventSource, StreamSource
 
 
@@ -34,6 +34,7 @@ class RegistrationSpec(NamedTuple):
     idempotent: bool = False
     retry: Retry | None = None  # None: that of the registering job
     timezone: str = ""
+    placement: Placement | None = None  # None: the labels of the registering job
 
 
 _FUNCTION: Final = JS.form["function"].kind
@@ -55,6 +56,7 @@ _FIELDS: Final = {
     "overlap": SCHEDULE["overlap"],
     "idempotent": COMMON["idempotent"],
     "retry": COMMON["retry"],
+    "placement": COMMON["placement"],
 }
 _MAPPING: Final = record(_FIELDS, dict, ("job",))
 
@@ -95,5 +97,7 @@ def _check_choices(value: dict[str, Any], problems: Problems) -> None:
             ("idempotent",),
             "a stream may deliver a batch twice, so its function must be idempotent",
         )
+    if isinstance(placement := value.get("placement"), dict) and placement.get("pool"):
+        problems.add(("placement", "pool"), "a JavaScript function can't run in a pool")
     if not given & {"function", "entrypoint"}:
         problems.add(("function",), "function is missing")

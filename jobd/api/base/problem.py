@@ -11,6 +11,7 @@ from typing import Final, Literal
 import msgspec
 
 from actors import errors
+from actors.model.unpinned import Unpinned
 
 STATUS: Final[dict[str, tuple[int, str]]] = {
     "actor_died": (503, "Actor died"),
@@ -48,16 +49,18 @@ STATUS: Final[dict[str, tuple[int, str]]] = {
 }
 
 
-class Place(msgspec.Struct, frozen=True):
+class Place(msgspec.Struct, frozen=True, omit_defaults=True):
     """A problem in a request body and its location.
 
-    `line` and `column` start at 1, and are 0 if they are unknown.
+    `line` and `column` start at 1, and are 0 if they are unknown. A warning that asks for a
+    placement has `unpinned`, so that a client can give the advice in its own syntax.
     """
 
     path: str
     line: int
     column: int
     message: str
+    unpinned: Unpinned | None = None
 
 
 class ProblemDetails(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):

@@ -6,13 +6,14 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from actors.core.alert.announce import destinations
-from actors.core.attention.unpinned import placement_advice
+from actors.core.attention.unpinned import find_unpinned, syntax_of
 from actors.core.cluster.absence import recorded_room
 from actors.core.cluster.node_names import is_known
 from actors.core.gpu.admission import lack
 from actors.core.python.variables import PROJECT_PYTHON, PYLOCK, SETTINGS
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.store.view import View
+from actors.core.text.placement_advice import placement_advice
 from actors.errors import Problem
 from actors.model import keys
 from actors.model.spec import JobSpec
@@ -40,8 +41,10 @@ def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
 
 def unpinned_warnings(view: View, key: str, sign: str) -> list[Place]:
     """Return a warning if a definition with this sign of its machine could run on another."""
-    advice = placement_advice(view, key, sign)
-    return [Place("$", 0, 0, advice)] if advice else []
+    unpinned = find_unpinned(view, key, sign)
+    if unpinned is None:
+        return []
+    return [Place("$", 0, 0, placement_advice(unpinned, syntax_of(view, key)), unpinned)]
 
 
 def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:

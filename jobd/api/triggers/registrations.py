@@ -6,9 +6,11 @@ from typing import Final
 
 import msgspec
 
+from actors.core.attention.unpinned import advice_for
 from actors.core.consumer.definition import stream_warnings
 from actors.core.registration import is_finished
 from actors.core.spec.registration import parse_registration, registration_schema
+from actors.model import keys
 from jobd.api.base.reading import read_text
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
@@ -50,6 +52,9 @@ async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
     finished = is_finished(call.gateway.view, name, call.clock())
     warnings = stream_warnings(call.gateway.view, spec.stream)
     warnings += tuple([warning.message for warning in source_warnings(spec.events)])
+    key = keys.schedule(name) if spec.cron else keys.trigger(name)
+    if advice := advice_for(call.gateway.view, key):
+        warnings += (advice,)
     return Reply(Registered(name, finished, warnings), revision=revision)
 
 

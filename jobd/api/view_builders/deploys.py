@@ -6,6 +6,8 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
+from actors.core.attention.unpinned import advice_for
+from actors.core.deploy.definitions import key_of, owned
 from actors.core.deploy.unfit import why_unfit
 from actors.core.job.deployed import stored_spec
 from actors.core.placement import NodeRoom
@@ -49,6 +51,11 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
         for check in deploy.checks
     ]
     job = next((check.job for check in deploy.checks if check.job), deploy.failed_job)
+    warnings = [*deploy.warnings, *_expiry_warnings(view, deploy.version)]
+    if deploy.state == "done":
+        warnings += filter(
+            None, (advice_for(view, key_of(view, name)) for name in owned(view, app))
+        )
     return DeployView(
         version=version,
         state="waiting" if is_waiting else deploy.state,
@@ -56,7 +63,7 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
         unchecked=unchecked,
         job=job or None,
         problem=problem or None,
-        warnings=[*deploy.warnings, *_expiry_warnings(view, deploy.version)],
+        warnings=warnings,
         discarded=deploy.discarded or None,
     )
 

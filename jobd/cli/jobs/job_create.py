@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, Final
 
 import click
 
+from actors.core.text.placement_advice import placement_advice
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
@@ -179,7 +180,7 @@ def _start(
         if isinstance(spec, Document):
             spec = settle_document(session, spec)
         else:
-            spec = settle(session, spec, Path.cwd())
+            spec = settle(session, spec, Path.cwd(), "flags")
         if (noun := created_noun(spec)) != "job":
             _check_definition(noun, request, is_run=is_run)
         made = submit_spec(
@@ -188,7 +189,7 @@ def _start(
             request.idempotency_key,
             request.resume,
         )
-        note_warnings(None, made.get("warnings", ()))
+        note_warnings(None, _warnings_of(made, request))
         if made.get("defined") or not request.stays:
             _report_made(session.client, request, made, typed)
             return
@@ -204,6 +205,20 @@ def _start(
     arrival = get_artifacts(client, ended, before)
     stay = stay._replace(typed=typed, arrival=arrival)
     raise SystemExit(_finish(client, request, ended, stay, is_run=is_run))
+
+
+def _warnings_of(made: dict[str, Any], request: Request) -> Iterator[dict[str, Any]]:
+    """Yield the node's warnings. Without a spec file, the advice about placement names flags."""
+    for warning in made.get("warnings", ()):
+        if request.file is None and "unpinned" in warning:
+            import msgspec  # which most commands needn't load
+
+            from actors.model.unpinned import Unpinned
+
+            unpinned = msgspec.convert(warning["unpinned"], Unpinned)
+            yield warning | {"message": placement_advice(unpinned, "flags")}
+        else:
+            yield warning
 
 
 def _finish(

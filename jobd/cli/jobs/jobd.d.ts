@@ -155,6 +155,7 @@ declare namespace JobD {
     /** Whether a run may start again on another node if its node is lost. */
     idempotent?: boolean;
     retry?: { max_attempts?: number; [setting: string]: unknown };
+    placement?: { node?: string; spread?: boolean; labels?: Record<string, string> };
     /** The maximum number of runs. */
     limit?: number;
     /** The time after which the registration is deleted. */

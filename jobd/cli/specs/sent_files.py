@@ -6,6 +6,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from actors.core.text.placement_advice import Syntax
 from actors.core.text.sizes import size_text
 from jobd.api.base.origin_header import origin_headers
 from jobd.cli.base.drawing.words import dim
@@ -20,6 +21,7 @@ from jobd.client.transfers import SetUploads, earlier_jobs
 from jobd.files.env_files import with_env_files
 from jobd.files.local_paths import has_local_paths
 from jobd.files.origin import origin_of, sending_folder
+from jobd.files.sent_scripts import script_warnings
 from jobd.files.sizes import files_text, some_of
 from jobd.files.sources import Prepared, Source, prepare, with_sets
 from jobd.files.upload import upload
@@ -32,7 +34,7 @@ class _Upload(NamedTuple):
     sent_bytes: int
 
 
-def send_files(session: Session, spec: Any, start: Path) -> Any:
+def send_files(session: Session, spec: Any, start: Path, syntax: Syntax) -> Any:
     """Return a spec with file sets instead of local paths. Raises Failure.
 
     In a dry run, the sets are computed but not uploaded.
@@ -45,6 +47,8 @@ def send_files(session: Session, spec: Any, start: Path) -> Any:
         earlier = earlier_jobs(lambda asked: session.client.call(asked), session.resumed, warn)
         sent = with_sets(spec, start, partial(_send, session, uploads), earlier)
     _report(uploads, is_dry_run=session.is_dry_run)
+    for advice in script_warnings(spec, start, syntax):
+        warn(advice)
     if not session.is_dry_run and (warning := ignored_lock_warning(sent, session.client.call)):
         warn(warning)
     return sent

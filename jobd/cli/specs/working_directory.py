@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors.core.supervisor.volume import is_name, volumes_of
+from actors.core.text.placement_advice import Syntax
 from actors.errors import InvalidSpec, JobdError, TooLarge
 from actors.limits import SPEC_BYTES
 from jobd.cli.base.failure import INVALID_SPEC, Failure
@@ -47,9 +48,11 @@ from jobd.files.spec_values import default_warnings
 _LOCAL: Final = (b"cwd", b"volumes", b"module", b"js", b"./", b"file", b"project", b"build")
 
 
-def settle(session: Session, spec: dict[str, Any], start: Path) -> dict[str, Any]:
+def settle(
+    session: Session, spec: dict[str, Any], start: Path, syntax: Syntax = "yaml"
+) -> dict[str, Any]:
     """Return a job's spec without relative paths, which begin at `start`. Raises Failure."""
-    settled: dict[str, Any] = with_sent_files(session, _placed(session, spec, start), start)
+    settled: dict[str, Any] = with_sent_files(session, _placed(session, spec, start), start, syntax)
     return settled
 
 
@@ -103,7 +106,7 @@ def _has_local_files(spec: dict[str, Any]) -> bool:
     return has_local_paths(spec)
 
 
-def with_sent_files(session: Session, spec: Any, start: Path) -> Any:
+def with_sent_files(session: Session, spec: Any, start: Path, syntax: Syntax = "yaml") -> Any:
     """Return a spec with file sets instead of the local paths in its `files`. Raises Failure."""
     if not isinstance(spec, dict) or not (
         spec.keys()
@@ -113,7 +116,7 @@ def with_sent_files(session: Session, spec: Any, start: Path) -> Any:
         return spec  # most commands needn't load the code for files
     from jobd.cli.specs.sent_files import send_files
 
-    return send_files(session, spec, start)
+    return send_files(session, spec, start, syntax)
 
 
 def _placed(session: Session, spec: dict[str, Any], start: Path) -> dict[str, Any]:

@@ -2,8 +2,10 @@
 
 import pytest
 
-from actors.core.job.usual_node.signs import sign_in, sign_of
-from actors.core.spec.job import job_from_mapping
+from actors.core.spec.job import job_from_mapping, parse_job
+from actors.core.spec.machine_signs import sign_in, sign_of
+from actors.core.text.placement_advice import placement_advice
+from actors.model.unpinned import Unpinned
 
 COMMANDS = {
     "rsync -a --delete /srv/www/ /mnt/nas/www/": "/srv/www/",
@@ -73,3 +75,10 @@ def test_a_job_has_the_same_sign_as_written_and_as_stored(job, sign):
     written = {"name": "a", "type": "command"} | job
     assert sign_in(written) == sign
     assert sign_of(job_from_mapping(written, now_ms=0)) == sign
+
+
+@pytest.mark.parametrize("node", ["pc", "4090", "1e3", "null", "true"])
+def test_the_advised_pin_is_valid_yaml_for_any_name(node):
+    pin = placement_advice(Unpinned("", "schedule", node, False), "yaml").split("`")[1]
+    text = f"name: a\ntype: command\ncmd: ls\n{pin}"
+    assert parse_job(text.encode(), now_ms=0).placement.node == node

@@ -11,10 +11,10 @@ from msgspec.structs import replace
 from actors.core.cluster.node_names import name_of
 from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.usual_node.nodes import absence_of, sole_node, usual_of
-from actors.core.job.usual_node.signs import sign_of
 from actors.core.job.usual_node.ties import tie_of
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
+from actors.core.spec.machine_signs import sign_of
 from actors.core.store.level import level_of
 from actors.core.store.txn import as_read
 from actors.core.store.view import View

@@ -9,9 +9,9 @@ from msgspec.structs import replace
 from actors.core.cluster.node_names import name_of
 from actors.core.job.usual_node.choice import Choice, misfit_of
 from actors.core.job.usual_node.nodes import absence_of
-from actors.core.job.usual_node.signs import sign_of
 from actors.core.job.work import Work, put
 from actors.core.records.content import Change
+from actors.core.spec.machine_signs import sign_of
 from actors.core.store.level import level_of
 from actors.core.store.txn import Op, as_read
 from actors.core.store.view import View

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from actors.core.job.starter import runs_around, starter_of
-from actors.core.job.usual_node.signs import is_unplaced, sign_of
+from actors.core.spec.machine_signs import is_unplaced, sign_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import Job

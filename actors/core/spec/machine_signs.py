@@ -69,10 +69,15 @@ def is_unplaced(spec: JobSpec) -> bool:
 
 def is_unplaced_step(step: StepSpec) -> bool:
     """Like `is_unplaced`, for a step as it was written."""
-    placement = step.job.get("placement")
+    return step.map is None and is_unplaced_job(step.job)
+
+
+def is_unplaced_job(job: Mapping[str, Any]) -> bool:
+    """Like `is_unplaced`, for the keys of a job or a step."""
+    placement = job.get("placement")
     is_placed = any(placement.values()) if isinstance(placement, dict) else bool(placement)
-    is_fan_out = step.map is not None or step.job.get("tasks", 1) != 1
-    return "type" in step.job and not is_placed and not is_fan_out
+    is_fan_out = "map" in job or job.get("tasks", 1) != 1
+    return "type" in job and not is_placed and not is_fan_out
 
 
 def sign_of(spec: JobSpec, *, is_server: bool = False) -> str:

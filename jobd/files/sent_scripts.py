@@ -1,0 +1,82 @@
+"""Warn if saved work names its machine only inside a shell script that is sent with it.
+
+Nodes place a job by its spec and never read its files, so such work gets no usual node.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path, PurePosixPath
+from typing import Any, Final
+
+from actors.core.text.placement_advice import Syntax, placement_advice
+from actors.folders.first_line import SHELL_SUFFIXES, interpreter_line
+from actors.model.unpinned import Unpinned
+from jobd.files.local_paths import has_project, jobs_in
+from jobd.files.sources import located
+
+_SAVING_TRIGGERS: Final = ("cron", "every", "every_secs", "every_ms", "event", "webhook")
+_WORD: Final = re.compile(r"[\w./+-]+")
+_SHELL: Final = re.compile(rb"\b(?:ba|da|k|z)?sh\b")
+_READ_CHARS: Final = 64 * 1024
+
+
+def script_warnings(spec: Any, start: Path, syntax: Syntax) -> Iterator[str]:
+    """Yield at most one warning about a spec whose local paths exist, and begin at `start`."""
+    if not (kind := _saved_kind(spec)):
+        return
+    from actors.core.spec.machine_signs import is_unplaced_job, sign_in  # slow to import
+
+    for job in jobs_in(spec):
+        if job.get("type") != "command" or not is_unplaced_job(job) or sign_in(job):
+            continue
+        for name, file in _named_files(job, spec, start):
+            if sign := sign_in({"type": "command", "shell": _shell_code(file)}):
+                problem = (
+                    f"{name} names {sign}, but a sent script doesn't keep its job on one machine, "
+                    "so the job can run on any node that your cluster has or gets"
+                )
+                yield placement_advice(Unpinned(problem, kind, "NAME", is_example=False), syntax)
+                return
+
+
+def _saved_kind(spec: Any) -> str:
+    """Return `pipeline`, `hook` or `job`, or "" for work that runs only once."""
+    match spec:
+        case {"name": _, "jobs": _}:  # a batch has no name
+            return "pipeline"
+        case {"job": _}:
+            return "hook"
+        case {"trigger": "manual"}:
+            return "job"
+        case {"trigger": dict(trigger)} if any(map(trigger.get, _SAVING_TRIGGERS)):
+            return "job"
+    return ""
+
+
+def _named_files(
+    job: dict[str, Any], spec: dict[str, Any], start: Path
+) -> Iterator[tuple[str, Path]]:
+    """Yield the words of a command that may be sent files, each with its local path."""
+    sources = located(job, start)
+    if job is not spec:
+        sources += located(spec, start)  # the files that a pipeline's steps share
+    if has_project(job):
+        sources.append((start / job["project"], ""))
+    command = " ".join(str(job.get(key, "")) for key in ("shell", "cmd", "args"))
+    for word in dict.fromkeys(map(PurePosixPath, _WORD.findall(command))):
+        for source, target in sources:
+            if word.is_relative_to(target):
+                yield str(word), source / word.relative_to(target)
+
+
+def _shell_code(file: Path) -> str:
+    """Return the start of a shell script, or "" for any other path."""
+    is_shell_script = file.suffix in SHELL_SUFFIXES or _SHELL.search(interpreter_line(file))
+    with suppress(OSError):
+        if is_shell_script and file.is_file():
+            with file.open(encoding="utf-8", errors="replace") as opened:
+                return opened.read(_READ_CHARS)
+    return ""
