@@ -129,11 +129,12 @@ class JobDownload:
                 self.written += planned.paths
                 for skipped in files.skipped:
                     self.warn(f"the node could not keep {skipped}")
+        unmatched = [path for path in self.paths if all(path in task.unmatched for task in done)]
         return Downloaded(
-            sum(each.files for each in done),
-            sum(each.size_bytes for each in done),
-            sum(each.received_bytes for each in done),
-            tuple(path for path in self.paths if all(path in each.unmatched for each in done)),
+            sum(task.files for task in done),
+            sum(task.size_bytes for task in done),
+            sum(task.received_bytes for task in done),
+            tuple(unmatched),
         )
 
     def _warn_of_deleted_files(self, job: dict[str, Any]) -> None:

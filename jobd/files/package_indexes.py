@@ -45,8 +45,11 @@ def locked_indexes(registries: list[str], settings: Sequence[dict[str, Any]]) ->
     Without a declared default, the undeclared registry with the most packages is the default.
     """
     used = {_plain(url): url for url, _ in Counter(registries).most_common()}
-    declared = {_plain(one["url"]): one for each in settings for one in each.get("index", ())}
-    pages = {_plain(url) for each in settings for url in each.get("find-links", ())}
+    declared: dict[str, dict[str, Any]] = {}
+    pages: set[str] = set()
+    for table in settings:
+        declared |= {_plain(index["url"]): index for index in table.get("index", ())}
+        pages.update(map(_plain, table.get("find-links", ())))
     flat = pages | {url for url, index in declared.items() if index.get("format") == "flat"}
     others = [url for url in used if url not in declared and url not in pages]
     defaults = [url for url in declared if declared[url].get("default") and _SENDABLE.match(url)]

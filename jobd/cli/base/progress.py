@@ -87,16 +87,12 @@ def why_lines(why: dict[str, Any]) -> list[str]:
     """Return how a job stands, what it waits for until when, and what each node lacks for it."""
     first = sentence(why)
     subject = ", ".join(filter(None, (why.get("display_name"), f"job/{why['job']}")))
-    return [
-        f"{first} ({subject})",
-        *(f"  {line}" for line in map(because, why["reasons"]) if line != first),
-        *(
-            f"  node {node['name']}: {because(reason)}"
-            for node in why.get("nodes", ())
-            if not node.get("irrelevant")
-            for reason in node["reasons"]
-        ),
-    ]
+    lines = [f"{first} ({subject})"]
+    lines += [f"  {line}" for line in map(because, why["reasons"]) if line != first]
+    for node in why.get("nodes", ()):
+        if not node.get("irrelevant"):
+            lines += [f"  node {node['name']}: {because(reason)}" for reason in node["reasons"]]
+    return lines
 
 
 def _waits(job: dict[str, Any]) -> bool:

@@ -36,7 +36,9 @@ def resumed_spec(
     sends_files = bool(options["send"] or options["project"])
     keys |= input_key(options["inputs"], old)
     image, command = options["image"], (*words, *(argv or ()))
-    type_ = "container" if image or options["build"] else options["type_"] or old["type"]
+    type_ = options["type_"] or old["type"]
+    if image or options["build"]:
+        type_ = "container"
     script = None
     keeps_build = "build" in old and not (image or options["type_"] or options["module"])
     if options["build"] or keeps_build:
@@ -60,6 +62,12 @@ def resumed_spec(
         keys.setdefault("entrypoint", None)
     spec = {k: v for k, v in with_changes(old, keys).items() if v is not None or k == "input"}
     spec = with_settings(spec, options["settings"])
+    _note_unchanged(old, spec, sends_files=sends_files)
+    return python_spec(spec, script) if script else spec
+
+
+def _note_unchanged(old: dict[str, Any], spec: dict[str, Any], *, sends_files: bool) -> None:
+    """Say which local changes the resumed job won't get."""
     if "build" in spec and not local_build(spec):
         note("jobctl: the job keeps the image that was built earlier; --build brings your changes")
     if sent_paths(old) and not sends_files:
@@ -67,7 +75,6 @@ def resumed_spec(
         note(f"jobctl: the job keeps the files that were sent earlier; {flag} brings your changes")
     elif kept := [path for path in sent_paths(spec) if os.path.exists(path)]:  # noqa: PTH110
         note(f"jobctl: the job keeps its earlier copy of {some_of(kept)}; --send replaces it")
-    return python_spec(spec, script) if script else spec
 
 
 def _unsent_program(old: dict[str, Any], keys: dict[str, Any], sent: Sequence[str]) -> str:

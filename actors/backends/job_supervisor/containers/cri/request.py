@@ -139,7 +139,9 @@ def container_config(
     if launch.stdin_input and launch.input_json is not None:  # CRI streams it only over a network
         argv = (SHELL, "-c", f'exec "$@" <{INPUT}', SHELL, *argv)
     variables = variables_of(launch, key, image) | {VISIBLE_GPUS: "void"}
-    quota_us = launch.cpu_milli and max(launch.cpu_milli * _CPU_PERIOD_US // 1000, _LEAST_QUOTA_US)
+    quota_us = 0  # no limit
+    if launch.cpu_milli:
+        quota_us = max(launch.cpu_milli * _CPU_PERIOD_US // 1000, _LEAST_QUOTA_US)
     user, _, group = (launch.user or "").partition(":")
     return cri.ContainerConfig(
         name=cri.ContainerName("job"),

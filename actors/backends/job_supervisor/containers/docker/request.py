@@ -55,6 +55,9 @@ def create_request(
     program = program_of(launch, image)
     own = {COMMAND_LABEL: json.dumps(own_command(launch, image))} if launch.interactive else {}
     grace_s = min(math.ceil(launch.kill_grace_ms / 1000), SHUTDOWN_GRACE_S)
+    shm_bytes = container.shm_bytes
+    if not container.has_shm_size:
+        shm_bytes = max(shm_bytes, memory_bytes // 2)
     return {
         "Image": container.image,
         "Cmd": program.command,
@@ -79,7 +82,7 @@ def create_request(
                 for source, target, permissions in devices.files
             ],
             "GroupAdd": list(map(str, devices.groups)),
-            "ShmSize": max(container.shm_bytes, 0 if container.has_shm_size else memory_bytes // 2),
+            "ShmSize": shm_bytes,
             "Init": program.has_init,
             "ExtraHosts": [":".join(each) for each in extra_hosts(container, host_address)],
         },

@@ -34,12 +34,18 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
     """Return what the attempt's task is to run. Raises OSError if its files can't be listed."""
     key, launch = handover.key, handover.launch
     rlimits = {"NOFILE": launch.nofile, "FSIZE": launch.fsize_bytes, "NPROC": launch.nproc}
+    rlimits_set = {name: value for name, value in rlimits.items() if value is not None}
     entries = _entries(launch.work) if launch.work is not None else []
     digest = hashlib.sha256(msgspec.msgpack.encode(entries)).hexdigest() if entries else ""
     pool = launch.pool or InPool()
     secrets = launch.secrets.by_variable
     python = msgspec.structs.asdict(launch.python) if launch.python is not None else None
     packages = None if launch.packages is None else msgspec.structs.asdict(launch.packages)
+    datasets = [cast("wire.Dataset", msgspec.structs.asdict(dataset)) for dataset in pool.datasets]
+    folder = attempt_of(Path(launch.folder or launch.checkpoint).parent.name) or key
+    files, state = digest, None
+    if launch.checkpoint:  # saved state belongs to one attempt, so its files aren't shared
+        files, state = f"state of {key}", _state(handover, pool)
     return {
         "argv": list(launch.argv),
         "packages": cast("wire.Packages | None", packages),
@@ -48,7 +54,7 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
         "secrets": list(secrets),
         "cwd": launch.cwd,
         "umask": launch.umask,
-        "rlimits": {name: value for name, value in rlimits.items() if value is not None},
+        "rlimits": rlimits_set,
         "has_input": launch.input_json is not None,
         "stdin_input": launch.stdin_input,
         "kill_signal": signal.Signals["SIG" + launch.kill_signal.upper().removeprefix("SIG")],
@@ -60,13 +66,13 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
         "memory_bytes": launch.memory_bytes,
         "log_bytes": launch.log_bytes or LOG_ATTEMPT_BYTES,
         "output_bytes": launch.output_bytes or OUTPUT_BYTES,
-        "files": f"state of {key}" if launch.checkpoint else digest,
+        "files": files,
         "artifacts": list(launch.work.artifacts) if launch.work is not None else [],
         "has_result_files": bool(pool.results),
         "secret_files": launch.secret_files,
-        "datasets": [cast("wire.Dataset", msgspec.structs.asdict(each)) for each in pool.datasets],
-        "folder": attempt_of(Path(launch.folder or launch.checkpoint).parent.name) or key,
-        "state": _state(handover, pool) if launch.checkpoint else None,
+        "datasets": datasets,
+        "folder": folder,
+        "state": state,
     }
 
 
