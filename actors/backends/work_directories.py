@@ -21,8 +21,8 @@
             mounted/         for containerd: the container's files, if they are kept
             in-engine        for Docker and Podman: says that the engine keeps the work volume
             in-container     says that it keeps the whole container, because a copy has failed
-            *-until-*        the deadline of a kept folder; see `folders/kept.py`
-        *.finished/          either kind, of a project that isn't running; see `folders/paths.py`
+            *-until-*        the deadline of a kept folder (`folder_store/kept.py`)
+        *.finished/          either kind, of a project at rest (`folder_store/paths.py`)
         .arriving/           job folders that are being fetched from other nodes
         .trash/              directories that are being deleted
     <data>/checkpoints/<job>/<task>/     a job folder's checkpoint in the layout of 0.4.0

@@ -28,7 +28,7 @@ from actors.core.text.artifact_paths import all_as_collected, as_collected, rela
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, JobdError, ReadOnly
 from actors.execution.file_errors import final_cause, patiently
-from actors.execution.folders.attempts import AttemptFolders
+from actors.execution.folder_service.attempts import AttemptFolders
 from actors.execution.uploads import Uploads
 from actors.execution.work_store import WorkStore
 from actors.files.node_files import NodeFiles

@@ -17,7 +17,7 @@ from actors.core.store.txn import Committed
 from actors.core.timing.ageing import Ageing
 from actors.core.worth import Result, Worth, breaks_promise, worth_of
 from actors.errors import JobdError
-from actors.execution.folders.kept import Membership
+from actors.execution.folder_service.kept import Membership
 from actors.execution.run_log import DropLog, ListStored
 from actors.model import keys
 from actors.model.keeping import Deletion, Reason

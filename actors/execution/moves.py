@@ -20,13 +20,13 @@ from actors.core.files.saved_state import MANIFEST, Recipient
 from actors.core.files.work_port import Check
 from actors.core.job.checkpoint import resumed_on
 from actors.core.job.checkpoint_wait import is_member
-from actors.core.job.folders import job_folder_of
+from actors.core.job.folder_dates import job_folder_of
 from actors.core.job.moves import Move, arrive, awaited_by, is_abandoned, is_current
 from actors.core.job.work import load
 from actors.core.spec.job_types import JOB_TYPES
 from actors.errors import Busy, Conflict, JobdError, NodeUnreachable, NotFound
-from actors.execution.folders.kept import KeptFolders, Membership
-from actors.execution.folders.remote import JobFolders
+from actors.execution.folder_service.kept import KeptFolders, Membership
+from actors.execution.folder_service.remote import JobFolders
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.files.transfers import together

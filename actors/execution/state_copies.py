@@ -20,14 +20,14 @@ from actors.core.files.saved_state import EarlierCopy
 from actors.core.files.settling import Cut, Stamps
 from actors.core.files.work_port import Check, CopyReport
 from actors.core.job.copies import copy_every_ms, copy_of, last_copy, record_copy
-from actors.core.job.folders import job_folder_of
+from actors.core.job.folder_dates import job_folder_of
 from actors.core.job.moves import awaited_by
 from actors.core.storage.voter_copies import RUNNING_LOG_LEVEL
 from actors.core.store.level import level_of
 from actors.core.store.txn import Committed
 from actors.errors import JobdError
-from actors.execution.folders.kept import Membership
-from actors.execution.folders.remote import JobFolders
+from actors.execution.folder_service.kept import Membership
+from actors.execution.folder_service.remote import JobFolders
 from actors.execution.run_log import CopyRunningLog
 from actors.files.messages import CopySet
 from actors.files.node_files import NodeFiles

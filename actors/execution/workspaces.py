@@ -33,7 +33,7 @@ from actors.core.supervisor.supervisor_protocol import WorkerFiles
 from actors.errors import Corrupt, JobdError, NotFound, Unavailable
 from actors.execution.artifact_collector import ArtifactCollector
 from actors.execution.file_errors import final_cause, patiently
-from actors.execution.folders.attempts import AttemptFolders
+from actors.execution.folder_service.attempts import AttemptFolders
 from actors.execution.git_files import GitFiles
 from actors.execution.trees import Trees
 from actors.execution.uploads import Uploads

@@ -1,6 +1,6 @@
 """Decide whether an attempt's own folder stays on its node, however the attempt has ended.
 
-A job supervisor only hands the folder over, and `folders.py` says until when it stays.
+A job supervisor only hands the folder over, and `folder_dates.py` says until when it stays.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ from actors.core.job.work import load_job
 from actors.core.retention.sole_copies import SoleCopy, may_have_folder, of_set, of_task, takers
 from actors.core.store.view import View
 from actors.errors import JobdError
-from actors.execution.folders.remote import JobFolders
+from actors.execution.folder_service.remote import JobFolders
 from actors.execution.move_keeper import TakeFolder, TakeState
 from actors.execution.outbox_sender import AskSending, SendingState
 from actors.files.messages import CopySet

@@ -17,7 +17,7 @@ from actors.core.store.state import State
 from actors.core.store.txn import Check, Txn
 from actors.core.store.view import Entry, View
 from actors.errors import InvalidInput, InvalidSpec, NotFound, Problem, Unavailable
-from actors.execution.folders.remote import JobFolders
+from actors.execution.folder_service.remote import JobFolders
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.event import EventDraft

@@ -30,7 +30,7 @@ from actors.core.history.job_tally import Tally
 from actors.core.history.past_job import PastJob
 from actors.core.history.query_result import QueryResult
 from actors.errors import ActorDied, AskTimeout, DeadLetter, InvalidInput, JobdError, Unavailable
-from actors.execution.folders.keeper import ForgetFolders
+from actors.execution.folder_service.keeper import ForgetFolders
 from actors.execution.run_log import Forget
 from actors.history.recorder import CatchUp
 from actors.history.store import QUERIES, READER, WRITER

@@ -34,7 +34,7 @@ from actors.core.supervisor.pools.settings import PoolSettings
 from actors.execution.agent import NodeAgent
 from actors.execution.assembly import Assembly, assemble
 from actors.execution.device_watch import DeviceWatch
-from actors.execution.folders.attempts import AttemptFolders
+from actors.execution.folder_service.attempts import AttemptFolders
 from actors.execution.keep_awake import KeepAwake
 from actors.execution.parent import Execution
 from actors.execution.pool_link import PoolLink

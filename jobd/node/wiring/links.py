@@ -25,7 +25,7 @@ from actors.core.topic.messages import COPY_TYPES
 from actors.core.topic.requests import REQUEST_TYPES
 from actors.core.tunnel import TUNNEL_TYPES
 from actors.errors import ConfigError, Forbidden, JobdError
-from actors.execution.folders.keeper import FOLDER_TYPES
+from actors.execution.folder_service.keeper import FOLDER_TYPES
 from actors.execution.move_keeper import MOVE_TYPES
 from actors.execution.tree_keeper import TREE_TYPES
 from actors.files.messages import FILE_TYPES

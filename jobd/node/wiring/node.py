@@ -22,7 +22,7 @@ from actors.core.store.state import State
 from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError
 from actors.execution.agent import ClaimsForbidden, Leave
-from actors.execution.folders.attempts import AttemptFolders
+from actors.execution.folder_service.attempts import AttemptFolders
 from actors.execution.kept_logs import KeptLogs
 from actors.execution.trees import Trees
 from actors.files.finished_sets import FinishedSets

@@ -18,10 +18,10 @@ from actors.backends.engine_files import KeptVolumes
 from actors.backends.fetch.downloads import download
 from actors.backends.fetch.git import fetch_commit, resolve_ref
 from actors.backends.fetch.session import Allowed
-from actors.backends.folders.contents import FolderContents
-from actors.backends.folders.kept import KeptDirectories
-from actors.backends.folders.paths import FolderPaths
-from actors.backends.folders.shared import JobDirectories
+from actors.backends.folder_store.contents import FolderContents
+from actors.backends.folder_store.kept import KeptDirectories
+from actors.backends.folder_store.paths import FolderPaths
+from actors.backends.folder_store.shared import JobDirectories
 from actors.backends.home_volumes import HomeVolumes
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals, fill_copy
 from actors.backends.regular_copies import copy_regularly
@@ -29,16 +29,16 @@ from actors.backends.s3 import S3Objects
 from actors.backends.work_directories import WorkDirectories
 from actors.core.cluster.peers import Peers
 from actors.core.files.work_port import WORK_ROOT
-from actors.core.retention.folders import FolderAge
+from actors.core.retention.folder_limits import FolderAge
 from actors.core.security.sealing import Vault
 from actors.core.security.url_policy import parse_networks
 from actors.core.store.view import View
 from actors.errors import InvalidInput, NotFound, Unavailable
-from actors.execution.folders.attempts import AttemptFolders
-from actors.execution.folders.keeper import FolderKeeper
-from actors.execution.folders.kept import KeptFolders, Membership
-from actors.execution.folders.old_paths import OldPaths
-from actors.execution.folders.remote import JobFolders
+from actors.execution.folder_service.attempts import AttemptFolders
+from actors.execution.folder_service.keeper import FolderKeeper
+from actors.execution.folder_service.kept import KeptFolders, Membership
+from actors.execution.folder_service.old_paths import OldPaths
+from actors.execution.folder_service.remote import JobFolders
 from actors.execution.git_files import GitFiles
 from actors.execution.move_keeper import MoveKeeper
 from actors.execution.moves import Moves

@@ -20,11 +20,11 @@ from actors.core import job
 from actors.core.cluster import node_state, session
 from actors.core.cluster.absence import is_waited_for
 from actors.core.files.kept import KeptFolder, job_folder
-from actors.core.job import folders
+from actors.core.job import folder_dates
 from actors.core.job.checkpoint_wait import checkpoint_warning
 from actors.core.job.moves import arrive, awaited_by
 from actors.core.job.work import put
-from actors.core.retention.folders import FolderAge, groups_of, surplus
+from actors.core.retention.folder_limits import FolderAge, groups_of, surplus
 from actors.core.scheduling.waiting import WaitingWork
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -158,4 +158,4 @@ class Training(Given):
         for node in self.disks.intersection(self.members):
             groups = groups_of(self.state, node, [folder], FolderAge(0, is_set=True))
             is_swept = surplus(self.state, groups, self.now)
-            need(folders.is_needed(self.state, node, folder) and not is_swept, "kept", node)
+            need(folder_dates.is_needed(self.state, node, folder) and not is_swept, "kept", node)

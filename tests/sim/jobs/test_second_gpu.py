@@ -4,7 +4,7 @@ from importlib import import_module
 
 import pytest
 
-from actors.core.job import folders
+from actors.core.job import folder_dates
 from actors.core.scheduling.waiting import WaitingWork
 from actors.model import keys
 from tests.sim.jobs.second_gpu import Training
@@ -31,7 +31,7 @@ BUGS = {
     "the queue misses a removal": (WaitingWork, "watched_changed", lambda *_: None, "moves"),
     "a loss fails the job": (finish, "survives_loss", lambda *_: False, "goes on"),
     "a start from scratch is silent": (claim, "fresh_start", lambda *_: None, "warns"),
-    "the old checkpoint is deleted": (folders, "kept_until", _until_it_runs_elsewhere, "kept"),
+    "the old checkpoint is deleted": (folder_dates, "kept_until", _until_it_runs_elsewhere, "kept"),
 }
 
 

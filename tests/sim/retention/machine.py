@@ -13,13 +13,13 @@ from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.cluster.peers import Peers
 from actors.core.files.listing import Summary
 from actors.core.files.port import ChunkUsage
-from actors.core.retention import folders
+from actors.core.retention import folder_limits
 from actors.core.retention.uptime import HOUR_MS, add_hours
 from actors.core.storage.disk_users import DiskItem, Disks
 from actors.core.storage.ports import DiskUsage
 from actors.errors import ReadOnly
 from actors.execution.disk_cleaner import DiskCleaner
-from actors.execution.folders.kept import Membership
+from actors.execution.folder_service.kept import Membership
 from actors.execution.kept_logs import KeptLogs
 from actors.execution.run_log import ListStored
 from actors.files.finished_sets import FinishedSets
@@ -74,8 +74,8 @@ class Folders:
         self.markers = {}
 
     def _groups(self, markers):
-        age = folders.FolderAge(24 * HOUR_MS)
-        return folders.groups_of(self._world.state, self._node, markers, age)
+        age = folder_limits.FolderAge(24 * HOUR_MS)
+        return folder_limits.groups_of(self._world.state, self._node, markers, age)
 
     async def results(self):
         groups = self._groups(self.markers.values())
@@ -87,7 +87,7 @@ class Folders:
                 used_ms=group.result.ended_ms,
                 result=group.result,
             )
-            for group in folders.with_superseded(
+            for group in folder_limits.with_superseded(
                 self._world.state, self._node, groups, self._world.now
             )
         ]
@@ -98,12 +98,12 @@ class Folders:
 
     def trim(self):
         groups = self._groups(self.markers.values())
-        for group, reason in folders.surplus(self._world.state, groups, self._world.now):
+        for group, reason in folder_limits.surplus(self._world.state, groups, self._world.now):
             self._delete(group, reason)
 
     def _delete(self, group, reason):
         world = self._world
-        if txn := folders.before_deletion(world.state, self._node, group, reason, world.now):
+        if txn := folder_limits.before_deletion(world.state, self._node, group, reason, world.now):
             world.commit(txn)
         del self.markers[group.result.key]
 

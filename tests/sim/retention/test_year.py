@@ -9,7 +9,7 @@ import pytest
 from actors.core.files import holders
 from actors.core.files.kept import KeptFolder
 from actors.core.files.port import ChunkUsage
-from actors.core.retention import folders
+from actors.core.retention import folder_limits
 from actors.core.retention.room import Room
 from actors.core.storage import cleaning
 from actors.core.worth import beyond, in_order
@@ -34,10 +34,14 @@ def take_anything(results, now_ms, *_):
 BUGS = {
     "a copied original is spare": (holders, "makers_of", lambda *_: set()),
     "copies fill the share": (ChunkUsage, "cache_room_bytes", ChunkUsage.room_bytes),
-    "folders get a fixed size": (folders, "beyond", partial(beyond, size_bytes=50 * 2**30)),
+    "folders get a fixed size": (folder_limits, "beyond", partial(beyond, size_bytes=50 * 2**30)),
     "old inputs stay": (Room, "is_old_input", lambda *_: False),
     "a short disk takes anything": (cleaning, "for_room", take_anything),
-    "no run gives way": (folders, "with_superseded", lambda _view, _node, groups, _now: groups),
+    "no run gives way": (
+        folder_limits,
+        "with_superseded",
+        lambda _view, _node, groups, _now: groups,
+    ),
     "holidays count": (KeptFolder, "resumed", lambda folder, _: folder),
 }
 

@@ -16,7 +16,7 @@ from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
 from actors.execution.disk_cleaner import DiskCleaner
-from actors.execution.folders.kept import Membership
+from actors.execution.folder_service.kept import Membership
 from actors.execution.kept_logs import KeptLogs
 from actors.execution.run_log import RunLog
 from actors.model import keys

@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from actors.backends.folders.kept import protect_folder
+from actors.backends.folder_store.kept import protect_folder
 from actors.core.files.kept import Selection, job_folder
 from actors.core.files.listing import digest_of
 from actors.core.files.patterns import Patterns
@@ -20,7 +20,7 @@ from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.worth import for_room
 from actors.errors import Busy, Corrupt, InvalidInput, NotFound
-from actors.execution.folders import readings as folder_readings
+from actors.execution.folder_service import readings as folder_readings
 from actors.files.messages import ReadChunks
 from actors.folders import in_place
 from actors.folders.in_place import ArchiveInPlace, FolderInPlace

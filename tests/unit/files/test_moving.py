@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from actors.backends.folders.paths import FolderPaths
+from actors.backends.folder_store.paths import FolderPaths
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals
 from actors.backends.moving.departure import Departure, Snapshot, stamps_of
 from actors.backends.secret_files import write_secret_files

@@ -7,8 +7,8 @@ from itertools import count
 import pytest
 
 from actors.backends import sent_files
-from actors.backends.folders.contents import FolderContents
-from actors.backends.folders.shared import JobDirectories
+from actors.backends.folder_store.contents import FolderContents
+from actors.backends.folder_store.shared import JobDirectories
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import Selection, job_folder
 from actors.core.files.layout import lay_out

@@ -12,7 +12,7 @@ from actors.backends.home_volumes import HomeVolumes
 from actors.backends.tree_directories import TreeDirectories
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import digest_of
-from actors.execution.folders.kept import Membership
+from actors.execution.folder_service.kept import Membership
 from actors.execution.git_files import GitFiles
 from actors.execution.trees import Trees
 from actors.execution.workspaces import Workspaces

@@ -7,10 +7,10 @@ from actors.core import job
 from actors.core.files.kept import KeptFolder, job_folder
 from actors.core.job.artifacts import is_uncollected, work_of
 from actors.core.job.checkpoint import give_up, is_promised
-from actors.core.job.folders import is_needed, kept_until
+from actors.core.job.folder_dates import is_needed, kept_until
 from actors.core.job.keeping import why_deleted
 from actors.core.job.work import put
-from actors.core.retention.folders import (
+from actors.core.retention.folder_limits import (
     FolderAge,
     before_deletion,
     groups_of,

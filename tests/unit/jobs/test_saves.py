@@ -11,7 +11,7 @@ from actors.core.job.artifacts import own_files
 from actors.core.job.checkpoint import give_up
 from actors.core.job.saves import unsaved_after
 from actors.core.job.task_set import advance
-from actors.core.retention.folders import FolderAge, groups_of
+from actors.core.retention.folder_limits import FolderAge, groups_of
 from actors.errors import Conflict
 from actors.model import keys
 from actors.model.leftovers import Leftovers, Unsaved

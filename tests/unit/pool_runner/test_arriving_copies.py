@@ -5,7 +5,7 @@ import asyncio
 from actors.core.files.work_port import CopyReport
 from actors.core.job.copies import copy_warning
 from actors.errors import NotFound
-from actors.execution.folders.kept import Membership
+from actors.execution.folder_service.kept import Membership
 from actors.execution.state_copies import LiveState, StateCopies
 from actors.model import keys
 from tests.integration.node_process import until

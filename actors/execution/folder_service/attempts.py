@@ -32,6 +32,7 @@ from actors.core.job.artifacts import (
 )
 from actors.core.job.checkpoint import CHECKPOINT_GONE, lineage_of, resumed_on
 from actors.core.job.finish import LOST, Ending
+from actors.core.job.folder_dates import job_folder_of, user_of
 from actors.core.job.folder_fate import (
     are_artifacts_saved,
     folder_fate,
@@ -40,7 +41,6 @@ from actors.core.job.folder_fate import (
     was_given_up,
     with_recorded_times,
 )
-from actors.core.job.folders import job_folder_of, user_of
 from actors.core.job.leftovers import (
     UNWRITTEN_WARNING,
     Tally,
@@ -57,8 +57,8 @@ from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.text.artifact_paths import all_as_collected
 from actors.errors import AskTimeout, JobdError, ReadOnly
-from actors.execution.folders.kept import KeptFolders
-from actors.execution.folders.old_paths import OldPaths
+from actors.execution.folder_service.kept import KeptFolders
+from actors.execution.folder_service.old_paths import OldPaths
 from actors.execution.moves import Moves
 from actors.execution.state_copies import StateCopies
 from actors.files.threads import FileThreads, Worker

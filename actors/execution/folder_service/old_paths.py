@@ -12,13 +12,13 @@ from typing import Final, Protocol
 
 from actors.core.files.kept import is_job_folder
 from actors.core.job.checkpoint import custody_of
-from actors.core.job.folders import job_folder_of
+from actors.core.job.folder_dates import job_folder_of
 from actors.core.job.work import load_job
 from actors.core.python.variables import LOCAL_PROJECTS
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.errors import Busy, JobdError
-from actors.execution.folders.kept import KeptFolders
+from actors.execution.folder_service.kept import KeptFolders
 from actors.files.threads import FileThreads
 from actors.model import keys
 from actors.model.spec import JobSpec

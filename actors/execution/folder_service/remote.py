@@ -30,8 +30,8 @@ from actors.errors import (
     JobdError,
     NodeUnreachable,
 )
-from actors.execution.folders.keeper import FindFolders, OpenFolder, ReadFolder
-from actors.execution.folders.readings import FolderSet
+from actors.execution.folder_service.keeper import FindFolders, OpenFolder, ReadFolder
+from actors.execution.folder_service.readings import FolderSet
 from actors.files.node_files import NodeFiles, tar_of
 from actors.model import keys
 from actors.model.ids import is_id

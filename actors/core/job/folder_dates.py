@@ -5,7 +5,7 @@ folder in which costly work has written files is *left* for the same time. A fol
 artifacts may be their only copy, so it stays for at least a day.
 
 Nobody can read a folder while its machine sleeps or its node is stopped, so that time postpones the
-deadline. `actors/core/retention/folders.py` has the limits, and the time after a folder's date.
+deadline. `core/retention/folder_limits.py` has the limits, and the time after a folder's date.
 """
 
 from __future__ import annotations

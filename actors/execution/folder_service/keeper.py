@@ -15,9 +15,9 @@ import msgspec
 
 from actors import addresses
 from actors.core.files.kept import KeptFolder, Selection
-from actors.execution.folders.kept import KeptFolders
-from actors.execution.folders.old_paths import OldPaths
-from actors.execution.folders.readings import FolderSet
+from actors.execution.folder_service.kept import KeptFolders
+from actors.execution.folder_service.old_paths import OldPaths
+from actors.execution.folder_service.readings import FolderSet
 from actors.execution.keep_awake import StayAwake
 from actors.files.keeper import RunFileTask
 from actors.files.messages import ReadChunks

@@ -1,4 +1,4 @@
-"""List, serve and free the folders of this node, by the rules of `actors/core/job/folders.py`.
+"""List, serve and free the folders of this node, by the rules of `core/job/folder_dates.py`.
 
 The markers on the disk are the only state. An attempt's folder that has outlived it without a
 marker was left by a crash, and counts as uncollected. Each change of a folder holds its lock and
@@ -29,7 +29,7 @@ from actors.core.files.kept import FolderSize, KeptFolder, Selection, is_job_fol
 from actors.core.files.work_port import Check
 from actors.core.job.artifacts import has_record, works_in_node_folder
 from actors.core.job.checkpoint import directory_of
-from actors.core.job.folders import (
+from actors.core.job.folder_dates import (
     is_needed,
     job_folder_of,
     kept_until,
@@ -38,7 +38,7 @@ from actors.core.job.folders import (
     work_in,
 )
 from actors.core.job.work import load_job
-from actors.core.retention.folders import (
+from actors.core.retention.folder_limits import (
     FolderAge,
     FolderGroup,
     before_deletion,
@@ -52,7 +52,7 @@ from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.timing.ageing import Ageing
 from actors.errors import Busy, Conflict, JobdError, NotFound
-from actors.execution.folders.readings import FolderReadings, Open
+from actors.execution.folder_service.readings import FolderReadings, Open
 from actors.files.threads import FileThreads
 from actors.model import keys
 from actors.model.keeping import Reason

@@ -1,6 +1,6 @@
 """Describe a node's folders for `actors/core/worth.py`, and apply the node's limits to them.
 
-`actors/core/job/folders.py` has the dates. The limits are counts. Only the disk limits the size of
+`core/job/folder_dates.py` has the dates. The limits are counts. Only the disk limits the size of
 the folders, through `actors/core/storage/cleaning.py`.
 """
 
@@ -16,7 +16,7 @@ from actors import limits
 from actors.core.files.kept import KeptFolder, is_job_folder
 from actors.core.health.subjects import subjects_of_job
 from actors.core.job.checkpoint import give_up, is_promised, lineage_of
-from actors.core.job.folders import is_needed, kept_until, owner_of, work_in
+from actors.core.job.folder_dates import is_needed, kept_until, owner_of, work_in
 from actors.core.job.keeping import kept_until_ms, record_deletion
 from actors.core.job.saves import are_cheap
 from actors.core.job.work import Work, is_costly_run, load_job
