@@ -298,12 +298,23 @@ def committed(tmp_path):
     return top, git(top, "rev-parse", "HEAD").strip()
 
 
-def test_only_changed_tracked_files_in_the_folder_are_edits(tmp_path):
+def test_new_results_and_changes_in_other_folders_are_no_edits(tmp_path):
     top, head = committed(tmp_path)
     write(top, {"cats/model": "", "dogs/a.py": "2"})
     os.utime(top / "cats/a.py", (1, 1))
     assert origin_of(top / "cats") == Origin(str(top / "cats"), head)
     assert origin_of(top / "dogs") == Origin(str(top / "dogs"), head, has_edits=True)
+
+
+@pytest.mark.parametrize("script", ["train.py", "new/run.sh", "Dockerfile", "train"])
+def test_a_script_that_the_commit_lacks_is_an_edit(tmp_path, script):
+    top, _ = committed(tmp_path)
+    others = ["dogs/b.py", "cats/ignored.py", "cats/.cache/a.py", "cats/node_modules/a.js"]
+    others += ["cats/env/pyvenv.cfg", "cats/env/bin/activate_this.py"]
+    write(top, dict.fromkeys(others, "") | {".gitignore": "ignored.py"})
+    assert not origin_of(top / "cats").has_edits
+    write(top / "cats", {script: "#!/bin/sh" if script == "train" else ""})
+    assert origin_of(top / "cats").has_edits
 
 
 def test_a_folder_has_no_commit_unless_git_can_tell_one(tmp_path, monkeypatch):
