@@ -11,7 +11,7 @@ Rules:
 - The GPU stops yielding `_ENDS_MS` after the memory was released, or `_QUIET_MS` after the load
   ended. So jobs don't start while a game restarts or is paused for a moment.
 - The idle level is the least memory that the programs held during a quiet period of `_QUIET_MS`. It
-  falls at once, and never exceeds `_MOST_IDLE_BYTES`.
+  falls at once, and never exceeds `_MOST_IDLE_BYTES`. A burst of load doesn't end that period.
 - Doubt stops new jobs but evicts none. The node is in doubt if the driver reports no load, and from
   an active first reading until the GPU yields.
 
@@ -90,6 +90,7 @@ class Foreign:
         self._read_ms: int | None = None
         self.idle_bytes = 0
         self._quiet: tuple[int, int] | None = None  # a quiet period's start and its least memory
+        self._busy_for_ms = 0
         self._active_for_ms = 0
         self.active_ms = 0  # when the programs were last active
         self._large_ms = 0  # when they last held a large share of the memory
@@ -108,7 +109,11 @@ class Foreign:
         self._read_ms = now_ms
         is_busy = (use.load_percent or 0) >= limits.load_percent
         if not use.is_estimate:
-            is_quiet = not self._is_certain and not (is_busy and limits.load_percent)
+            has_load = is_busy and limits.load_percent > 0
+            is_lasting = self._follow_load(step_ms, has_load=has_load)
+            # A load in the first reading may have lasted for hours.
+            is_in_use = has_load and (is_lasting or is_first)
+            is_quiet = not self._is_certain and not is_in_use
             self._learn(use.memory_bytes, now_ms, is_quiet=is_quiet, is_first=is_first)
         needed = self._needed_bytes(reading, use)
         is_large = use.memory_bytes - self.idle_bytes >= needed
@@ -128,6 +133,15 @@ class Foreign:
             if now_ms - self._large_ms > _ENDS_MS or now_ms - self.active_ms > _QUIET_MS:
                 self._reason, self._is_certain = "", False
         return Verdict(self._reason, self._is_certain, self._text(use, needed))
+
+    def _follow_load(self, step_ms: int, *, has_load: bool) -> bool:
+        """Return whether the load has lasted. Each quiet second cancels a busy second."""
+        after_ms = self._thresholds.after_ms
+        if has_load:
+            self._busy_for_ms = min(self._busy_for_ms + step_ms, after_ms)
+        else:
+            self._busy_for_ms = max(self._busy_for_ms - step_ms, 0)
+        return self._busy_for_ms >= after_ms
 
     def _learn(self, used_bytes: int, now_ms: int, *, is_quiet: bool, is_first: bool) -> None:
         """Follow the idle level."""

@@ -115,6 +115,18 @@ def test_the_idle_level_follows_a_desktop_that_grows(nvml: Machine) -> None:
     assert node.states == {"ok"}
 
 
+def test_busy_seconds_do_not_keep_the_idle_level_from_following(nvml: Machine) -> None:
+    node = Node(nvml, "wsl")
+    grown = LEAK._replace(memory_bytes=2600 << 20, load_percent=1)
+    busy = grown._replace(load_percent=30)
+    for _ in range(7):
+        node.see(3 * MINUTE, grown)
+        node.see(1, busy)
+    node.see(MINUTE, busy)
+    assert node.states == {"ok"}
+    assert node.see(20, grown, GAME).state == "yielding"
+
+
 def test_a_game_that_was_paused_for_an_hour_is_still_a_game(nvml: Machine) -> None:
     node = Node(nvml, "desktop")
     node.see(MINUTE, GAME)
