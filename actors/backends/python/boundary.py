@@ -9,12 +9,14 @@ import types
 from collections.abc import Callable
 from contextlib import ExitStack
 from functools import cache
-from typing import Any
+from typing import Any, Final
 
 from actors.backends.python.event_loop import EventLoop
 from actors.backends.python.tracebacks import ArgumentError, ResultError, tell_hook
-from actors.core.python.failures import may_damage_process
+from actors.core.python.failures import Fatal, RetryRequest, may_damage_process
 from actors.core.python.variables import AROUND, SETUP
+
+_FAILURES_IN_A_ROW: Final = 5  # after which a GPU worker counts as damaged
 
 
 class Boundary:
@@ -24,18 +26,29 @@ class Boundary:
         self.loop = loop
         self._has_gpu = has_gpu  # its model takes too long to load again after each exception
         self.is_spoiled = False  # a call has raised an exception, and nothing has cleaned up
+        self._failures = 0  # unexpected exceptions since the last success
 
     def call(self, function: Callable[[], Any]) -> Any:
         """Return the result of a call, which may be async."""
         managers = _managers()
         try:
-            return contextvars.copy_context().run(self._watched, function, managers)
+            result = contextvars.copy_context().run(self._watched, function, managers)
         except (ArgumentError, ResultError):  # the function wasn't interrupted
             raise
         except BaseException as error:
-            is_judged = self._has_gpu and isinstance(error, Exception)
-            self.is_spoiled |= may_damage_process(error) if is_judged else not managers
+            if not isinstance(error, (Fatal, RetryRequest)):
+                self._failures += 1
+            if self._is_spoiled_by(error, has_cleanup=bool(managers)):
+                self.is_spoiled = True
             raise
+        self._failures = 0
+        return result
+
+    def _is_spoiled_by(self, error: BaseException, *, has_cleanup: bool) -> bool:
+        if not (self._has_gpu and isinstance(error, Exception)):
+            return not has_cleanup
+        # Some lasting errors don't name CUDA, such as that of vLLM's dead engine.
+        return self._failures >= _FAILURES_IN_A_ROW or may_damage_process(error)
 
     def _watched(self, function: Callable[[], Any], managers: list[Callable[[], Any]]) -> Any:
         try:

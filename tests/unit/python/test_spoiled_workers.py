@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from functools import partial
+
 import pytest
 
+import jobd
 from actors.backends.python import boundary
 from actors.backends.python.event_loop import EventLoop
 from actors.core.python.variables import AROUND
@@ -51,3 +55,26 @@ def test_an_error_of_cuda_or_memory_spoils_it(error, has_around, monkeypatch):
 
 def test_an_exit_spoils_it():
     assert is_spoiled_by(SystemExit(1))
+
+
+DEAD = RuntimeError("the engine is dead")
+
+
+@pytest.mark.parametrize(
+    ("errors", "is_spoiled"),
+    [
+        ([DEAD] * 5, True),
+        ([DEAD] * 4 + [None] + [DEAD] * 4, False),
+        ([jobd.Fatal("no such photo"), jobd.Retry()] * 5, False),
+    ],
+)
+def test_five_unexpected_exceptions_in_a_row_spoil_it(errors, is_spoiled):
+    def function(error):
+        if error:
+            raise error
+
+    worker = boundary.Boundary(EventLoop(), has_gpu=True)
+    for error in errors:
+        with suppress(Exception):
+            worker.call(partial(function, error))
+    assert worker.is_spoiled == is_spoiled
