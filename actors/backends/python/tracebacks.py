@@ -8,7 +8,13 @@ from contextlib import suppress
 from typing import Any, Final
 
 from actors.backends.fork_server.failure import report_failure
-from actors.core.python.failures import RetryRequest, exit_code_in, library_remedy, reason_for
+from actors.core.python.failures import (
+    RetryRequest,
+    exit_code_in,
+    library_remedy,
+    package_remedy,
+    reason_for,
+)
 from actors.core.python.variables import DEPLOYER_PYTHON, OWN_PACKAGE, PROJECT, RETRY_FOR
 
 _TOLD: Final = "_jobd_told"  # marks an exception that the hook has got
@@ -61,6 +67,9 @@ def _other_python() -> str:
 def _remedy(error: BaseException) -> str:
     if isinstance(error, (ImportError, OSError)) and (remedy := library_remedy(str(error))):
         return f"; {remedy}"
+    # A library may wrap the error, as Transformers does for ffmpeg.
+    if program := _missing_program(error) or _missing_program(error.__cause__):
+        return f"; {package_remedy(program)}, or list a package that has it in `dependencies`"
     if isinstance(error, FileNotFoundError) and os.access(OWN_PACKAGE, os.F_OK):
         packages = os.listdir(OWN_PACKAGE)  # noqa: PTH208 - pathlib is slow to import
         return _NO_DATA if any(f"/{name}/" in str(error.filename) for name in packages) else ""
@@ -71,6 +80,21 @@ def _remedy(error: BaseException) -> str:
     if PROJECT in os.environ and isinstance(error, ModuleNotFoundError) and error.name:
         return _NOT_IN_PROJECT
     return _MISSING if isinstance(error, ModuleNotFoundError) and error.name else ""
+
+
+def _missing_program(error: BaseException | None) -> str:
+    """Return the name of the program that `subprocess` hasn't found on the PATH, or ""."""
+    import traceback
+
+    if not isinstance(error, FileNotFoundError) or error.__traceback__ is None:
+        return ""
+    frame, _ = list(traceback.walk_tb(error.__traceback__))[-1]
+    if frame.f_globals.get("__name__") != "subprocess":
+        return ""
+    if error.filename in (None, frame.f_locals.get("cwd")):  # the program's directory is missing
+        return ""
+    name = os.fsdecode(error.filename)
+    return "" if "/" in name else name
 
 
 def install_hook() -> None:

@@ -53,7 +53,12 @@ def may_damage_process(error: BaseException) -> bool:
 def library_remedy(text: str) -> str:
     """Return the remedy if a text has the dynamic loader's error for a missing library, or ""."""
     found = re.search(r"(?<![\w/.+-])(lib[\w.+-]+): cannot open shared object file", text)
-    return f"install the system package with {found[1]} on the job's node" if found else ""
+    return package_remedy(found[1]) if found else ""
+
+
+def package_remedy(name: str) -> str:
+    """Return the remedy for a missing program or library of the system."""
+    return f"install the system package with {name} on the job's node"
 
 
 def _with_members(error: BaseException) -> Iterator[BaseException]:
