@@ -6,6 +6,7 @@ import pytest
 from actors.backends.job_supervisor.pools.kubernetes import outcome
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
+from actors.core.job.work import brief
 from tests.environments.kubernetes.holder import launch_of
 
 RUNNING = {"running": {}}
@@ -157,3 +158,13 @@ def test_no_final_phase_is_awaited_while_an_injected_container_runs():
     containers = [{"name": name, "state": state} for name, state in states.items()]
     status = {"phase": "Running", "containerStatuses": containers}
     assert not outcome.awaits_cause(msgspec.convert({"status": status}, Pod))
+
+
+def test_a_user_that_openshift_refuses_gets_a_remedy_that_survives_a_long_message():
+    providers = 'provider "other": Forbidden: not usable by user or serviceaccount, ' * 12
+    message = (
+        f"unable to validate against any security context constraint: [{providers}"
+        ".initContainers[0].runAsUser: Invalid value: 65534: must be in the ranges: [5000, 5999]]"
+    )
+    detail = brief(outcome.rejection(RejectedError(403, message)).detail)
+    assert "`spec.securityContext.runAsUser: 5000`" in detail

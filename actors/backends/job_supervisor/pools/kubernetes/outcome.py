@@ -41,6 +41,7 @@ _BAD_PROGRAM: Final = re.compile(  # in the words of runc and of crun
 _OWN_STORAGE: Final = re.compile(
     "ephemeral local storage usage exceeds|local ephemeral storage limit|Usage of EmptyDir volume"
 )
+_ALLOWED_USER: Final = re.compile(r"runAsUser: Invalid value: \d+: must be in the ranges: \[(\d+)")
 _UNUSED_QUOTA: Final = re.compile(r"used: (\S+?=0,)+ limited: ")
 _UNKNOWN_ENDS: Final = ("ContainerStatusUnknown", "Unknown")
 _UNREPORTED_S: Final = 30.0  # after the grace period of a deletion, its node counts as lost
@@ -69,6 +70,12 @@ def rejection(error: RejectedError) -> End | str:
     is_early = "status unknown for quota" in text or 'serviceaccount "default" not found' in text
     if error.status not in (400, 403, 404, 413, 422) or is_early:
         return f"Kubernetes can't create its Pod at the moment: {text}"
+    if allowed := _ALLOWED_USER.search(text):  # OpenShift's text is too long to precede a remedy
+        return End(
+            "spawn",
+            "its namespace allows only certain users, so set no `user` in the job, and set "
+            f"`spec.securityContext.runAsUser: {allowed[1]}` in the pool's `pod_template`: {text}",
+        )
     remedy = "change the job, or the pool's `pod_template`"
     if "violates PodSecurity" in text:
         remedy = 'set a `user` that isn\'t root, such as "1000", or change the `pod_template`'
