@@ -133,8 +133,8 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
         say(line)
     _say_findings(plan, options, client, say)
     if is_under_wsl(os.uname().release):
-        is_public = bool(plan.config.http.public)
-        say(f"\n{windows_steps(os.environ, has_systemd=systemd is not None, is_public=is_public)}")
+        ports = _reachable_ports(plan)
+        say(f"\n{windows_steps(os.environ, has_systemd=systemd is not None, ports=ports)}")
     _say_next_steps(layout, plan, options, client, say)
     for folder in options.shares:  # last, so that a failure doesn't waste the invite
         share(folder, plan.data, layout.config, say)
@@ -250,6 +250,16 @@ def _last_error(data: Path) -> str:
     """Return the last message of the node's log for a sentence's end, if it is an error."""
     lines = read_own_log(data / "run", None, 1)
     return "".join(f": {line.message}" for line in lines if line.level == "error")
+
+
+def _reachable_ports(plan: Plan) -> list[str]:
+    """Return the ports to which other machines connect."""
+    http = plan.config.http
+    addresses = [http.public, plan.config.cluster.bind] if http.public else []
+    if http.local:
+        addresses.append(http.local)
+    ports = [address.rpartition(":")[2] for address in addresses]
+    return ["80", *ports] if http.tls.acme else ports
 
 
 def _say_next_steps(

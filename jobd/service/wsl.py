@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 WINDOWS_REMAINS: Final = (
     "If you have set Windows up for the node, run `Unregister-ScheduledTask JobD` in PowerShell,\n"
-    "turn sleep and hibernation on again, and undo your changes to %UserProfile%\\.wslconfig."
+    "turn sleep and hibernation on again, and undo your changes to %UserProfile%\\.wslconfig.\n"
+    "`Remove-NetFirewallHyperVRule -DisplayName JobD` closes any ports that you have opened."
 )
+_WSL_CREATOR: Final = "{40E0AC32-46A5-438A-A0B2-2B479E8F2E90}"  # the same on every PC
 
 
 def is_under_wsl(kernel_release: str) -> bool:
@@ -16,8 +18,10 @@ def is_under_wsl(kernel_release: str) -> bool:
     return "microsoft" in kernel_release.lower()
 
 
-def windows_steps(environment: Mapping[str, str], *, has_systemd: bool, is_public: bool) -> str:
-    """Return the instructions for the owner of the PC."""
+def windows_steps(
+    environment: Mapping[str, str], *, has_systemd: bool, ports: Sequence[str]
+) -> str:
+    """Return the instructions for the owner of the PC. Other machines connect to `ports`."""
     name = environment.get("WSL_DISTRO_NAME")  # sudo removes it
     distribution = f"--distribution {name} " if name else ""
     paragraphs = [
@@ -46,11 +50,13 @@ def windows_steps(environment: Mapping[str, str], *, has_systemd: bool, is_publi
             "To run the node as a service, set `systemd=true` under `[boot]` in /etc/wsl.conf,\n"
             "run `wsl --shutdown` in Windows, and run `jobd install` again."
         )
-    if is_public:
-        paragraphs.append(
+    if ports:
+        paragraphs += [
             "Other machines can't reach WSL 2 by default. On Windows 11 22H2 or later, set\n"
             "`networkingMode=mirrored` under `[wsl2]` in %UserProfile%\\.wslconfig, run\n"
-            "`wsl --shutdown` and `Start-ScheduledTask JobD`, and allow both ports in the Hyper-V\n"
-            "firewall. Or run a VPN inside WSL 2."
-        )
+            "`wsl --shutdown` and `Start-ScheduledTask JobD`, and open the Hyper-V firewall:",
+            "  New-NetFirewallHyperVRule -DisplayName JobD -Direction Inbound -Action Allow"
+            f" -VMCreatorId '{_WSL_CREATOR}' -Protocol TCP -LocalPorts {','.join(ports)}",
+            "Or run a VPN inside WSL 2.",
+        ]
     return "\n\n".join(paragraphs)

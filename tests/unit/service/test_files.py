@@ -159,8 +159,9 @@ def test_systemd_accepts_a_unit_with_unusual_paths(tmp_path, is_system):
 def test_wsl_gets_the_steps_that_apply_to_it():
     assert is_under_wsl("5.15.167.4-microsoft-standard-WSL2")
     assert not is_under_wsl("6.12.48+deb13-amd64")
-    worker = windows_steps({"WSL_DISTRO_NAME": "Ubuntu"}, has_systemd=True, is_public=False)
-    first = windows_steps({}, has_systemd=False, is_public=True)
+    worker = windows_steps({"WSL_DISTRO_NAME": "Ubuntu"}, has_systemd=True, ports=[])
+    first = windows_steps({}, has_systemd=False, ports=["8443", "7946"])
+    assert "New-NetFirewallHyperVRule" in first and "-LocalPorts 8443,7946\n" in first
     assert "'--distribution Ubuntu --exec true'" in worker
     assert "`instanceIdleTimeout=-1` under `[general]`" in worker
     assert "standby-timeout-ac 0" in worker
