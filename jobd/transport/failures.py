@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import errno
+import sys
 import time
 from typing import Final
 
@@ -11,6 +13,10 @@ from jobd.discovery.places import host_and_port, host_of
 
 _START_A_NODE: Final = "Start a node with `jobd start`, or name one with JOBD_URL or JOBD_ADDRESS."
 _CHECK_NETWORK: Final = "Check your network connection, and that the node is still running."
+_ALLOW_LOCAL_NETWORK: Final = (
+    "If the node is in your local network, allow your terminal or editor in System Settings > "
+    "Privacy & Security > Local Network."
+)
 _NOT_YET_VALID, _EXPIRED = 9, 10  # OpenSSL's codes for the result of a verification
 
 
@@ -39,6 +45,9 @@ def not_connected(place: str, error: Exception, ca: str = "") -> ActorUnavailabl
         remedy = _remedy_for_certificate(code, is_pinned=bool(ca))
         return Untrusted(message, maybe_executed=False, remedy=remedy)
     failure = unreachable(place, why(error))
+    has_no_route = isinstance(error, OSError) and error.errno == errno.EHOSTUNREACH
+    if has_no_route and sys.platform == "darwin":  # macOS 15 reports a denied permission this way
+        failure.remedy += f" {_ALLOW_LOCAL_NETWORK}"
     if ca:
         failure.remedy += " If its address has changed, use `jobctl context move`."
     return failure
