@@ -21,8 +21,8 @@ class Extra(NamedTuple):
         """The ways to add the extra, as a clause that starts in lower case."""
         option = f"--extra {self.name}"
         return (
-            f"run `jobctl node upgrade NODE {option}`, or repeat the node's installation with "
-            f"`{option}` (with pip: `{self.command}`)"
+            f"run `jobctl node upgrade NODE {option}` if the node allows remote upgrades, or "
+            f"repeat its installation with `{option}` (with pip: `{self.command}`)"
         )
 
 
