@@ -49,7 +49,7 @@ class SpareSets:
         spare += unlisted if unlisted > _LISTINGS_BYTES else 0
         kept = used * needed // max(spare + needed, 1)
         named = [
-            DiskItem(kind=kind, name=job_id, size_bytes=kept * size_bytes // needed)
+            self._item_of_job(kind, job_id, kept * size_bytes // needed)
             for (kind, job_id), size_bytes in by_job.most_common(_NAMED_JOBS)
             if size_bytes >= _NAMED_BYTES
         ]
@@ -60,6 +60,11 @@ class SpareSets:
             *named,
         )
         return [item for item in found if item.size_bytes]
+
+    def _item_of_job(self, kind: str, job_id: str, size_bytes: int) -> DiskItem:
+        job = self._view.get(keys.job(job_id))
+        job_name = "" if job is None else job.record.name
+        return DiskItem(kind=kind, name=job_id, size_bytes=size_bytes, job_name=job_name)
 
     def _owner(self, digest: str) -> tuple[str, str] | None:
         """Return the kind of a set's item, and the first job that has left or got the set."""

@@ -37,9 +37,11 @@ def disk_conditions(disks: Disks, node: str) -> dict[str, str]:
 
 
 def _described(item: DiskItem) -> str:
-    what = (
-        "jobs and datasets that have files" if item.kind == "files" else f"{item.kind} {item.name}"
-    )
+    size = size_text(item.size_bytes)
     if item.result is not None:
-        what = f"the {item.kind} of {item.result.name}"
-    return f"{what} ({size_text(item.size_bytes)})"
+        return f"the {item.kind} of {item.result.name} ({size})"
+    if item.job_name:
+        return f"the {item.kind} of {item.job_name} (job {item.name}, {size})"
+    if item.kind == "files":
+        return f"jobs and datasets that have files ({size})"
+    return f"{item.kind} {item.name} ({size})"

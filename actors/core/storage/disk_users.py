@@ -34,6 +34,7 @@ class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     is_in_engine: bool = False
     result: Result | None = None
     other_kind: str = ""  # a prune also finds the item under this kind
+    job_name: str = ""  # of artifacts and inputs, whose `name` is the id of their job
 
 
 class UnmeasuredError(Exception):

@@ -8,6 +8,7 @@ import msgspec
 import pytest
 
 from actors import addresses, limits
+from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.job import Ending
 from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
@@ -392,6 +393,14 @@ def test_the_largest_artifacts_are_listed_by_their_jobs(node) -> None:
     assert set(sizes) == {("artifacts", model), ("files", "needed")}
     assert sizes["artifacts", model] > 1_000_000
     assert sum(sizes.values()) == memory.files.store.usage().used_bytes
+
+
+def test_the_alert_about_a_short_disk_names_the_job_of_artifacts(node) -> None:
+    job = node.call("GET", f"/jobs/{trained(node, size_bytes=1_100_000)}")
+    items = node.wait(SpareSets(node.node.state, node.node.files).items())
+    disks = Disks(DiskUsage(used=945, total=1000, min_free_bytes=50), deletable=tuple(items))
+    alert = disk_conditions(disks, "pc")["disk_short"]
+    assert f"the artifacts of {job['name']} (job {job['id']}, " in alert
 
 
 def test_using_a_job_without_artifacts_points_to_its_folder(node) -> None:
