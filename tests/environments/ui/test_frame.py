@@ -222,6 +222,12 @@ def test_the_search_leads_to_the_manual_whose_links_and_images_work(tab):
     expect(tab.main.get_by_role("heading", name="Wait for approval")).to_be_in_viewport()
 
 
+def test_an_editor_leads_to_the_examples(tab):
+    tab.log_in("/definitions/new")
+    tab.link("complete examples").click()
+    tab.sees("Archive a folder on one node every night.")
+
+
 def test_the_keyboard_skips_the_menu(tab):
     tab.log_in("/definitions")
     for key in ("Tab", "Enter", "Tab"):

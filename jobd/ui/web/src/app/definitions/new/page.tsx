@@ -1,6 +1,7 @@
 "use client";
 
 import { Definition } from "@/components/definition/editor";
+import { WithExamples } from "@/components/examples";
 import { JobForm } from "@/components/job/job-form";
 import { Page, Tabs } from "@/components/page";
 import { PIPELINE_CHECK } from "@/components/pipeline/check";
@@ -42,7 +43,7 @@ emit: order:made  # or start a run, with pipeline: NAME
 
 export default function NewDefinition() {
   return (
-    <Page title="New definition" summary="Choose an example to start from.">
+    <Page title="New definition" summary={<WithExamples summary="Choose a kind to start from." />}>
       <Tabs
         tabs={{
           "Saved job": <JobForm subject="a new saved job" initial={SAVED_JOB} />,

@@ -1,5 +1,6 @@
 "use client";
 
+import { WithExamples } from "@/components/examples";
 import { Loaded } from "@/components/feedback";
 import { JobForm } from "@/components/job/job-form";
 import { Subject } from "@/components/link";
@@ -23,7 +24,10 @@ export default function NewJob() {
   );
   if (!from)
     return (
-      <Page title="New job" summary="The node validates the spec as you type.">
+      <Page
+        title="New job"
+        summary={<WithExamples summary="The node validates the spec as you type." />}
+      >
         <JobForm subject="a new job" initial={EXAMPLE} />
       </Page>
     );
