@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final
 import msgspec
 from msgspec import Meta
 
+from actors.model.key_facts import Requires
 from actors.model.origin import Origin
 
 APP_SCHEMA: Final = 8
@@ -83,3 +84,4 @@ class AppCall(msgspec.Struct, frozen=True, array_like=True, gc=False):
     version: int = 0  # 0 until the spec has been filled in
     revision: int = 0  # of the app's record, which also changes with its token
     first_version: int = 0  # for which it was queued
+    expires_ms: Annotated[int, Requires(10)] = 0  # if the caller has chosen it

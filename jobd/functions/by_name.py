@@ -78,6 +78,7 @@ class DeployedFunction(Generic[R]):
         *,
         delay: timedelta | str | None = None,
         at: datetime | str | None = None,
+        expires: timedelta | str | None = None,
         idempotency_key: str | None = None,
         queue: str | None = None,
         priority: int | None = None,
@@ -94,8 +95,6 @@ class DeployedFunction(Generic[R]):
         """
         trigger, idempotency = dict(trigger or {}), dict(idempotency or {})
         delay, at = trigger.pop("delay", delay), trigger.pop("at", at)
-        if not isinstance(delay, timedelta | str | None):
-            raise InvalidInput(f'a delay needs a unit, as in delay="{delay}s", or a timedelta')
         if (key := idempotency.pop("key", None)) is not None:
             idempotency_key = key.replace("$${", "${")
         refused = [*others, *(f"trigger.{each}" for each in trigger)]
@@ -105,7 +104,8 @@ class DeployedFunction(Generic[R]):
                 f"{self._name} is called by name, so a call can't choose "
                 f"{min(refused, default='a template')}; set that in the function's decorator"
             )
-        given = {"delay": with_durations(delay), "at": at, "idempotency_key": idempotency_key}
+        given: dict[str, Any] = {"at": at, "idempotency_key": idempotency_key}
+        given |= {"delay": _duration("delay", delay), "expires": _duration("expires", expires)}
         given |= {"queue": queue, "priority": priority, "labels": labels and dict(labels)}
         changed = copy.copy(self)
         changed._options = self._options | {k: v for k, v in given.items() if v is not None}
@@ -251,6 +251,14 @@ class DeployedFunction(Generic[R]):
             f"{self._app}/{self._name}" if self._returns is UNCHANGED and not self._imported else ""
         )
         return call
+
+
+def _duration(option: str, value: object) -> str | None:
+    """Return an option's duration as a text. Raises InvalidInput."""
+    if not isinstance(value, timedelta | str | None):
+        raise InvalidInput(f'{option} needs a unit, as in {option}="{value}s", or a timedelta')
+    text: str | None = with_durations(value)
+    return text
 
 
 @overload

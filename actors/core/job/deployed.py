@@ -1,8 +1,8 @@
 """Fill in the spec of a call by name from the current version of its app.
 
 Rules:
-- A call chooses its arguments, start time, name, labels, priority, idempotency key and queue.
-  Everything else is the deployed function's, and the job acts as the deployer.
+- A call chooses its arguments, start time, expiry, name, labels, priority, idempotency key and
+  queue. Everything else is the deployed function's, and the job acts as the deployer.
 - A call is outdated once its app's record has changed. It can't be claimed then, and a claim checks
   that record, so no call starts on an outdated version. `redeploy.py` updates the call.
 - A durable function and a job with a checkpoint keep the version of their first attempt. So does a
@@ -186,6 +186,11 @@ def filled_in(spec: JobSpec, deployed: Deployed) -> JobSpec:
     given = spec.input if spec.has_input else {}
     if type(given) is not dict or any(name.startswith(_OWN_KEYS) for name in given):
         raise InvalidInput(f"the input of {call.function} must map its parameters to arguments")
+    if call.expires_ms and template.placement.pool:
+        raise InvalidInput(
+            f"{call.function} runs in a pool, where `expires` can't end a wait",
+            remedy="Set `schedule_timeout` in the function's decorator instead.",
+        )
     given = function.defaults | given | function.fixed
     if function.task and not (call.version or has_successor):
         template = replace(template, input_schema=None)
@@ -199,6 +204,7 @@ def filled_in(spec: JobSpec, deployed: Deployed) -> JobSpec:
         labels=template.labels | spec.labels,
         description=spec.description or template.description,
         trigger=spec.trigger,
+        expires_ms=call.expires_ms or template.expires_ms,
         priority=template.priority if call.priority is None else call.priority,
         idempotency_key=keyed.idempotency_key,
         idempotency_ttl_ms=keyed.idempotency_ttl_ms,
@@ -241,6 +247,7 @@ def as_named(spec: JobSpec) -> JobSpec:
         named,
         input=spec.input,
         has_input=spec.has_input,
+        expires_ms=call.expires_ms or named.expires_ms,
         priority=named.priority if call.priority is None else call.priority,
         app_call=AppCall(call.app, call.function),
     )

@@ -52,6 +52,8 @@ ROUTES: Final = Routes()
 class FunctionCall(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The arguments and options of a call. `delay` is a duration such as `10m`, and `at` a time.
 
+    `expires` is the duration for which the call may wait to start. It replaces the function's.
+
     A call with the `idempotency_key` of an earlier call of the function returns that call for a
     day. Each narrow token has its own keys.
 
@@ -63,6 +65,7 @@ class FunctionCall(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     kwargs: dict[str, Any] = {}
     delay: _Short | None = None
     at: _Short | None = None
+    expires: _Short | None = None
     idempotency_key: _Short | None = None
     queue: _Short | None = None
     priority: int | None = None
@@ -217,13 +220,16 @@ def _spec_of(call: _Calling, key: str | None, now_ms: int, deployed: Deployed) -
         "type": "python",
         "deployed": f"{app}/{name}",
         "priority": body.priority,
+        "expires": body.expires,
         "labels": body.labels,
         "trigger": times or None,
         "input": _arguments(name, deployed, body),
     }
+    parsed = parse_job(msgspec.json.encode(written), now_ms=now_ms)
+    assert parsed.app_call is not None, "the spec has the key `deployed`"
     spec = replace(
-        parse_job(msgspec.json.encode(written), now_ms=now_ms),
-        app_call=AppCall(app, name, body.queue or "", body.priority),
+        parsed,
+        app_call=replace(parsed.app_call, queue=body.queue or ""),
         files=(FileSource(set=body.files, target=ARGUMENT_FILES),) if body.files else (),
         idempotency_key=key,
     )

@@ -18,6 +18,7 @@ DEPLOYED: Final = Field(
 _OF_CALLER: Final = (
     *("name", "type", "deployed", "input", "trigger"),
     *("priority", "labels", "description", "idempotency"),
+    *("expires", "expires_secs", "expires_ms"),
 )
 
 
@@ -26,7 +27,9 @@ def take_deployed(written: Values, values: Values, problems: Problems) -> None:
     if not (called := values.pop("deployed", None)):
         return
     app, _, function = called.partition("/")
-    values["app_call"] = AppCall(app, function, priority=values.get("priority"))
+    values["app_call"] = AppCall(
+        app, function, priority=values.get("priority"), expires_ms=values.get("expires_ms") or 0
+    )
     for key, value in written.items():
         if key not in _OF_CALLER and value is not None:
             problems.add(
