@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar
 import msgspec
 
 from actors.errors import NotFound
-from jobd.api.views.app_status_views import AppStatus, RetriedCalls
+from jobd.api.views.app_status_views import AppStatus, CancelledCalls, RetriedCalls
 from jobd.api.views.app_views import AppPage, AppView
 from jobd.api.views.deploy_views import DeployView
 from jobd.client.endpoints import Ops
@@ -70,6 +70,14 @@ class Apps(Section[C]):
     def retry(self, name: str, *, function: str | None = None) -> Operation[RetriedCalls]:
         """Retry the failed calls of an app that haven't been retried. Raises NotFound."""
         return Ops.retry_app_calls(name, function=function).into(RetriedCalls)
+
+    @verb
+    def cancel(
+        self, name: str, *, function: str | None = None, reason: str = ""
+    ) -> Operation[CancelledCalls]:
+        """Cancel the calls of an app that are due, but have never started. Raises NotFound."""
+        request = Ops.cancel_app_calls(name, function=function, body={"reason": reason})
+        return request.into(CancelledCalls)
 
     @listing
     def list(self) -> Items[AppView]:

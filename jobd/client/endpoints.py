@@ -228,6 +228,7 @@ class Ops:
     call_and_wait = Endpoint("POST /apps/{name}/call/{function}", "keyed")
     call_with_file = Endpoint("POST /apps/{name}/call/{function}/{parameter}", "keyed", _BYTES)
     get_app_status = Endpoint("GET /apps/{name}/status", "read")
+    cancel_app_calls = Endpoint("POST /apps/{name}/cancel", "once", takes_s=120)
     retry_app_calls = Endpoint("POST /apps/{name}/retry", "once", takes_s=120)
     get_outcome = Endpoint("GET /jobs/{id}/outcome", "read")
 

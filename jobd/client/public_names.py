@@ -28,7 +28,7 @@ from jobd.api.views.access_views import (
     SessionView,
     TokenView,
 )
-from jobd.api.views.app_status_views import AppStatus, FunctionStatus, RetriedCalls
+from jobd.api.views.app_status_views import AppStatus, CancelledCalls, FunctionStatus, RetriedCalls
 from jobd.api.views.app_views import AppView
 from jobd.api.views.audit_views import AuditView, VerdictView
 from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastView, NodeResult
@@ -200,6 +200,7 @@ __all__ = [
     "BroadcastDetail",
     "BroadcastView",
     "CallView",
+    "CancelledCalls",
     "CauseLink",
     "CauseView",
     "ChangesView",

@@ -25,6 +25,11 @@ def cancel(view: View, job_id: str, text: str, now_ms: int, cause: EndCause = ""
     return request_stop(view, job_id, text and CANCELLED + text, now_ms, cause)
 
 
+def is_backlog(job: Job) -> bool:
+    """Return whether a job is due but has never started, so that cancelling it loses no work."""
+    return job.state in ("waiting", "pending") and not job.n
+
+
 def request_stop(
     view: View, job_id: str, reason: str, now_ms: int, cause: EndCause = ""
 ) -> Txn | None:

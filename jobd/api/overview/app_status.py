@@ -1,4 +1,4 @@
-"""Handlers that show the work of a deployed app, and retry its failed calls."""
+"""Handlers that show the work of a deployed app, and retry or cancel its calls."""
 
 from __future__ import annotations
 
@@ -8,10 +8,12 @@ from typing import Any, Final
 
 from actors.core.deploy.definitions import owned
 from actors.core.deploy.worker_starts import starts_of
+from actors.core.job.cancel import cancel, is_backlog
 from actors.core.job.deployed import code_of, find_app
-from actors.core.job.work import part_of
+from actors.core.job.work import Work, part_of
 from actors.core.server.status import find_server
-from actors.core.store.view import Entry
+from actors.core.store.txn import Txn
+from actors.core.store.view import Entry, View
 from actors.core.text.spelling import did_you_mean
 from actors.errors import InFlight, JobdError, NotFound
 from actors.model import keys
@@ -19,13 +21,14 @@ from actors.model.job import TERMINAL, Job
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.problem import problem_of
 from jobd.api.jobs.job_filter import SCAN_CHUNK
+from jobd.api.jobs.jobs import CancelBody
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.schedules.schedule_views import view_of
 from jobd.api.triggers.servers import server_view
 from jobd.api.view_builders.jobs import job_view
-from jobd.api.views.app_status_views import AppStatus, FunctionStatus, RetriedCalls
+from jobd.api.views.app_status_views import AppStatus, CancelledCalls, FunctionStatus, RetriedCalls
 from jobd.api.views.job_views import JobView
 
 _SHOWN_CALLS: Final = 100
@@ -40,8 +43,8 @@ class StatusQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tr
     function: str | None = None
 
 
-class RetryCallsQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """With `function`, only the calls of that function are retried."""
+class ChangeCallsQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """With `function`, only the calls of that function are affected."""
 
     function: str | None = None
 
@@ -146,7 +149,7 @@ async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
     returns=RetriedCalls,
     errors=("conflict",),
 )
-async def retry_app_calls(call: Call[RetryCallsQuery, None]) -> Reply:
+async def retry_app_calls(call: Call[ChangeCallsQuery, None]) -> Reply:
     """Retry all failed calls of an app that haven't been retried, on its current version."""
     await catch_up_of_request().by(call.gateway.barrier)  # another node may have retried some
     failed = [id_ async for _, id_, entry in _open_calls(call) if entry.record.state in _FAILED]
@@ -178,3 +181,36 @@ async def retry_app_calls(call: Call[RetryCallsQuery, None]) -> Reply:
     if errors and not retries:
         raise errors[0]
     return Reply(RetriedCalls(len(failed), retries, problem_of(errors[0]) if errors else None))
+
+
+@ROUTES.add(
+    "POST",
+    "/apps/{name}/cancel",
+    "run",
+    "Cancel the backlog of an app",
+    returns=CancelledCalls,
+)
+async def cancel_app_calls(call: Call[ChangeCallsQuery, CancelBody]) -> Reply:
+    """Cancel the calls of an app that are due, but have never started."""
+    await catch_up_of_request().by(call.gateway.barrier)  # another node may have accepted some
+    jobs = {job_id: entry.record async for _, job_id, entry in _open_calls(call)}
+    unfinished = [job_id for job_id, job in jobs.items() if job.state not in TERMINAL]
+    _functions(call, has_calls=bool(unfinished))
+    backlog = [job_id for job_id in unfinished if is_backlog(jobs[job_id])]
+
+    def unless_started(view: View, work: Work, now_ms: int) -> Txn | None:
+        if not is_backlog(work.job):
+            return None
+        return cancel(view, work.job_id, call.body.reason, now_ms)
+
+    async def try_cancel(job_id: str) -> bool:
+        try:
+            await call.gateway.jobs.steer(job_id, unless_started, None)
+            return call.gateway.jobs.find(job_id).record.state == "cancelled"
+        except NotFound:  # it has finished and been deleted in the meantime
+            return False
+
+    outcomes: list[bool] = []
+    for start in range(0, len(backlog), SCAN_CHUNK):
+        outcomes += await asyncio.gather(*map(try_cancel, backlog[start : start + SCAN_CHUNK]))
+    return Reply(CancelledCalls(len(unfinished), outcomes.count(True)))

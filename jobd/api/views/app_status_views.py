@@ -47,3 +47,10 @@ class RetriedCalls(msgspec.Struct, frozen=True):
     failed: int
     retries: list[str]
     problem: ProblemDetails | None = None
+
+
+class CancelledCalls(msgspec.Struct, frozen=True):
+    """The number of calls that were `unfinished`, and how many of them have been `cancelled`."""
+
+    unfinished: int
+    cancelled: int

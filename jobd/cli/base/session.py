@@ -19,6 +19,7 @@ import click
 from click.core import ParameterSource
 
 from actors import limits
+from actors.core.python.app_name import APP
 from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, is_short_id
 from jobd.cli.base.client import Client
@@ -380,14 +381,16 @@ def only_of(
     which = {None: "", False: " that have not finished", True: " that have finished"}[ended]
     remedy = "Use an id instead of the name."
     if noun == "job" and ended is False:
-        remedy += _how_to_list_backlog(found)
+        remedy += _backlog_advice(found)
     raise Failure(
         f"{count} {noun}s{which} {what}; nothing was changed", remedy=remedy, exit_code=USAGE
     )
 
 
-def _how_to_list_backlog(jobs: list[dict[str, Any]]) -> str:
-    """Return a sentence if there are more unfinished jobs of one name than you would type."""
+def _backlog_advice(jobs: list[dict[str, Any]]) -> str:
+    """Return a sentence for an app's calls, or for more jobs of one name than you would type."""
+    if app := jobs[0].get("labels", {}).get(APP):
+        return f" `jobctl app cancel {app}/FUNCTION` cancels the backlog of a deployed function."
     names = {job["name"] for job in jobs}
     if len(jobs) < LISTED or len(names) > 1:
         return ""

@@ -1,4 +1,4 @@
-"""Show a deployed app with its calls, print their logs, and retry those that have failed."""
+"""Show a deployed app with its calls, print their logs, and retry or cancel them."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from jobd.cli.base.drawing.details import prose, summary
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.drawing.words import short
-from jobd.cli.base.failure import NOT_FOUND, Failure
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.health_columns import health_text
 from jobd.cli.base.output import (
     Column,
@@ -27,7 +27,7 @@ from jobd.cli.base.output import (
     print_one,
     time_until,
 )
-from jobd.cli.base.session import Session
+from jobd.cli.base.session import Session, Target
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.job_details import logs_among
 from jobd.cli.jobs.starting import stay_with_job
@@ -239,3 +239,25 @@ def retry(session: Session, name: str, *, wait: bool, follow: bool) -> None:
         outlive_output()
         codes = [stay_with_job(session.client, each, follow=follow) for each in done["retries"]]
         raise SystemExit(next(filter(None, codes), 0))
+
+
+def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
+    """Cancel the calls that are due, but have never started.
+
+    Write APP/FUNCTION for a single function. Calls that have started continue, and so do calls
+    whose delay hasn't passed.
+    """
+    for target in targets:
+        app, slash, function = target.name.partition("/")
+        if slash and not function:  # as after an unset variable
+            remedy = "Add a function's name, or remove the slash to cancel the whole backlog."
+            raise Failure(f"{target.name} names no function", remedy=remedy, exit_code=USAGE)
+        request = Ops.cancel_app_calls(app, function=function or None, body={"reason": reason})
+        done = session.client.call(request)
+        cancelled, unfinished = done["cancelled"], done["unfinished"]
+        note(f"{target.name}: cancelled {cancelled} of {unfinished} unfinished calls")
+        if cancelled < unfinished:
+            note(
+                "  The others have started or aren't due yet. To cancel them, get their ids from "
+                f"`jobctl job list --label {APP}={app}`."
+            )

@@ -43,6 +43,7 @@ KINDS: Final = {
         "get": "jobd.cli.jobs.app_view:show",
         "logs": "jobd.cli.jobs.app_view:logs",
         "retry": "jobd.cli.jobs.app_view:retry",
+        "cancel": "jobd.cli.jobs.app_view:cancel",
     },
     "alert": {"get": "jobd.cli.triggers.alert:show"},
     "node": {"get": "jobd.cli.cluster.node:show", "logs": "jobd.cli.cluster.node:logs"},

@@ -152,7 +152,7 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
     ),
     "cancel": (
         (
-            WORK,
+            (*WORK, "app"),
             click.option("--reason", default="", help="A reason to record with the cancellation."),
         ),
     ),

@@ -33,3 +33,14 @@ def test_failed_calls_lead_to_their_logs_and_are_retried_together(node, tab):
     for job_id in failed:
         retry = node.job(job_id)["retried_by"]
         assert node.call("GET", f"/jobs/{retry}/outcome?wait=60s")["result"] == "sent"
+
+
+def test_a_backlog_is_cancelled_together(node, tab):
+    deploy(node, "pass")
+    waiting = node.call("POST", "/apps/shop/functions/embed", {})["id"]
+    tab.log_in("/apps")
+    tab.link("shop").click()
+    tab.press("Cancel backlog")
+    tab.confirm()
+    expect(tab.dialog).to_contain_text("Cancelled")
+    assert node.job(waiting)["state"] == "cancelled"

@@ -153,6 +153,7 @@ SCOPE_OF: Final = {
         "call_with_file",
         "cancel_backfill",
         "retry_app_calls",
+        "cancel_app_calls",
         "cancel_broadcast",
         "cancel_job",
         *("hold_job", "release_job", "start_job_next", "update_job"),

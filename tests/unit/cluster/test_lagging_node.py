@@ -1084,6 +1084,13 @@ async def call_with_file(a: Node, b: Node) -> None:
 
 
 @case
+async def cancel_app_calls(a: Node, b: Node) -> None:
+    await deployed(a)
+    await a.ask("call_function", {}, name="shop", function="f")
+    assert (await b.ask("cancel_app_calls", {}, name="shop")).value.cancelled == 1
+
+
+@case
 async def retry_app_calls(a: Node, b: Node) -> None:
     await deployed(a)
     a.run((await a.ask("call_function", {}, name="shop", function="f")).value.id, code=1)

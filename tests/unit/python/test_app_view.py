@@ -5,10 +5,16 @@ from __future__ import annotations
 import json
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from datetime import timedelta
 
+import msgspec
 import pytest
 
-from actors.model.codec import SCHEMA
+import jobd
+from actors.model.app import AppCall
+from actors.model.codec import SCHEMA, encode
+from actors.model.spec import JobSpec
+from jobd.client import Client
 from tests.integration.node_process import until
 from tests.support.jobctl import InProcess
 from tests.unit.http.members import set_level
@@ -139,3 +145,68 @@ def test_each_failed_call_is_retried_once(node, jobctl):
 
 def test_a_rollback_finds_no_app_with_an_impossible_name(node):
     assert node.api("POST", "/apps/shop./rollback", {"version": 1}).status == 404
+
+
+def states(node, *job_ids):
+    return [node.call("GET", f"/jobs/{job_id}")["state"] for job_id in job_ids]
+
+
+def test_cancel_drops_only_the_backlog(node, jobctl):
+    node.do(node.node.start, running := call(node, "send"))
+    delayed = node.call("POST", "/apps/shop/functions/send", {"delay": "1h"})["id"]
+    others = [call(node, "send", 1), call(node, "embed"), call(node, "send", app="other")]
+    backlog = [call(node, "send") for _ in range(3)]
+    said = jobctl("app", "cancel", "shop/send", "--reason", "too late", code=0).err
+    assert "cancelled 3 of 5 unfinished calls" in said
+    assert states(node, *backlog) == ["cancelled"] * 3
+    assert "too late" in node.call("GET", f"/jobs/{backlog[0]}")["detail"]
+    assert states(node, delayed, *others) == ["scheduled", "failed", "pending", "pending"]
+    assert not node.call("GET", f"/jobs/{running}")["cancel_requested"]
+    assert "cancelled 1 of 3" in jobctl("cancel", "app/shop", code=0).err
+    assert "did you mean" in jobctl("app", "cancel", "shop/sent", code=66).err
+    jobctl("app", "cancel", "shoe", code=66)
+
+
+def test_cancel_takes_no_empty_function_for_the_whole_app(node, jobctl):
+    waiting = call(node, "send")
+    jobctl("app", "cancel", "shop/", code=64)
+    assert states(node, waiting) == ["pending"]
+
+
+def test_the_name_of_several_calls_leads_to_their_backlog(node, jobctl):
+    for _ in range(2):
+        call(node, "send")
+    assert "`jobctl app cancel shop/FUNCTION`" in jobctl("cancel", "f", code=64).err
+
+
+def put_version(node, **keys):
+    node.call("PUT", "/apps/shop", {"bases": [_BASE | keys], "functions": {"send": {}}})
+
+
+def test_a_call_keeps_its_own_expiry_through_a_deploy(node):
+    with Client(node.url, token=node.token) as client:
+        send = jobd.get_function("shop", "send").options(client=client)
+        usual, hurried = send.submit().id, send.options(expires=timedelta(minutes=1)).submit().id
+    spec = {"name": "f", "type": "python", "deployed": "shop/send", "expires": "1m"}
+    written = node.call("POST", "/jobs", spec)["id"]
+    put_version(node, expires="1h")
+    node.pass_time(1)
+    assert "expires: 1m" in node.call("GET", f"/jobs/{hurried}/source")["source"]
+    assert "expires" not in node.call("GET", f"/jobs/{usual}/source")["source"]
+    node.pass_time(61)
+    assert states(node, usual, hurried, written) == ["pending", "expired", "expired"]
+    node.pass_time(3600)
+    assert states(node, usual) == ["expired"]
+
+
+def test_an_expiry_that_would_have_no_effect_is_refused(node):
+    path = "/apps/shop/functions/send"
+    assert "duration" in str(node.api("POST", path, {"expires": "soon"}).json)
+    put_version(node, placement={"pool": "big"})
+    assert "schedule_timeout" in node.api("POST", path, {"expires": "1m"}).json["remedy"]
+
+
+def test_only_a_call_with_its_own_expiry_needs_the_newest_nodes():
+    released = msgspec.convert(["shop", "send", "", None, 1, 1, 1], AppCall)
+    calls = (released, AppCall("shop", "send", expires_ms=1))
+    assert [encode(JobSpec(name="f", type="python", app_call=call))[0] for call in calls] == [8, 10]

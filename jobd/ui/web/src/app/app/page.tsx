@@ -25,6 +25,7 @@ import { rowsOf, useApi } from "@/lib/queries";
 import type {
   AppStatus,
   AppView,
+  CancelledCalls,
   FunctionStatus,
   JobView,
   RetriedCalls,
@@ -54,6 +55,23 @@ function Retry({ name, only, failed }: { name: string; only?: string; failed: nu
   );
 }
 
+function CancelBacklog({ name, only }: { name: string; only: string }) {
+  return (
+    <Action<CancelledCalls>
+      label="Cancel backlog"
+      title={`Cancel the backlog of ${only}`}
+      note="Calls that have started or aren't due yet continue."
+      scopes={["run"]}
+      command={() => ({
+        method: "POST",
+        path: url("/apps/{name}/cancel", { name, function: only }),
+        jobctl: ["app", "cancel", `${name}/${only}`],
+      })}
+      report={({ cancelled }) => <p>Cancelled {count(cancelled, "call")}.</p>}
+    />
+  );
+}
+
 function Functions({ name, status }: { name: string; status: AppStatus }) {
   return (
     <Table<FunctionStatus>
@@ -76,7 +94,13 @@ function Functions({ name, status }: { name: string; status: AppStatus }) {
         countColumn("Running", (row) => row.running ?? 0),
         countColumn("Failed", (row) => row.failed ?? 0),
         actionColumn(
-          (row) => !!row.failed && <Retry name={name} only={row.name} failed={row.failed} />,
+          (row) => (
+            <div className="stack">
+              {!!row.waiting && <CancelBacklog name={name} only={row.name} />}
+              {!!row.failed && <Retry name={name} only={row.name} failed={row.failed} />}
+            </div>
+          ),
+          140,
         ),
       ]}
     />
