@@ -12,8 +12,9 @@ import click
 from actors import limits
 from jobd.cli.base.csv_text import exact_csv, spreadsheet_csv
 from jobd.cli.base.drawing.details import facts, sections
-from jobd.cli.base.drawing.display import is_screen, screen_width
+from jobd.cli.base.drawing.display import is_screen, legible, screen_width
 from jobd.cli.base.drawing.fitting import width_of
+from jobd.cli.base.drawing.lists import grid
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note, print_lines, table_lines, write_bytes
 from jobd.cli.base.session import Session, pass_session
@@ -146,6 +147,10 @@ def _table(columns: list[str], types: list[str], rows: list[list[Any]]) -> list[
             width = max([len(columns[i]), *(len(row[i]) for row in cells)])
             for row in cells:
                 row[i] = row[i].rjust(width)
+    if is_screen():
+        texts = [[legible(text) or "-" for text in row] for row in cells]
+        titles = [legible(name.upper()) for name in columns]
+        return grid(list(zip(titles, *texts, strict=True)))
     shown = [(name.upper(), lambda row, i=i: row[i]) for i, name in enumerate(columns)]
     return table_lines(shown, cells)  # type: ignore[arg-type]
 

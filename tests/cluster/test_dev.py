@@ -17,6 +17,9 @@ import pytest
 from tests.bench.processes import tree
 from tests.docs.session import environment
 from tests.integration.node_process import until
+from tests.integration.screens.commands import DEV_STATUS
+from tests.integration.screens.pseudo_terminal import on_terminal
+from tests.integration.screens.rules import check_screen, rows_of
 from tests.support.jobctl import Jobctl
 
 _UNUSABLE_PROXY = {"http_proxy": "unusable://127.0.0.1", "no_proxy": ""}  # must be ignored
@@ -28,6 +31,7 @@ class Dev:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
+        self.data = directory / "jobd-dev"
         self.jobctl = Jobctl(environment(directory), directory)
         self._process = subprocess.Popen(
             [sys.executable, "-m", "jobd", "dev", "--http", "127.0.0.1:0"],
@@ -93,6 +97,8 @@ def test_a_cluster_from_one_command_goes_on_without_a_node_and_leaves_nothing(de
     assert "/#login=" in dev.said
     token = re.search(r"^The token (jobd_\S+)$", dev.said, re.MULTILINE)
     assert token
+    for columns in (80, 120):
+        check_screen(rows_of(on_terminal(dev, DEV_STATUS, columns).text), columns)
 
     demo = {
         job["name"]: job

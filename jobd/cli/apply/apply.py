@@ -28,7 +28,7 @@ from jobd.cli.apply.plain_job import apply_job, mark_id
 from jobd.cli.apply.spec_tree import read_tree, recursive_option
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.display import coloured
+from jobd.cli.base.drawing.display import coloured, is_screen
 from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure, of_error, remedy_of
 from jobd.cli.base.output import (
@@ -40,7 +40,9 @@ from jobd.cli.base.output import (
     output_option,
     print_items,
     print_lines,
+    print_prose,
 )
+from jobd.cli.base.remarks import remark
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.status_line import StatusLine
 from jobd.cli.local_paths import SpecFilesCommand
@@ -236,8 +238,8 @@ def diff(session: Session, files: tuple[str, ...], recursive: bool, set_name: st
 def plan(session: Session, files: tuple[str, ...], recursive: bool, form: str) -> None:
     """Preview how jobs and pipelines would run.
 
-    Nothing is submitted. For each spec, you see its initial state, what it would wait for, which
-    requirements each node fails to meet, and the normalized spec.
+    Nothing is submitted. For each spec, you see its initial state, what it would wait for, and
+    which requirements each node fails to meet. A pipe or `-o yaml` also gets the normalized spec.
     """
     session.is_dry_run = True
     tree = read_tree(files, recursive=recursive)
@@ -250,7 +252,11 @@ def plan(session: Session, files: tuple[str, ...], recursive: bool, form: str) -
     plans = each_of(tree.documents, plan_one)
     if form == "table":
         for item, noun in plans:
-            print_lines(_plan_lines(item, noun))
+            print_prose(form, _plan_lines(item, noun))
+            if not is_screen():  # YAML can't be wrapped, and would bury the verdicts
+                print_lines(f"    {line}" for line in _yaml(item["spec"]))
+        if is_screen():
+            remark("To see the normalized specs, add -o yaml.")
         return
     named = [{"name": item["spec"]["name"], **item} for item, _ in plans]
     print_items(form, {"items": named}, kind="job", columns=_PLANNED, key="name")
@@ -386,7 +392,6 @@ def _plan_lines(item: dict[str, Any], noun: str) -> Iterator[str]:
     for node in item["nodes"]:
         lacks = "; ".join(reason["message"] for reason in node["reasons"])
         yield f"  node {node['name']}: {lacks or 'fits'}"
-    yield from (f"    {line}" for line in _yaml(spec))
 
 
 def _yaml(value: Any) -> list[str]:

@@ -158,7 +158,7 @@ def table_lines(columns: Sequence[Column], items: Sequence[dict[str, Any]]) -> l
 
 
 def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
-    """Return rows of cells as lines, with each column as wide as its widest cell."""
+    """Align rows for a pipe or `-o wide`. Their released layout counts characters, without Rich."""
     widths = [max(len(unmarked(cell)) for cell in column) for column in zip(*rows, strict=True)]
     return [
         "  ".join(

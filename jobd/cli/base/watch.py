@@ -22,6 +22,7 @@ import click
 from actors.errors import Forbidden, JobdError
 from jobd.api.base.exchange import last_event_id
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.display import screen_width
 from jobd.cli.base.drawing.fitting import shortened
 from jobd.cli.base.output import missing_history, note, print_lines
 from jobd.cli.base.shown import draw, shown
@@ -64,13 +65,13 @@ class Screen:
     def draw(self, lines: list[str]) -> None:
         """Draw lines; what the terminal has no room for is counted instead."""
         self._shown = lines
-        size = shutil.get_terminal_size()
-        if len(lines) > size.lines:
-            below = len(lines) - size.lines + 1
-            lines = [*lines[: size.lines - 1], f"… {below} more"]
+        width, height = size = screen_width(), shutil.get_terminal_size().lines
+        if len(lines) > height:
+            below = len(lines) - height + 1
+            lines = [*lines[: height - 1], f"… {below} more"]
         clear = "\x1b[2J" if size != self._size else ""
         self._size = size
-        text = "\x1b[K\r\n".join(shown(shortened(line, size.columns)) for line in lines)
+        text = "\x1b[K\r\n".join(shown(shortened(line, width)) for line in lines)
         draw(sys.stdout, f"{clear}\x1b[H{text}\x1b[K\x1b[J")
 
 

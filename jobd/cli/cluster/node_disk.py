@@ -10,6 +10,8 @@ import click
 from actors.core.text.sizes import size_text
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.details import prose
+from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.output import (
     Column,
@@ -103,6 +105,8 @@ def prune(session: Session, /, reference: str, form: str, **asked: Any) -> None:
         f"{verb} {item['kind']} {item['name']} ({size_text(item['size_bytes'])})"
         for item in report["items"]
     ]
+    if is_screen(form):
+        lines = prose(lines)
     _print(form, reference, report, lines or [f"{verb} nothing"])
     for each in report["disks"]:
         fact = f"the {each['name']} disk has {size_text(each['free_bytes'])} free"

@@ -7,6 +7,9 @@ from typing import Any, Final
 import click
 
 from actors import limits
+from jobd.cli.base.drawing.details import facts
+from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.values import as_facts
 from jobd.cli.base.output import note, output_option, print_lines, print_one
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
@@ -66,7 +69,8 @@ def _lines(body: dict[str, Any]) -> list[str]:
     from actors.core.spec.quantity import duration_text
     from actors.core.text.sizes import size_text
 
-    return [
-        *(f"{name:<10} {duration_text(body[f'{name}_ms'])}" for name in _DEFAULTS_S),
-        f"budget     {size_text(body['budget_bytes'])}, {size_text(body['used_bytes'])} in use",
-    ]
+    rows = {name: duration_text(body[f"{name}_ms"]) for name in _DEFAULTS_S}
+    rows["budget"] = f"{size_text(body['budget_bytes'])}, {size_text(body['used_bytes'])} in use"
+    if is_screen():
+        return facts(as_facts(rows))
+    return [f"{name:<10} {text}" for name, text in rows.items()]

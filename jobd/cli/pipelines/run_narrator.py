@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.display import legible
+from jobd.cli.base.drawing.fitting import padded, width_of
 from jobd.cli.base.drawing.words import dim, joined, mark, short, took, words
 from jobd.cli.base.ending import jobctl_line
 from jobd.cli.base.output import note
@@ -32,9 +33,9 @@ class RunNarrator:
         if not self._has_shown_start:
             self._has_shown_start = True
             remark(joined(f"Running {run['pipeline']} ({short(run['id'])})", self._purpose))
-        width = max((len(step["name"]) for step in run["graph"]), default=0)
+        width = max((width_of(step["name"]) for step in run["graph"]), default=0)
         for step in changed:
-            name = step["name"].ljust(width)
+            name = padded(step["name"], width)
             if step["state"] == "waiting" and not step.get("waits_for"):
                 run_id = hinted_id(self._client, run["id"])
                 approve = jobctl_line("runs", "approve", run_id, step["name"])

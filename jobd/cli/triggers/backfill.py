@@ -7,6 +7,7 @@ from typing import Any
 
 from actors.errors import Forbidden
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.details import facts, sections, summary
 from jobd.cli.base.drawing.words import count
 from jobd.cli.base.failure import FAILED
 from jobd.cli.base.given_input import input_key
@@ -50,7 +51,17 @@ def start_backfill(client: Client, name: str, request: Operation[Any]) -> dict[s
 def show(session: Session, backfill_id: str, *, form: str) -> None:
     """Show the work that a backfill has left."""
     work = session.client.call(Ops.get_backfill(backfill_id))
-    print_one(form, work, name=f"backfill/{backfill_id}")
+    print_one(form, work, name=f"backfill/{backfill_id}", screen=_screen)
+
+
+def _screen(work: dict[str, Any]) -> list[str]:
+    rows = {
+        "Unfinished": count(work["unfinished"], "run"),
+        "Not started": count(work["remaining"], "run"),
+        "Id": work["id"],
+    }
+    state = "running" if work["unfinished"] or work["remaining"] else "finished"
+    return sections(summary(state, work["schedule"], "has a backfill"), facts(rows))
 
 
 def cancel(session: Session, targets: list[Target]) -> None:

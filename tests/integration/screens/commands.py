@@ -90,9 +90,35 @@ SCREENS = (
     "actor list",
     "actor get /scheduler",
 )
-# Commands with these names have `-o` too, but change something, never end, or print a document.
-OTHERS = {
-    *("add", "apply", "backfill", "batch", "ca", "cordon", "create", "drain", "fire"),
-    *("pause", "plan", "prune", "rerun", "reset", "restart", "resume", "retry", "run", "skip"),
-    *("start", "tail", "trigger", "uncordon", "upgrade", "wait"),
+# Unlike the lines above, these need the project's folder, have no `-o`, or make a harmless change.
+REPORTS = (
+    "plan -f work.yaml",
+    "apply -f work.yaml",
+    "explain job",
+    "explain pipeline.jobs",
+    "node prune gaming-pc --dry-run",
+    "stream reset orders.created billing-service --to earliest",
+    "job keep scrape",
+    "help",
+    "version",
+)
+# These never end. The test stops each command once it has shown this text.
+LIVE = {"top": "q leaves", "event tail --after 0-0": "order:refunded"}
+# tests/cluster/test_dev.py has the cluster for this screen.
+DEV_STATUS = "dev status"
+# These print data or a document, which must reach the reader unchanged.
+VERBATIM = {
+    *("api", "backup key", "cluster ca", "completion", "context export", "diff", "gpu test"),
+    *("import", "job output", "kv get", "mcp", "module get", "module types", "stream consume"),
+    "stream tail",
+}
+# Commands with these names act on something, and print only messages, ids or a job's own output.
+ACTIONS = {
+    *("add", "adopt", "approve", "backfill", "batch", "build", "cancel", "commit", "cordon"),
+    *("create", "cut", "delete", "delete-group", "demote", "deploy", "download", "drain", "emit"),
+    *("exec", "export", "fire", "forward", "freeze", "heal", "hold", "import", "kill", "login"),
+    *("logs", "migrate", "move", "next", "pause", "produce", "push", "put", "redeliver", "redrive"),
+    *("release", "remove", "replace", "rerun", "restart", "restore", "resume", "retry", "revoke"),
+    *("rollback", "run", "skip", "start", "test", "thaw", "trigger", "ui", "uncordon", "update"),
+    *("upgrade", "use", "validate", "verify", "wait"),
 }

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import os
-import re
 import signal
 from pathlib import Path
 
 import click
 import pytest
-from rich.cells import cell_len
 
 from jobd.cli.__main__ import cli
 from jobd.cli.base import screen_reads
@@ -17,16 +15,18 @@ from jobd.cli.base.session import Session
 from jobd.discovery.choice import Given
 from tests.integration.node_process import running, until
 from tests.integration.screens.busy_node import MARKUP, busy_node
-from tests.integration.screens.commands import MOST_USED, OTHERS, SCREENS
-from tests.integration.screens.pseudo_terminal import on_terminal
-from tests.integration.screens.steady import steady_screens
-
-# The reader may paste a command or a single long word, so neither is ever wrapped.
-PASTED = re.compile(r"(Command|Runs)  +\S.*| *`[^`]+`\S?|[\w ]{1,16}  \S+")
-# JSON, a time in the API's form, Python's values, and fields that mean nothing to a user.
-INTERNAL = re.compile(
-    r"""[{\[]["']|\d-\d\dT\d\d:|\b(None|True|False)\b|(?i:^(revision|sentence|zone.data)  )"""
+from tests.integration.screens.commands import (
+    ACTIONS,
+    DEV_STATUS,
+    LIVE,
+    MOST_USED,
+    REPORTS,
+    SCREENS,
+    VERBATIM,
 )
+from tests.integration.screens.pseudo_terminal import live_on_terminal, on_terminal
+from tests.integration.screens.rules import check_screen, check_width, rows_of
+from tests.integration.screens.steady import steady_screens
 
 
 @pytest.fixture(scope="module")
@@ -42,38 +42,41 @@ def _patient_with_logs(monkeypatch):
 
 def lines_of(node, line, columns=80, **options):
     code = None if "doctor" in line else 0  # its findings depend on the machine
-    text = on_terminal(node, line, columns, code=code, **options).text
-    return re.sub(r"\x1b\[\d+m", "", text).splitlines()
+    return rows_of(on_terminal(node, line, columns, code=code, **options).text)
 
 
 @pytest.mark.parametrize("columns", [80, 120])
-@pytest.mark.parametrize("line", SCREENS)
-def test_a_screen_fits_and_shows_no_internals(node, line, columns):
-    rows = lines_of(node, line, columns)
-    assert rows
-    assert all(row.isprintable() for row in rows)
-    rows = [row for row in rows if not PASTED.fullmatch(row)]
-    assert [row for row in rows if cell_len(row) > columns] == []
-    if not line.startswith("sql"):  # a query's values are shown as they are
-        assert [row for row in rows if INTERNAL.search(row)] == []
+@pytest.mark.parametrize("line", [*SCREENS, *REPORTS])
+def test_a_screen_fits_and_shows_no_internals(node, line, columns, monkeypatch):
+    monkeypatch.chdir(node.data.parent / "project")
+    # A query's values, and the examples of a spec's keys, are shown as they are.
+    check = check_width if line.startswith(("sql", "explain")) else check_screen
+    check(lines_of(node, line, columns), columns)
+
+
+@pytest.mark.parametrize("columns", [80, 120])
+@pytest.mark.parametrize("line", LIVE)
+def test_a_live_screen_fits_and_shows_no_internals(node, line, columns):
+    check_screen(rows_of(live_on_terminal(node, line, columns, LIVE[line])), columns)
+
+
+def test_a_query_aligns_wide_characters(node):
+    query = """sql "select '訓練訓練' as name, 7 as number" """
+    assert lines_of(node, query) == ["NAME      NUMBER", "訓練訓練       7"]
 
 
 def commands_below(command, path=()):
-    yield path, command
+    if not command.hidden and getattr(command, "invoke_without_command", True):
+        yield path
     for name, child in getattr(command, "commands", {}).items():
         yield from commands_below(child, (*path, name))
 
 
 def test_every_command_that_lists_or_shows_is_tried():
-    """The exception needs a development cluster."""
-    tried = [tuple(line.split()) for line in SCREENS]
-    missing = [
-        " ".join(path)
-        for path, command in commands_below(cli)
-        if any(parameter.name == "form" for parameter in command.params)
-        if not command.hidden and not any(words[: len(path)] == path for words in tried)
-    ]
-    assert [name for name in missing if name.split()[-1] not in OTHERS] == ["dev status"]
+    known = [tuple(line.split()) for line in (*SCREENS, *REPORTS, *LIVE, DEV_STATUS, *VERBATIM)]
+    for path in commands_below(cli):
+        is_known = any(words[: len(path)] == path for words in known)
+        assert is_known or path[-1] in ACTIONS, f"add {path} to commands.py"
 
 
 def test_the_most_used_screens_match_their_golden_text(node):
@@ -88,9 +91,10 @@ def test_the_most_used_screens_match_their_golden_text(node):
 @pytest.mark.parametrize("terminal", [{"LC_ALL": "C"}, {"encoding": "ascii"}])
 def test_a_terminal_without_unicode_gets_ascii(node, terminal):
     for line in (*MOST_USED, "why run etl"):
-        for row in lines_of(node, line, **terminal):
+        rows = lines_of(node, line, **terminal)
+        check_width(rows, 80)
+        for row in rows:
             assert row.isascii() and "\\u" not in row and "?" not in row
-            assert len(row) <= 80 or PASTED.fullmatch(row)
 
 
 def test_no_color_removes_every_escape_sequence(node):
@@ -169,9 +173,7 @@ def test_a_blank_node_says_so_and_its_next_steps_work(tmp_path):
         # A narrow token may neither make all reads of a screen, nor search for a short id.
         for line in (f"get {run_id}/ship", f"runs get {run_id}"):
             assert lines_of(blank, line, JOBD_TOKEN=token)[-1].endswith(f"jobctl retry {run_id}")
-        assert not any(
-            map(INTERNAL.search, lines_of(blank, "pipeline get deploy", JOBD_TOKEN=token))
-        )
+        check_screen(lines_of(blank, "pipeline get deploy", JOBD_TOKEN=token), 80)
         take_next_step("status")
         take_next_step("get deploy/ship")
         assert len(blank.call("GET", "/runs")["items"]) == 2

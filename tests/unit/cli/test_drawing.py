@@ -9,6 +9,7 @@ from operator import itemgetter
 import pytest
 from rich.cells import cell_len
 
+from actors.model.ids import ID_RE
 from jobd.cli.base.drawing.details import Whole, facts, next_step
 from jobd.cli.base.drawing.fitting import shortened, wrapped
 from jobd.cli.base.drawing.lists import Layout, list_lines
@@ -71,6 +72,18 @@ def test_text_to_paste_is_never_broken(pasted):
     assert shortened(f"now try {pasted} again", 20) == "now try …"
 
 
+@pytest.mark.parametrize("word", ["x" * 90, "訓練" * 30, '{"id":"01mbbeqfswjxnhjt053b30ejxe"}' * 3])
+def test_a_long_word_is_folded_around_its_ids(word):
+    lines = wrapped(word, 30)
+    assert "".join(lines) == word and max(map(cell_len, lines)) <= 30
+    assert ID_RE.findall("\n".join(lines)) == ID_RE.findall(word)
+
+
+@pytest.mark.parametrize("copied", ["~/projects/shop/reports/monthly.yaml", "sha256:" + "0f" * 32])
+def test_a_long_value_to_copy_moves_below_its_label(copied):
+    assert facts({"Source": copied, "Node": "pc"}) == ["Source", f"  {copied}", "Node    pc"]
+
+
 def test_shortened_text_keeps_and_ends_its_colour():
     assert shown(shortened(marked("overlong", "red"), 5)) == "\x1b[31mover\x1b[0m…"
 
@@ -78,7 +91,8 @@ def test_shortened_text_keeps_and_ends_its_colour():
 def test_facts_omit_empty_values_and_wrap_all_but_commands():
     text = "one two three four five six seven eight"
     assert facts({"Command": Whole(text), "A long label": "", "Note": [text, "", "nine"]}) == [
-        f"Command  {text}",
+        "Command",
+        f"  {text}",
         "Note     one two three four five six",
         "         seven eight",
         "         nine",

@@ -62,13 +62,23 @@ def excerpt(lines: Iterable[str]) -> list[str]:
 
 def facts(values: Facts) -> list[str]:
     """Return the values that aren't empty beside their labels. A list has a line for each item."""
-    rows = []
+    rows = {}
     for label, value in values.items():
         texts = [value] if isinstance(value, str) else value or ()
-        for index, text in enumerate(filter(None, texts)):
-            rows.append((legible(label) if index == 0 else "", text))
-    width = max((width_of(label) for label, _ in rows), default=0) + 2
-    return [line for label, text in rows for line in paragraph(text, padded(dim(label), width))]
+        if any(texts):
+            rows[legible(label)] = list(filter(None, texts))
+    indent = max(map(width_of, rows), default=0) + 2
+    return [line for label, texts in rows.items() for line in _fact(dim(label), texts, indent)]
+
+
+def _fact(label: str, texts: Sequence[str], indent: int) -> list[str]:
+    beside = paragraph(texts[0], padded(label, indent))
+    for text in texts[1:]:
+        beside += paragraph(text, " " * indent)
+    if max(map(width_of, beside)) <= screen_width():
+        return beside
+    # A command, a URL or a path can't be broken, and has more room below its label.
+    return [label, *(line for text in texts for line in paragraph(text, "  "))]
 
 
 def next_step(purpose: str, command: str) -> list[str]:

@@ -1,6 +1,6 @@
 """Measure, shorten and wrap text with Rich, without breaking anything that a reader will paste.
 
-Lists need only `rich.cells`. Rich's console and tables would make `jobctl ps` half again as slow.
+Rich's console is slow to import, so only a text that needs wrapping loads it.
 No text reaches Rich's markup parser.
 """
 
@@ -16,6 +16,9 @@ from jobd.cli.base.drawing.display import legible
 from jobd.cli.base.shown import beginning, unmarked
 
 _PASTED: Final = re.compile(rf"`[^`]+`|\b\w+://\S+|{ID_RE.pattern}")
+_PATH: Final = r"(?<![\w.~@+-])[\w.~@+-]*/[\w.~@+:=/-]+"
+# The units between which a long word may break: text to paste with its punctuation, or a character.
+_UNIT: Final = re.compile(rf"[('\"]?(?:{_PASTED.pattern}|{_PATH}|sha256:\w+)[)'\".,;:]*|.")
 _WORD: Final = re.compile(r"(?:`[^`]+`|\S)+")  # a command in backticks counts as one word
 
 
@@ -56,17 +59,32 @@ def shortened(text: str, width: int) -> str:
 
 
 def wrapped(text: str, width: int) -> list[str]:
-    """Break text between words. A word or command that is too long gets a line of its own."""
+    """Break text between words. Only text that the reader will paste can exceed the width."""
     text = legible(flowing(text))
     if width_of(text) <= width:
         return [text]
     from rich.console import Console
     from rich.text import Text
 
-    # Rich would split a long word and count our color marks, so it lays out placeholders.
+    # Rich would split a long command and count our color marks, so it lays out placeholders.
     width = max(width, 1)
-    words = _WORD.findall(text)
+    words = [piece for word in _WORD.findall(text) for piece in _folded(word, width)]
     placeholders = " ".join("x".ljust(min(width_of(word), width), "x") for word in words)
     lines = Text(placeholders).wrap(Console(), width)
     remaining = iter(words)
     return [" ".join(islice(remaining, len(line.plain.split()))) for line in lines]
+
+
+def _folded(word: str, width: int) -> list[str]:
+    """Split a word that is wider than a line, such as JSON or a Chinese sentence."""
+    if width_of(word) <= width:
+        return [word]
+    pieces, used = [""], 0
+    for unit in _UNIT.findall(word):
+        needed = width_of(unit)
+        if used and needed and used + needed > width:
+            pieces.append("")
+            used = 0
+        pieces[-1] += unit
+        used += needed
+    return pieces
