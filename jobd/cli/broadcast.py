@@ -35,6 +35,7 @@ from jobd.cli.base.output import (
     warn,
 )
 from jobd.cli.base.remarks import say_done
+from jobd.cli.base.screen_reads import printed_id
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import Screen
 from jobd.cli.jobs.follow import poll
@@ -127,7 +128,7 @@ def run(session: Session, /, file: str | None, key: str | None, form: str, **opt
     if any(stays):
         _follow(session.client, body["group_id"], form)
     elif form in ("table", "wide"):
-        click.echo(body["group_id"])
+        click.echo(printed_id(session.client, body["group_id"]))
         say_done("Started the broadcast.")
     else:
         _print(session.client, form, body)
@@ -203,7 +204,7 @@ def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
     """Cancel broadcasts and their jobs."""
     for each in targets:
         body = session.client.call(Ops.cancel_broadcast(each.name, body={"reason": reason}))
-        click.echo(f"broadcast/{body['group_id']} {state(body)}")
+        click.echo(f"broadcast/{printed_id(session.client, body['group_id'])} {state(body)}")
 
 
 def _follow(client: Client, group_id: str, form: str) -> None:

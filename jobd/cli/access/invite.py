@@ -10,6 +10,7 @@ from jobd.cli.access.token import SCOPES, allowed
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.output import Column, note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Endpoint, Ops
@@ -94,7 +95,7 @@ def invite(
         note(f"  {line}", "", *(f"  {text}" for text in (JOIN_NOTES if for_node else LOGIN_NOTES)))
     else:
         note(f"  On the other machine, run `{use}` before {made['expires_at']}.")
-    note(f"  To withdraw the invite, run `{revoke} {made['id']}`.")
+    note(f"  To withdraw the invite, run `{revoke} {shown_id(made['id'])}`.")
 
 
 @click.command()

@@ -15,6 +15,7 @@ from jobd.cli.base.complete import TOKEN
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.drawing.words import relative
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, of_error, too_old
 from jobd.cli.base.minting import mint_token
 from jobd.cli.base.output import Column, age, note, output_option, print_items, print_one, warn
@@ -209,7 +210,7 @@ def _revoke(
             _note_work(work, token_id)
             _note_valid(before, token_id, recursive=recursive)
         raise
-    note(f"token/{token_id} revoked")
+    note(f"token/{shown_id(token_id)} revoked")
     _note_work(work, token_id, successor)
     try:
         left = _offspring(client, token_id)

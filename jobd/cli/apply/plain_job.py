@@ -16,6 +16,7 @@ from actors.errors import Forbidden
 from jobd.cli.apply.applied import Applied, operation_on
 from jobd.cli.apply.leftovers import is_waiting, registrations, starts_job
 from jobd.cli.base.client import Client
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.output import items_of, note
 from jobd.cli.specs.documents import Document, values_of
 from jobd.client.endpoints import Ops
@@ -115,12 +116,12 @@ def _note_namesakes(
     replaced = {job for jobs in marks.dropped_jobs(name).values() for job in jobs}
     if ran := next((job for job in earlier if job["started_at"]), None):
         note(
-            f"{place}: {name} runs again; it last ran as job {ran['id']}",
+            f"{place}: {name} runs again; it last ran as job {shown_id(ran['id'])}",
             "  To save a job without running it, give it `trigger: manual`.",
         )
     for job in earlier if marks.names[name] == 1 else ():
         if is_waiting(job) and job["id"] not in replaced:
-            note(f"{place}: warning: job {job['id']} has the same name, and waits too")
+            note(f"{place}: warning: job {shown_id(job['id'])} has the same name, and waits too")
     for id_ in {f"schedule/{name}", f"trigger/{name}"} - marks.contained - {*marks.dropped(name)}:
         if starts_job(client.find(operation_on("get", id_)) or {}):
             note(f"{place}: warning: {id_} stays as it is, because these files didn't create it")

@@ -10,6 +10,7 @@ import click
 
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.words import dim, short
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.remarks import is_watched
@@ -38,9 +39,20 @@ def needing_run_scope(client: Client, lead: str) -> str:
     return f"{lead}, with a token that has the scope run:" if _is_narrow(client) else f"{lead}:"
 
 
+def accepts_short_ids(client: Client) -> bool:
+    """Return whether the token can resolve a short id. A narrow token can't search."""
+    session = if_available(client, Ops.get_session())
+    return bool(session) and not session.get("only")
+
+
 def usable_id(client: Client, id_: str) -> str:
-    """Return the id for a suggested command. A narrow token can't search for a short id."""
-    return id_ if _is_narrow(client) else short(id_)
+    """Return the id for a suggested command."""
+    return short(id_) if accepts_short_ids(client) else id_
+
+
+def printed_id(client: Client, id_: str) -> str:
+    """Return an id for stdout. A pipe gets the full id."""
+    return usable_id(client, id_) if is_screen() else id_
 
 
 def hinted_id(client: Client, id_: str) -> str:

@@ -22,13 +22,16 @@ from actors import limits
 from actors.core.python.app_name import APP
 from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, is_short_id
+from jobd.cli.base.candidates import candidate_lines
 from jobd.cli.base.client import Client
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
-from jobd.cli.base.job_text import display_name, filters_for, short_sentence
+from jobd.cli.base.job_text import display_name, filters_for
 from jobd.cli.base.namesakes import missing_job_remedy, other_kind_remedy, peek
-from jobd.cli.base.output import age, items_of, note, warn
+from jobd.cli.base.output import items_of, note, warn
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.resumed_job import folder_of, jobs_to_resume
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.job_names import without_namesake_steps
 from jobd.client.short_ids import id_with_end, id_with_part
@@ -182,8 +185,8 @@ class Session:
         unfinished = self._jobs_from(places, display_name(resumed), STATES["job", False])
         if unfinished and unfinished[0]["id"] > resumed_id:  # ids sort by time
             newer_id = unfinished[0]["id"]
-            warn(f"this resumes an older run, because job {newer_id} has not finished")
-            note(f"  To follow that job: jobctl logs -f {newer_id}")
+            warn(f"this resumes an older run, because job {shown_id(newer_id)} has not finished")
+            note(f"  To follow that job: jobctl logs -f {hinted_id(self.client, newer_id)}")
 
     def source_job(self, reference: str, places: Sequence[str | Path]) -> str:
         """Resolve the job whose artifacts another gets. A name prefers the jobs from `places`."""
@@ -198,14 +201,15 @@ class Session:
                 job = next(own, newest)
             job_id, folder = job["id"], folder_of(job)
             origin = f", sent from {folder}" if folder and folder not in folders else ""
-            note(f"jobctl: using the artifacts of job {job_id} ({job['state']}{origin})")
+            note(f"jobctl: using the artifacts of job {shown_id(job_id)} ({job['state']}{origin})")
             if job["state"] != "succeeded":
                 self._mention_success(display_name(job), places)
         return job_id
 
     def _mention_success(self, name: str, places: Sequence[str | Path]) -> None:
         if succeeded := self._jobs_from(places, name, ["succeeded"]):
-            note(f"  To use the last successful job instead: --from-job {succeeded[0]['id']}")
+            job_id = hinted_id(self.client, succeeded[0]["id"])
+            note(f"  To use the last successful job instead: --from-job {job_id}")
 
     def one_run(self, reference: str, *, ended: bool | None = None) -> str:
         """Resolve a reference to exactly one run, as `one_job` does for jobs."""
@@ -287,7 +291,7 @@ class Session:
                 many = self.current.call(listed.with_query(limit=limits.LIST_ITEMS))["items"]
                 found = self.client.run(without_namesake_steps(many, name, states))
             found = jobs_to_resume(self.current, found, resume_in)[:LISTED]
-        item = only_of(noun, found, ended, f"are named {name!r}")
+        item = only_of(self.client, noun, found, ended, f"are named {name!r}")
         return self._remember(item) if item else None
 
     def _id_at(self, kind: str, path: str, find_run: Callable[[str], str]) -> str:
@@ -368,15 +372,12 @@ class Session:
 
 
 def only_of(
-    noun: str, found: list[dict[str, Any]], ended: bool | None, what: str
+    client: Client, noun: str, found: list[dict[str, Any]], ended: bool | None, what: str
 ) -> dict[str, Any] | None:
     """Return the only job or run that was found, if any. List several, and raise Failure."""
     if len(found) < 2:
         return found[0] if found else None
-    for item in found:
-        since = age(item.get("submitted_at") or item["created_at"])
-        how = f"{display_name(item)}  {short_sentence(item)}" if noun == "job" else item["state"]
-        note(f"{noun}/{item['id']}  {how}  {since}  {folder_of(item)}".rstrip())
+    note(*candidate_lines(client, noun, found))
     count = f"{LISTED} or more" if len(found) >= LISTED else len(found)
     which = {None: "", False: " that have not finished", True: " that have finished"}[ended]
     remedy = "Use an id instead of the name."

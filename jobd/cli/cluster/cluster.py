@@ -13,6 +13,7 @@ from jobd.cli.base.drawing.details import facts, sections, summary, warnings
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.lists import Layout, list_lines
 from jobd.cli.base.drawing.words import count, span, state_label
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import CONFLICT, Failure
 from jobd.cli.base.minting import mint_token
 from jobd.cli.base.output import (
@@ -272,7 +273,7 @@ def token_revoke(session: Session, ids: tuple[str, ...]) -> None:
     for reference in ids:
         token_id = session.client.run(id_with_end("join_token", reference)) or reference
         session.client.call(Ops.revoke_join_token(token_id))
-        note(f"join-token/{token_id} revoked")
+        note(f"join-token/{shown_id(token_id)} revoked")
 
 
 @cluster.group()

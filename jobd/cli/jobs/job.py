@@ -12,6 +12,7 @@ from actors.core.text.commits import commit_text
 from actors.errors import JobdError
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.gpu_text import use_text
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.namesakes import mention_starter
@@ -195,7 +196,7 @@ def cancel(session: Session, jobs: list[Target], *, reason: str) -> None:
             )
         elif body["cancel_requested"] and outcome == "running":
             outcome = "is stopping"
-        note(f"job/{job_id} {outcome}")
+        note(f"job/{shown_id(job_id)} {outcome}")
         mention_starter(session.client, session.listed.get(job_id), reference)
 
 
@@ -243,7 +244,7 @@ def delete(session: Session, references: tuple[str, ...]) -> None:
     """
     for reference, job_id in [(each, session.one_job(each)) for each in references]:
         session.client.call(Ops.delete_job(job_id))
-        note(f"job/{job_id} deleted")
+        note(f"job/{shown_id(job_id)} deleted")
         mention_starter(session.client, session.listed.get(job_id), reference)
 
 

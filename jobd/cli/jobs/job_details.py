@@ -14,6 +14,7 @@ from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.lists import Layout
 from jobd.cli.base.drawing.words import words
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items, write_bytes
@@ -83,7 +84,7 @@ def logs(
     """
     job = session.client.call(Ops.get_job(job_id))
     if job["reason"] == "cached":
-        note(f"jobctl: job {job_id} has no log, because it {job['detail']}")
+        note(f"jobctl: job {shown_id(job_id)} has no log, because it {job['detail']}")
     if not follow:
         if attempt is None and job["tasks"] == 1 and (last := job["attempt"]) > 1:
             note(f"jobctl: this is attempt {last}; add `--attempt {last - 1}` for the one before")
@@ -115,7 +116,7 @@ def logs_among(
     session: Session, job_id: str, title: str, *, follow: bool, since: str | None, tail: int | None
 ) -> None:
     """Print the log of one of several jobs, under a title on stderr."""
-    note(f"==> {title} (job/{job_id}) <==")
+    note(f"==> {title} (job/{shown_id(job_id)}) <==")
     with whole_lines():
         logs(session, job_id, follow=follow, attempt=None, task=None, since=since, tail=tail)
 

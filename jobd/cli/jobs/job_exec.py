@@ -15,6 +15,7 @@ from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.progress import telling_why
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.follow import ENDED, wait_for
 from jobd.cli.specs.job_spec import ARGV, SpecCommand, what_runs
@@ -83,7 +84,8 @@ def interact(client: Client, job_id: str) -> dict[str, Any]:
     if job["state"] in ENDED:
         return job
     if "build" in job["spec"].get("backend", {}):
-        note(f"jobctl: if the image must be built, `jobctl logs -f {job_id}` shows the progress")
+        follow = f"`jobctl logs -f {hinted_id(client, job_id)}`"
+        note(f"jobctl: if the image must be built, {follow} shows the progress")
     try:
         with telling_why(client, job_id) as line:
             ended = run_shell(client, job_id, (), on_started=line.close)

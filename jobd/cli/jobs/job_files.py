@@ -13,6 +13,7 @@ from actors.errors import JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.options import cursor_option, limit_option, task_option
@@ -267,7 +268,7 @@ def _check_artifacts(client: Client, job_id: str, task: int | None) -> None:
         mention_folder(client, job_id)
         if job["state"] != "succeeded":
             raise NotFound(f"job {job_id} has left no artifacts ({sentence(job)})")
-        warn(f"job {job_id} has left no artifacts")
+        warn(f"job {shown_id(job_id)} has left no artifacts")
 
 
 def _unwritten(job_id: str, paths: Sequence[str]) -> NotFound:

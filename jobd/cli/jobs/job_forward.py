@@ -16,6 +16,7 @@ from actors.errors import JobdError
 from actors.model.ids import NAME_RE, is_id
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import CONFLICT, NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.session import Session, pass_session
@@ -98,7 +99,7 @@ def forward(
         listening(client, job["spec"], forwards) as listeners,
         forwarding_to(client, job_id, listeners, task=task, tell=click.echo),
     ):
-        note(f"jobctl: job {job_id} has ended ({_wait_for_end(client, job_id)})")
+        note(f"jobctl: job {shown_id(job_id)} has ended ({_wait_for_end(client, job_id)})")
 
 
 def _server(client: Client, name: str, forwards: Sequence[Forward]) -> dict[str, Any] | None:
@@ -200,7 +201,7 @@ def forwarding_to(
 
             local, tunnel = listener.getsockname()[1], Ops.forward_port(job_id, port, task=task)
             stack.enter_context(forwarding(client, listener, tunnel))
-            tell(f"Forwarding {_HOST}:{local} to port {port} of job {job_id}")
+            tell(f"Forwarding {_HOST}:{local} to port {port} of job {shown_id(job_id)}")
         yield
 
 

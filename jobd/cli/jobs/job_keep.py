@@ -13,6 +13,7 @@ from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing.details import Facts, facts
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.words import day
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.output import field_lines, note, print_lines, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.left_files import minute
@@ -41,7 +42,7 @@ def keep(session: Session, reference: str, duration: str | None, undo: bool) -> 
         session.client.call(Ops.unkeep_job(job_id))
     else:
         session.client.call(Ops.keep_job(job_id, body={"duration": duration}))
-    note(f"job/{job_id} {'is no longer kept' if undo else 'kept'}")
+    note(f"job/{shown_id(job_id)} {'is no longer kept' if undo else 'kept'}")
     with suppress(Forbidden, NotFound):  # the token can't read, or only the artifacts are left
         job = session.client.call(Ops.get_job(job_id))
         if is_screen():

@@ -8,10 +8,11 @@ from typing import Any
 from actors.errors import JobdError
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note, note_warnings
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.job_exec import is_interactive
-from jobd.cli.jobs.starting import after_job_start, resuming
+from jobd.cli.jobs.starting import after_job_start, repeating, resuming
 from jobd.cli.jobs.submission import submit_spec
 from jobd.cli.specs.documents import Document, as_single_job, with_input
 from jobd.cli.specs.job_spec import read_spec
@@ -70,8 +71,9 @@ def retry(
         note_warnings(None, made.get("warnings", ()))
     with suppress(JobdError):  # the job has been accepted, so its id must be printed
         if is_interactive(session.client, made["id"]):
-            note(f"jobctl: the job is interactive; connect with `jobctl job exec {made['id']}`")
-    purpose = resuming(job_id) if resume else ""
+            new_id = hinted_id(session.client, made["id"])
+            note(f"jobctl: the job is interactive; connect with `jobctl job exec {new_id}`")
+    purpose = resuming(job_id) if resume else repeating(job_id)
     after_job_start(session.client, made, wait=wait, follow=follow, form=form, purpose=purpose)
 
 

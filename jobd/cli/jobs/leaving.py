@@ -14,6 +14,7 @@ from typing import Final
 from actors.errors import JobdError
 from actors.model.end_cause import CTRL_C_TEXT
 from jobd.cli.base.client import Client
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, of_error
 from jobd.cli.base.output import note
 from jobd.cli.base.status_line import ERASE, is_drawn
@@ -85,7 +86,7 @@ def cancelling_on_interrupt(client: Client, job_id: str) -> Iterator[None]:
         signal.signal(signal.SIGINT, signal.default_int_handler)
         threading.Thread(target=copy_context().run, args=(cancel,), daemon=True).start()
         _note_from_handler(
-            f"jobctl: cancelling job {job_id}; press Ctrl-C again to exit without waiting"
+            f"jobctl: cancelling job {shown_id(job_id)}; press Ctrl-C again to exit without waiting"
         )
 
     before = signal.signal(signal.SIGINT, interrupted)

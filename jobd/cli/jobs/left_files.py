@@ -101,7 +101,8 @@ def mention_last_success(session: Session, name: str, job_id: str) -> None:
     named = Ops.list_jobs(limit=1, state=["succeeded"], **filters)
     for good in session.client.call(named)["items"]:
         warn(f"{name} means the newest job of that name, whose state is {state}")
-        note(f"  To fetch the last successful job instead: jobctl job download {good['id']}")
+        good_id = hinted_id(session.client, good["id"])
+        note(f"  To fetch the last successful job instead: jobctl job download {good_id}")
 
 
 def folder_advice(client: Client, job_id: str) -> Advice | None:

@@ -10,6 +10,7 @@ import click
 
 from actors.errors import Conflict, Forbidden
 from jobd.cli.base.complete import JOB, NODE, POOL
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.options import limit_option
 from jobd.cli.base.output import Column, age, because, note, output_option, print_items, warn
@@ -60,7 +61,7 @@ def queue(session: Session, limit: int, form: str) -> None:
     )
     for job in body["items"]:
         if job["warning"]:
-            warn(f"job/{job['id']}: {job['warning']}")
+            warn(f"job/{shown_id(job['id'])}: {job['warning']}")
     if body["total"] > len(body["items"]) and form in ("table", "wide"):
         note(f"jobctl: showing the first {len(body['items'])} of {body['total']} jobs")
 
@@ -75,7 +76,7 @@ def next_(session: Session, reference: str) -> None:
     """
     job_id = session.one_job(reference, ended=False)
     session.client.call(Ops.start_job_next(job_id))
-    note(f"job/{job_id} moved to the front")
+    note(f"job/{shown_id(job_id)} moved to the front")
     with suppress(Forbidden):  # the token may lack the scope `read`
         for reason in session.client.call(Ops.explain_job(job_id))["reasons"]:
             if reason["code"] == "lent":
@@ -92,7 +93,7 @@ def hold(session: Session, references: tuple[str, ...]) -> None:
     """
     for job_id in _unfinished(session, references):
         session.client.call(Ops.hold_job(job_id))
-        note(f"job/{job_id} held")
+        note(f"job/{shown_id(job_id)} held")
 
 
 @click.command()
@@ -102,7 +103,7 @@ def release(session: Session, references: tuple[str, ...]) -> None:
     """Return held jobs to their places in the queue."""
     for job_id in _unfinished(session, references):
         session.client.call(Ops.release_job(job_id))
-        note(f"job/{job_id} released")
+        note(f"job/{shown_id(job_id)} released")
 
 
 @click.command()
@@ -143,12 +144,12 @@ def update(
             if not place or (job["state"] != "running" and job["tasks"] == 1):
                 raise
             _while_held(session, job, change)
-        note(f"job/{job_id} updated")
+        note(f"job/{shown_id(job_id)} updated")
         volumes = job["spec"].get("backend", {}).get("volumes", ())
         if node and (targets := [each["target"] for each in volumes]):
             warn(
-                f"volumes don't move with a job, so job/{job_id} will find the data of node {node} "
-                f"in {', '.join(targets)}"
+                f"volumes don't move with a job, so job/{shown_id(job_id)} will find the data "
+                f"of node {node} in {', '.join(targets)}"
             )
 
 
@@ -158,7 +159,7 @@ def _while_held(session: Session, job: dict[str, Any], change: Operation[Any]) -
     session.client.call(Ops.hold_job(job_id))
     try:
         lost = (f"  {because(each)}" for each in reasons if each["code"] == "node_lost")
-        note(f"waiting for job/{job_id} to stop", *lost)
+        note(f"waiting for job/{shown_id(job_id)} to stop", *lost)
         while _has_attempts(session.client.persist(Ops.get_job(job_id))):
             time.sleep(_LOOK_S)
         session.client.call(change)

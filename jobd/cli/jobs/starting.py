@@ -14,6 +14,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import joined, short
 from jobd.cli.base.output import print_one
 from jobd.cli.base.remarks import say_done
+from jobd.cli.base.screen_reads import hinted_id, printed_id
 from jobd.cli.jobs.follow import end_open_line, follow_log, wait_for
 from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.leaving import staying_with
@@ -36,7 +37,7 @@ def after_job_start(
             client, made["id"], follow=follow, form=form, caveat=caveat, purpose=purpose
         )
         raise SystemExit(code)
-    print_started(form, made, "job", made["id"], purpose)
+    print_started(client, form, made, "job", purpose)
 
 
 def stay_with_job(
@@ -75,15 +76,25 @@ def see_job_end(
     return ended, Stay(has_shown_log=follow, has_shown_start=narrator.has_shown_start)
 
 
-def print_started(form: str, made: dict[str, Any], kind: str, id_: str, purpose: str = "") -> None:
+def print_started(
+    client: Client, form: str, made: dict[str, Any], kind: str, purpose: str = ""
+) -> None:
     """Print the id of what has been started, or the whole response."""
-    if form == "table":
-        click.echo(id_)
-        # A narrow token can't resolve a short id, and the full id is on the screen anyway.
-        how = "" if kind == "backfill" else f" To follow it: `jobctl logs -f {id_}`"
-        say_done(f"Submitted the {joined(kind, purpose)}.{how}")
-    else:
+    id_ = made.get("run_id") or made["id"]
+    if form != "table":
         print_one(form, made, name=f"{kind}/{id_}")
+    elif kind == "backfill":  # it has neither a short id nor a log
+        click.echo(id_)
+        say_done("Submitted the backfill.")
+    else:
+        click.echo(printed_id(client, id_))
+        follow = f"`jobctl logs -f {hinted_id(client, id_)}`"
+        say_done(f"Submitted the {joined(kind, purpose)}. To follow it: {follow}")
+
+
+def repeating(id_: str) -> str:
+    """Return the purpose of a retry of this job or run."""
+    return f"repeating {short(id_)}"
 
 
 def resuming(job_id: str | None) -> str:

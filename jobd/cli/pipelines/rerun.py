@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any, Final
+from typing import Final
 
 import click
 
@@ -11,6 +11,8 @@ from actors.errors import Forbidden
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.words import short
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import (
     Column,
@@ -19,9 +21,10 @@ from jobd.cli.base.output import (
     print_lines,
     table_lines,
 )
+from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.jobs.starting import print_started
+from jobd.cli.jobs.starting import print_started, repeating
 from jobd.cli.pipelines.run_request import run_inputs
 from jobd.cli.pipelines.starting import after_start, stay_with_run
 from jobd.client.endpoints import Ops
@@ -63,16 +66,19 @@ def rerun(
     """
     if wait or follow:
         outlive_output()
+    purpose = repeating(old_id)
     if inputs:
         if resume or since not in ("failed", "start"):
             cause = "--input runs every step again, so it can't be combined with --from or --resume"
             raise Failure(cause, exit_code=USAGE)
         note("every step runs again with the current definition, because --input was given")
         reply = _start_with_inputs(session.client, old_id, inputs, no_cache=no_cache)
-        after_start(session.client, "run", reply, wait=wait, follow=follow, form=form)
+        after_start(
+            session.client, "run", reply, wait=wait, follow=follow, form=form, purpose=purpose
+        )
         return
     if latest:
-        _announce(session.client.call(Ops.plan_rerun(old_id, since=since, latest=True)), since)
+        _announce(session.client, old_id, since)
     chosen = {"no_cache": no_cache, "resume": resume, "latest": latest}
     again = Ops.rerun(old_id, body={"from": since} | {key: True for key in chosen if chosen[key]})
     answer = session.client.call(again.reading(as_it_is))
@@ -86,11 +92,11 @@ def rerun(
         note(f"step {step} has a checkpoint, which only a rerun with --resume uses")
     stays = wait or follow
     if not stays or form != "table":
-        print_started(form, begun, "run", run_id)
+        print_started(session.client, form, begun, "run", purpose)
     elif not is_screen(form):
         print_lines([run_id])  # for a script; a terminal gets the run's start line
     if stays:
-        stay_with_run(session.client, run_id, answer, follow=follow)
+        stay_with_run(session.client, run_id, answer, follow=follow, purpose=purpose)
 
 
 def _start_with_inputs(
@@ -109,11 +115,15 @@ def _start_with_inputs(
     return reply
 
 
-def _announce(plan: dict[str, Any], since: str) -> None:
+def _announce(client: Client, old_id: str, since: str) -> None:
     """Print a rerun's plan. At a terminal, ask before a change repeats successful work."""
-    for line in (*table_lines(_PLAN, plan["steps"]), *plan["notes"]):
-        note(line)
+    plan = client.call(Ops.plan_rerun(old_id, since=since, latest=True))
+    if is_watched():
+        table = list_lines(Layout(_PLAN, shorten=("REASON",)), plan["steps"])
+    else:
+        table = table_lines(_PLAN, plan["steps"])
+    note(*table, *plan["notes"])
     if since == "failed" and any(step["changed"] for step in plan["steps"]):
         note("to keep the steps before your fix although they changed, add --from STEP")
         if is_attended():
-            click.confirm("Repeat the changed steps?", abort=True, err=True)
+            click.confirm(f"Repeat the changed steps of {short(old_id)}?", abort=True, err=True)

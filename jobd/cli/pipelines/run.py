@@ -10,6 +10,7 @@ import click
 
 from jobd.cli.base.complete import RUN
 from jobd.cli.base.drawing.display import coloured, is_screen
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import CONFLICT, USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
@@ -204,8 +205,9 @@ def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
     for run_id in [each.name for each in targets]:
         body = session.client.call(Ops.cancel_run(run_id, body={"reason": reason}))
         outcome = body["state"] if body["state"] in ENDED_RUN else "is stopping"
-        is_late = outcome in ENDED_RUN and outcome != "cancelled"
-        note(f"run/{run_id} {f'had already finished ({outcome})' if is_late else outcome}")
+        if outcome in ENDED_RUN and outcome != "cancelled":
+            outcome = f"had already finished ({outcome})"
+        note(f"run/{shown_id(run_id)} {outcome}")
 
 
 @runs.command()
@@ -218,7 +220,7 @@ def delete(session: Session, references: tuple[str, ...]) -> None:
     """
     for run_id in [session.one_run(reference) for reference in references]:
         session.client.call(Ops.delete_run(run_id))
-        note(f"run/{run_id} deleted")
+        note(f"run/{shown_id(run_id)} deleted")
 
 
 @runs.command()
@@ -241,7 +243,7 @@ def approve(session: Session, reference: str, step: str | None, reject: bool, co
     step = step or _waiting(session, run_id)
     body = {"approve": not reject, "comment": comment}
     session.client.call(Ops.answer_gate(run_id, step, body=body))
-    note(f"run/{run_id}: {step} {'rejected' if reject else 'approved'}")
+    note(f"run/{shown_id(run_id)}: {step} {'rejected' if reject else 'approved'}")
 
 
 def _waiting(session: Session, run_id: str) -> str:

@@ -6,6 +6,7 @@ from typing import Any
 
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.words import joined
 from jobd.cli.base.output import note, print_one
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.stdio import outlive_output
@@ -34,16 +35,17 @@ def after_start(
     follow: bool,
     form: str,
     caveat: str = "",
+    purpose: str = "",
 ) -> None:
     """Like `start`, once the node has responded. A failed job's ending gets the `caveat`."""
     made = json_body(reply)
-    purpose = ""
     if date := made.get("date"):  # older nodes don't send it
         inputs = f", with {made['inputs_summary']}" if made.get("inputs_summary") else ""
-        purpose = f"for {date}{inputs}"
+        occasion = f"for {date}{inputs}"
+        purpose = joined(purpose, occasion)
         may_be_silent = kind == "job" and (wait or follow)  # and then cron must get no mail
         if not (is_watched() or may_be_silent):
-            note(f"jobctl: running {purpose}")
+            note(f"jobctl: running {occasion}")
     id_ = str(made.get("run_id") or made["id"])
     if kind == "job":
         after_job_start(
@@ -52,7 +54,7 @@ def after_start(
     elif wait or follow:
         stay_with_run(client, id_, reply, follow=follow, form=form, purpose=purpose)
     else:
-        print_started(form, made, kind, id_, purpose)
+        print_started(client, form, made, kind, purpose)
 
 
 def stay_with_run(

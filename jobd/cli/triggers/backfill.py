@@ -9,6 +9,7 @@ from actors.errors import Forbidden
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.details import facts, sections, summary
 from jobd.cli.base.drawing.words import count
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import FAILED
 from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note, print_one
@@ -107,7 +108,7 @@ def see_backfill_end(client: Client, name: str, request: Operation[Any], *, foll
 
 def _see_end(client: Client, kind: str, item: dict[str, Any], *, follow: bool) -> int:
     if follow:
-        note(f"==> {item['cause']['id']} ({kind}/{item['id']}) <==")
+        note(f"==> {item['cause']['id']} ({kind}/{shown_id(item['id'])}) <==")
     if kind == "job":
         return stay_with_job(client, item["id"], follow=follow)
     return end_run(client, wait_for_run(client, item["id"]))

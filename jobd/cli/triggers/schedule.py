@@ -308,7 +308,7 @@ def backfill(
     if wait or follow:
         raise SystemExit(see_backfill_end(session.current, name, request, follow=follow))
     made = start_backfill(session.client, name, request)
-    print_started(form, made, "backfill", made["id"])
+    print_started(session.client, form, made, "backfill")
 
 
 def when(item: dict[str, Any]) -> str:

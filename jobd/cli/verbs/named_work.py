@@ -10,9 +10,12 @@ from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from actors import limits
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, Failure
 from jobd.cli.base.namesakes import how_to_stop, mention_definition
 from jobd.cli.base.output import note
+from jobd.cli.base.remarks import is_watched
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import LISTED, STATES, Session, Target, only_of
 from jobd.cli.verbs.definitions import ambiguous
 from jobd.cli.verbs.started import Started, created_at, listed_work
@@ -25,6 +28,12 @@ ENDED: Final = {"cancel": False, "retry": True}
 def retries_own_job(definition: Definition) -> bool:
     """Return whether `retry NAME` prefers a definition's job even to a newer job of that name."""
     return definition.kind == "schedule" or bool(definition.view.get("manual"))
+
+
+def note_repeated(name: str, chosen: str) -> None:
+    """Say which work `retry NAME` repeats. A terminal gets that in the new work's start line."""
+    if not is_watched():
+        note(f"jobctl: {name} means {chosen}")
 
 
 class _Candidate(NamedTuple):
@@ -128,7 +137,9 @@ class NamedWork:
         if self._ended is None:
             return next(iter(jobs), None)
         fitting = [job for job in jobs if job["state"] in STATES["job", self._ended]]
-        return only_of("job", fitting[:LISTED], self._ended, f"are named {self._name!r}")
+        return only_of(
+            self._client, "job", fitting[:LISTED], self._ended, f"are named {self._name!r}"
+        )
 
     def _separate_job(self, job: dict[str, Any], definition: Definition) -> Target:
         self._note(f"job/{job['id']}", definition.id)
@@ -139,7 +150,7 @@ class NamedWork:
         if other := self._other_meaning(candidate):
             self._note(chosen, other)
         elif self._ended:
-            note(f"jobctl: {self._name} means {chosen}")
+            note_repeated(self._name, chosen)
 
     def _other_meaning(self, candidate: _Candidate) -> str:
         """Return another definition or a job that the name fits too, or ""."""
@@ -153,7 +164,8 @@ class NamedWork:
         return f"job/{job['id']}"
 
     def _note(self, chosen: str, other: str) -> None:
+        other = hinted_id(self._client, other)
         note(
-            f"jobctl: {self._name} means {chosen}",
+            f"jobctl: {self._name} means {shown_id(chosen)}",
             f"  For the {other.partition('/')[0]} of the same name: jobctl {self._verb} {other}",
         )

@@ -11,6 +11,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.namesakes import peek
 from jobd.cli.base.output import age, items_of, note
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import LISTED, STATES, only_of
 from jobd.client.endpoints import endpoint_named
 
@@ -77,7 +78,7 @@ class Started:
         if ended is False:
             unfinished = list(islice(self.newest_first(ended=False), LISTED))
             self._mention_backfills(unfinished)
-            return only_of(self.kind, unfinished, ended, f"belong to {self._id}")
+            return only_of(self._client, self.kind, unfinished, ended, f"belong to {self._id}")
         newest = self.newest(ended=ended)
         if newest and ended and not resume:
             self._check_repeat(newest)
@@ -102,7 +103,8 @@ class Started:
         if not failed or not newest["state"].startswith("succeeded"):
             return
         for failure in failed:
-            note(f"{failure['work']}  failed for {failure['input']}  {age(failure['at'])}")
+            work = hinted_id(self._client, failure["work"])
+            note(f"{work}  failed for {failure['input']}  {age(failure['at'])}")
         remedy = f"Retry one of the failures above by its id, or {self.kind}/{newest['id']}."
         if stream := self.definition.get("stream"):
             remedy = self._how_to_repeat_records(stream)

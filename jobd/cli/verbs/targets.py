@@ -17,10 +17,9 @@ from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, short_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, UnknownName, of_error
 from jobd.cli.base.namesakes import mention_definition, peek
-from jobd.cli.base.output import note
 from jobd.cli.base.session import Session, Target
 from jobd.cli.verbs.kinds import DEFINITIONS, KINDS, WORK, verbs_of
-from jobd.cli.verbs.named_work import ENDED, NamedWork, retries_own_job
+from jobd.cli.verbs.named_work import ENDED, NamedWork, note_repeated, retries_own_job
 from jobd.cli.verbs.started import Started
 from jobd.client.definition_names import visible_definitions
 from jobd.client.endpoints import Ops
@@ -126,7 +125,7 @@ class _Finder:
 
     def _chosen(self, kind: str, id_: str, text: str) -> str:
         if self._ended and text not in (id_, short_id(id_)):
-            note(f"jobctl: {text} means {kind}/{id_}")
+            note_repeated(text, f"{kind}/{id_}")
         return id_
 
     def _started(self, kind: str, name: str) -> Target:

@@ -78,7 +78,8 @@ def test_all_commands_that_stay_with_a_job_end_alike(terminal):
     line = check(terminal, "jobctl wait alike", 4, "  broken", f"{named} To see its log:", "*")
     check(terminal, line, 0, "broken")
     ending = "✗ Failed after *s with exit code 4."
-    check(terminal, "jobctl retry alike --follow", 4, "Running alike * on vm", "broken", ending)
+    start = "Running alike (??????) on vm, repeating ??????"
+    check(terminal, "jobctl retry alike --follow", 4, start, "broken", ending)
 
 
 def test_an_installation_leaves_one_line_or_one_error(terminal, node, folder, tmp_path):

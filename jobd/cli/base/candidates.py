@@ -1,0 +1,41 @@
+"""List the jobs or runs that an ambiguous name may mean."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from jobd.cli.base.client import Client
+from jobd.cli.base.drawing import cells
+from jobd.cli.base.drawing.lists import Column, Layout, list_lines
+from jobd.cli.base.job_text import display_name, short_sentence
+from jobd.cli.base.output import age
+from jobd.cli.base.remarks import is_watched
+from jobd.cli.base.resumed_job import folder_of
+from jobd.cli.base.screen_reads import accepts_short_ids
+
+_COLUMNS: Final[dict[str, tuple[Column, ...]]] = {
+    "job": (
+        ("NAME", display_name),
+        ("STATUS", short_sentence),
+        ("AGE", lambda job: age(job["submitted_at"])),
+        ("FOLDER", folder_of),
+    ),
+    "run": (
+        ("STATUS", cells.text("state")),
+        ("AGE", lambda run: age(run["created_at"])),
+        ("FOLDER", folder_of),
+    ),
+}
+_LAYOUT: Final = Layout(shorten=("NAME", "STATUS", "FOLDER"))
+
+
+def candidate_lines(client: Client, noun: str, found: list[dict[str, Any]]) -> list[str]:
+    """Return the lines for stderr, each with an id that the reader can use instead of the name."""
+    if is_watched():
+        id_of = cells.short_id() if accepts_short_ids(client) else cells.text("id")
+        return list_lines(_LAYOUT, found, [("ID", id_of), *_COLUMNS[noun]])
+    lines = []
+    for work in found:
+        texts = [cell(work) for _, cell in _COLUMNS[noun]]
+        lines.append("  ".join([f"{noun}/{work['id']}", *texts]).rstrip())
+    return lines

@@ -1,0 +1,89 @@
+"""A command that changes something names it by its short id, but only on a terminal."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors.model.ids import ID_RE
+from jobd.cli.base.status_line import ERASE
+from tests.integration.node_process import running, until
+from tests.integration.screens.pseudo_terminal import on_terminal
+from tests.integration.screens.rules import check_screen, rows_of
+from tests.support.jobctl import Jobctl
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with running(tmp_path_factory.mktemp("changes") / "data", "--slots=1") as started:
+        yield started
+
+
+def said(node, line):
+    """Return the rows of both streams, which must fit and have no full id."""
+    text = on_terminal(node, line).both
+    rows = [row.rpartition(ERASE)[2] for row in text.split("\n")]  # without the status lines
+    rows = rows_of("\n".join(rows))
+    check_screen(rows, 80)
+    assert not any(map(ID_RE.search, rows)), rows
+    return rows
+
+
+def test_changes_to_a_job(node):
+    blocker = said(node, "run -d sleep 600")[0]  # it takes the only slot
+    on_terminal(node, f"wait --until running {blocker}")
+    job, submitted = said(node, "run -d true")
+    assert submitted.endswith(f"`jobctl logs -f {job}`")
+    for verb in ("hold", "release", "next", "update --priority 3", "cancel", "keep", "delete"):
+        assert said(node, f"job {verb} {job}")[-1].startswith(f"job/{job} ")
+    assert said(node, f"cancel {blocker}")[0].startswith(f"job/{blocker} ")
+
+
+def test_a_pipe_gets_full_ids(node):
+    jobctl = Jobctl(node.data)
+    job = jobctl("run", "-d", "--delay", "1h", "true", code=0).text.strip()
+    assert ID_RE.fullmatch(job)
+    assert jobctl("cancel", job, code=0).err == f"job/{job} cancelled\n"
+
+
+def test_an_ambiguous_name_lists_its_jobs(node):
+    jobs = {said(node, "job create twin --delay 1h true")[0] for _ in range(2)}
+    titles, *rows = rows_of(on_terminal(node, "cancel twin", code=None).err)[:3]
+    check_screen([titles, *rows], 80)
+    assert {row.split()[0] for row in rows} == jobs
+
+
+def test_changes_to_a_run(node):
+    node.call("PUT", "/pipelines/deploy", {"name": "deploy", "jobs": {"ask": {"gate": {}}}})
+    run = said(node, "start deploy")[0]
+    until(lambda: node.call("GET", "/runs")["items"][0]["gates"])
+    assert said(node, "runs approve deploy --reject") == [f"run/{run}: ask rejected"]
+    on_terminal(node, f"wait {run}", code=None)
+    rerun, *_, submitted = said(node, "retry deploy --latest")
+    assert submitted.startswith(f"✓ Submitted the run, repeating {run}.")
+    assert said(node, "cancel deploy")[0].startswith(f"run/{rerun} ")
+    on_terminal(node, f"wait {rerun}", code=None)
+    assert said(node, f"runs delete {rerun}") == [f"run/{rerun} deleted"]
+
+
+def test_changes_to_a_broadcast(node):
+    broadcast = said(node, "broadcast run -- sleep 60")[0]
+    assert said(node, f"cancel {broadcast}")[0].startswith(f"broadcast/{broadcast} ")
+
+
+@pytest.mark.parametrize("retry", ["retry", "job retry", "schedule retry"])
+def test_a_retry_by_name_begins_with_its_start_line(node, retry):
+    name = retry.replace(" ", "-")
+    on_terminal(node, f"job create {name} --cron '0 0 29 2 *' -- true")
+    job = said(node, f"start {name}")[0]
+    said(node, f"wait {job}")
+    rows = said(node, f"{retry} {name} --follow")
+    start, _ = [row for row in rows if not row.startswith("Waited")]  # on a busy machine
+    assert start.startswith(f"Running {name} ") and start.endswith(f", repeating {job}")
+
+
+def test_a_backfill_has_a_screen(node):
+    on_terminal(node, "job create daily --cron '0 0 * * *' --gpu 1 -- true")
+    started = on_terminal(node, "schedule backfill daily --from 2026-01-01 --to 2026-01-09")
+    rows = rows_of(on_terminal(node, f"get {started.text}").text)
+    check_screen(rows, 80)
+    assert rows[0] == "● daily has a backfill"
