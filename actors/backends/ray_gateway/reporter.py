@@ -11,7 +11,7 @@ import time
 from dataclasses import dataclass
 
 from actors.backends.ray_gateway.record import Record
-from actors.backends.ray_gateway.wire import Channel
+from actors.backends.ray_gateway.wire import INSTALLER, STDERR, Channel
 from actors.limits import INLINE_OUTPUT_BYTES
 
 
@@ -76,7 +76,10 @@ class Reporter:
         reported.note = record.note
         if reported.position < record.log.end:
             for position, stream, data in record.log.read(reported.position):
-                post("wrote", data, key=key, position=position, stream=stream)
+                if stream == INSTALLER:  # an older holder knows only the job's two streams
+                    post("wrote", data, key=key, position=position, stream=STDERR, is_progress=True)
+                else:
+                    post("wrote", data, key=key, position=position, stream=stream)
                 reported.position = position + len(data)
         if reported.position < record.log.end:
             self.changed(record)

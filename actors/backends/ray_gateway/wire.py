@@ -34,6 +34,8 @@ from actors.limits import ENVELOPE_BYTES, RAY_SILENT_S
 PROTOCOL: Final = 1
 PIECE_BYTES: Final = 256 * 1024
 PING_S: Final = 5.0
+STDERR: Final = 2
+INSTALLER: Final = 3  # a keeper's stream for the output of an installation
 NOT_A_FILE: Final = -1  # the `output_bytes` of an attempt whose $JOBD_OUTPUT is no regular file
 # The additions to a launch that a gateway must not ignore. Its `welcome` lists those that it knows.
 ESSENTIAL_KEYS: Final = ("secret_files", "datasets", "state", "packages")

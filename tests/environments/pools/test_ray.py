@@ -12,12 +12,15 @@ from pathlib import Path
 
 import pytest
 
+from jobd.cli.base.status_line import ERASE
 from tests.environments.pools import ray_app, scenarios, takeover
 from tests.environments.pools.engine import started
 from tests.environments.pools.pool_node import POOL, pool_node
 from tests.environments.pools.ray_engine import SCRIPT, Ray
 from tests.integration.job_files.conftest import succeeded, upload
 from tests.integration.node_process import until
+from tests.integration.screens.pseudo_terminal import on_terminal
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.timeout(600)  # the first test installs Ray
 
@@ -113,6 +116,13 @@ class TestJobs(scenarios.Jobs):
         bad = python_job(node, code, dependencies=["tiny==2"], **offline)
         assert node.written(succeeded(node, good)) == b"42\n"
         assert (node.ended(bad)["reason"], node.job(bad)["detail"][:9]) == ("install", "uv failed")
+        assert "jobd: installed 1 package for Python" in Jobctl(node.data)("logs", good).both
+        for ran in (
+            on_terminal(node, f"retry {bad} --follow", 500, code=1),
+            Jobctl(node.data)("retry", bad, "--follow", code=1),
+        ):
+            lasting = [row.rpartition(ERASE)[2] for row in ran.err.split("\n")]
+            assert "".join(lasting).count("No solution found") == 1, ran.err
         script = "uv run python -c 'import tiny; print(tiny.ANSWER)'"
         assert (
             node.written(succeeded(node, node.run(script, dependencies=["tiny"], **offline)))

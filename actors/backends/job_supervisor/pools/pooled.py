@@ -16,11 +16,12 @@ from typing import Final, NamedTuple, cast, get_args
 from msgspec.structs import replace
 
 from actors.backends.job_supervisor.attempt import Attempt
-from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE, End, Handover
+from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE, PROGRESS_STREAM, End, Handover
 from actors.backends.job_supervisor.pools.trail import Trail, read_trail, write_trail
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.spool import Spawned
 from actors.core.files.work_port import LEFT_FOLDER
+from actors.core.supervisor.log_record import PROGRESS, STDERR
 from actors.core.supervisor.supervisor_protocol import ExitReason
 
 _SPAWNED: Final = Spawned(0, 0, None)
@@ -121,8 +122,12 @@ class Pooled:
         self._advance_trail()
 
     def _feed(self, stream: int, data: bytes) -> None:
-        if data:
-            self._position += len(data)
+        if not data:
+            return
+        self._position += len(data)
+        if stream == PROGRESS_STREAM:
+            self.attempt.wrote(STDERR, data, PROGRESS)
+        else:
             self.attempt.wrote(stream, data)
 
     def _advance_trail(self) -> None:

@@ -22,6 +22,7 @@ from actors.core.supervisor.supervisor_protocol import CTRL_C, Configure, ExitRe
 
 CTRL_C_KILL: Final = f"killed:{CTRL_C}"  # the `reason` of `Pool.kill` after Ctrl-C
 
+PROGRESS_STREAM: Final = 3  # the `stream` of `Events.wrote` for the output of an installation
 HAS_LAST_STATE: Final = "has-last-state"  # a file in the directory of an attempt that has ended
 
 
@@ -99,7 +100,7 @@ class Events(Protocol):
         """An attempt started this long ago."""
 
     def wrote(self, key: str, position: int, stream: int, data: bytes) -> None:
-        """An attempt's log has this piece after `position` bytes of both streams together.
+        """An attempt's log has this piece after `position` bytes of all streams together.
 
         A jump in the positions is marked as a gap. This call blocks while the supervisor is behind.
         """

@@ -34,8 +34,10 @@ from actors.backends.python.environments.choice import (
 )
 from actors.backends.python.environments.interpreters import is_own_version
 from actors.backends.ray_gateway.wire import (
+    INSTALLER,
     NOT_A_FILE,
     PIECE_BYTES,
+    STDERR,
     Broken,
     Channel,
     Launch,
@@ -60,7 +62,6 @@ _NO_UV: Final = (
     "or install the packages there and leave `dependencies` out"
 )
 _OUTPUT_CHECK_S: Final = 1.0
-_STDERR: Final = 2
 
 
 class _CannotStart(Exception):
@@ -168,7 +169,7 @@ class Attempt:
             return
         self._channel.post("started")
         for warning in moved:
-            await self._wrote(_STDERR, f"jobd: {warning}\n".encode())
+            await self._wrote(STDERR, f"jobd: {warning}\n".encode())
         helpers = [asyncio.create_task(self._enforce_limits())]
         if (state := self._home.state) is not None and state.every_s:
             helpers.append(asyncio.create_task(copy_regularly(state, state.every_s)))
@@ -268,18 +269,22 @@ class Attempt:
             folder.mkdir(0o700, parents=True, exist_ok=True)
             await self._take(environment.installation())
         for note in enter(needs, environment):
-            await self._wrote(_STDERR, f"jobd: {note}\n".encode())
+            await self._wrote(STDERR, f"jobd: {note}\n".encode())
         return environment
 
     async def _take(self, step: Step) -> None:
         command = python_command(sys.executable, step.module)
+        began = time.monotonic()
         await self._install([*command, str(step.path), *step.arguments], step.variables)
+        if self._heard_at > began:  # a silent step has installed nothing
+            took_s = time.monotonic() - began
+            await self._wrote(STDERR, f"jobd: {step.outcome()} in {took_s:.1f}s\n".encode())
 
     async def _install(self, installer: list[str], variables: dict[str, str]) -> None:
         process = self._spawn(installer, variables, os.devnull)
         deadline = asyncio.get_running_loop().call_later(PYTHON_INSTALL_S, process.stop, 0)
         try:
-            await process.wait(lambda _, data: self._wrote(_STDERR, data))
+            await process.wait(lambda _, data: self._wrote(INSTALLER, data))
         finally:
             deadline.cancel()
             self._process = None

@@ -26,7 +26,13 @@ from actors.backends.job_supervisor.pools.copying import (
     repeated,
 )
 from actors.backends.job_supervisor.pools.held_state import HeldState
-from actors.backends.job_supervisor.pools.port import End, Events, Handover, working_for
+from actors.backends.job_supervisor.pools.port import (
+    PROGRESS_STREAM,
+    End,
+    Events,
+    Handover,
+    working_for,
+)
 from actors.backends.job_supervisor.pools.ray.launches import files_of, launch_for_gateway
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.ray_gateway.wire import (
@@ -140,7 +146,8 @@ class Link:
             case "started":
                 self._events.started(key, message["ran_ms"])
             case "wrote":
-                self._events.wrote(key, message["position"], message["stream"], data)
+                stream = PROGRESS_STREAM if message.get("is_progress") else message["stream"]
+                self._events.wrote(key, message["position"], stream, data)
             case "want" if message["digest"] not in self._transfers:
                 self._transfer(key, self._upload(handover, message["digest"]), message["digest"])
             case "noted":
