@@ -13,9 +13,10 @@ from jobd.api.views.event_views import EventView
 from jobd.api.views.job_views import AttemptView, JobView
 from jobd.api.views.node_views import ActorView, NodeView
 from jobd.cli.base import output
+from jobd.cli.base.drawing import lists
 from jobd.cli.base.drawing.display import is_screen, screen_width
 from jobd.cli.base.drawing.fitting import shortened, width_of
-from jobd.cli.base.shown import one_line
+from jobd.cli.base.shown import one_line, unmarked
 
 T = TypeVar("T")
 _NARROWEST: Final = 8
@@ -120,11 +121,13 @@ def grid(titles: Sequence[str], cells: Iterable[Sequence[Any]]) -> list[str]:
     At a terminal the last column takes what is left of the width, and is cut off there.
     """
     rows = [list(titles), *([_text(cell) for cell in row] for row in cells)]
-    if is_screen():
-        used = sum(max(width_of(row[i]) for row in rows) + 2 for i in range(len(titles) - 1))
-        left = max(_NARROWEST, screen_width() - used)
-        rows = [[*row[:-1], shortened(row[-1], left)] for row in rows]
-    return output.aligned(rows)
+    if not is_screen():
+        return output.aligned(rows)
+    *first, last = zip(*rows, strict=True)
+    used = sum(max(map(width_of, column)) + 2 for column in first)
+    left = max(_NARROWEST, screen_width() - used)
+    lines = lists.grid([*first, [shortened(cell, left) for cell in last]])
+    return [unmarked(line) for line in lines]  # a repr can't carry jobctl's color marks
 
 
 def _columns_of(record: Any) -> tuple[tuple[str, Cell], ...]:
