@@ -13,6 +13,7 @@ from actors.errors import Forbidden, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.details import (
     Facts,
+    Whole,
     facts,
     next_step,
     paragraph,
@@ -166,7 +167,7 @@ def _screen(definition: dict[str, Any], own_facts: Facts, problems: Sequence[str
     next_at = definition["next_at"]
     shared = {
         "Description": " ".join(definition["description"].split()),
-        "Runs": definition["runs"],
+        "Runs": Whole(definition["runs"]),
         "Input": value_text(definition["input"]),
         "Started by": definition["started_by"],
         "Usual node": health.get("usual_node"),
