@@ -201,7 +201,7 @@ def forwarding_to(
 
             local, tunnel = listener.getsockname()[1], Ops.forward_port(job_id, port, task=task)
             stack.enter_context(forwarding(client, listener, tunnel))
-            tell(f"Forwarding {_HOST}:{local} to port {port} of job {shown_id(job_id)}")
+            tell(f"Forwarding {_HOST}:{local} to port {port} of job {job_id}")
         yield
 
 
