@@ -173,7 +173,9 @@ def note_problems(file: str | None, problems: Iterable[dict[str, Any]], word: st
     """Print each problem of a spec, with its position if that is known."""
     for problem in problems:
         line, column = problem["line"], problem["column"]
-        place = f"{file}:{line}:{column}: " if file and line else f"{file}: " if file else ""
+        place = ""
+        if file:
+            place = f"{file}:{line}:{column}: " if line else f"{file}: "
         note(f"{place}{word}{problem['path']}: {problem['message']}")
 
 
