@@ -98,10 +98,8 @@ def explain(
             answer |= {"reason": "", "detail": ""}  # these describe the last attempt
         case "running" if work.spec.fanned_out:
             reasons, answer["nodes"] = _fan_out(view, work, eligible)
-            reasons += [
-                *islice(lost_node_reasons(view, work), 1),
-                *file_set_reasons(view, work.spec),
-            ]
+            reasons += islice(lost_node_reasons(view, work), 1)
+            reasons += file_set_reasons(view, work.spec)
         case "pending":
             reasons = [new_reason("fan_out", "its first tasks are about to be created")]
         case "running":
@@ -113,9 +111,8 @@ def explain(
     timer = due_at(view, keys.job(job_id))
     if timer is not None:
         answer["next_due_ms"] = max(timer, now_ms)
-    return answer | {
-        "reasons": [*_behind_waiters(view, work, nodes, now_ms), *reasons, *_cache(work)]
-    }
+    stalls = _behind_waiters(view, work, nodes, now_ms)
+    return answer | {"reasons": [*stalls, *reasons, *_cache(work)]}
 
 
 def _facts(job_id: str, job: Job) -> dict[str, Any]:
