@@ -29,7 +29,7 @@ CHOICES: Final[dict[str, tuple[str, ...]]] = {
     "build": ("run --build .",),
     "cluster create": ("invite --node",),
     "config": ("context show", "node config NODE"),
-    "cp": ("job download JOB --folder", "run --send PATH COMMAND"),
+    "cp": ("job download JOB", "job download JOB --folder", "run --send PATH COMMAND"),
     "create": ("apply -f FILE", "run COMMAND"),
     "delete": ("job delete NAME", "delete NAME"),
     "deploy": ("apply -f FILE", "app deploy FILE"),
@@ -45,7 +45,7 @@ CHOICES: Final[dict[str, tuple[str, ...]]] = {
     "node create": ("invite --node",),
     "node delete": ("cluster remove NAME",),
     "node label": ("node config NAME --set 'node.labels={KEY: VALUE}'",),
-    "node update": ("node config NAME --set KEY=VALUE", "node upgrade NAME"),
+    "node update": ("node config NAME --set KEY=VALUE", "node drain NAME", "node upgrade NAME"),
     "prune": ("node prune NAME", "job delete JOB", "cluster retention"),
     "query": ("ps --query NAME", "sql QUERY"),
     "restart": ("retry NAME", "start NAME", "node restart NAME"),
@@ -80,7 +80,8 @@ def choices_for(typed: Reading) -> list[str]:
     if choices == _SUBMIT and (lines := _submissions(Reading.of(root, ["run", *rest]))):
         return lines
     if verb == "cp" and len(rest) == 2 and (source := _FILE_OF_JOB.fullmatch(rest[0])):
-        return [shlex.join(["job", "download", *source.groups(), "--folder", "--to", rest[1]])]
+        download = shlex.join(["job", "download", *source.groups(), "--to", rest[1]])
+        return [download, f"{download} --folder"]  # a finished job may have only its artifacts
     if verb.removesuffix("s") in _BEFORE_A_VERB:
         rest = rest[1:]
     return _filled(choices, names_in(Reading(root, rest)))

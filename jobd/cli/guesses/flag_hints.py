@@ -16,6 +16,8 @@ from jobd.cli.guesses.search import corrections, find_flag, first_sentence, rela
 _ADVICE: Final = {
     ("apply", "dry-run"): "To preview the changes, use `jobctl diff -f FILE`.",
     ("cancel", "all"): "Use `jobctl cancel TARGET…`. `jobctl ps -o name` prints the targets.",
+    ("get", "exit-status"): "To wait for the exit code, use `jobctl wait TARGET`.",
+    ("get", "log-failed"): "Use `jobctl logs RUN/STEP`. `jobctl get RUN` shows the failed steps.",
     ("list", "filter"): "Use a flag for each field, as in `jobctl ps --state failed`.",
     ("list", "q"): "-q searches for jobs. To print only their ids, use `jobctl ps -o name`.",
     ("logs", "step"): "Use `jobctl logs RUN/STEP`.",

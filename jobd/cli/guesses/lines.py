@@ -48,6 +48,9 @@ def did_you_mean(lines: Sequence[str]) -> str:
 
 def suggestion(reading: Reading) -> str:
     """Return a command with the typed words that fit, or else with placeholders."""
+    has_env_file = any(word.endswith(".env") for word in reading.words)
+    if has_env_file and reading.path == ["secret", "put"]:
+        return "secret put --env-file FILE"
     if _has_credentials(reading.words) or reading.path in (["login"], ["secret", "put"]):
         return synopsis(reading)  # a token, an invite or a secret is never printed
     if reading.takes_command and (not reading.words or with_own_flags(reading).flag_error()):
@@ -84,7 +87,7 @@ def names_in(reading: Reading) -> list[str]:
         return []
     parts = _parts(reading)
     words = [*parts.arguments, *parts.doubtful]
-    return [word for word in words if not re.search(r"[=\s]|^\d{1,3}[a-z]?$", word)]
+    return [word for word in words if not re.search(r"[=\s{]|^\d{1,3}[a-z]?$", word)]
 
 
 def _shortened(reading: Reading) -> Iterator[Reading]:
@@ -98,6 +101,9 @@ def _shortened(reading: Reading) -> Iterator[Reading]:
     needed = [reading.placeholder(param) for param in params if isinstance(param, click.Argument)]
     names = names_in(reading)
     arguments = [*names[: len(needed)], *needed[len(names) :]]
+    has_template = any("{{" in word for word in reading.words)
+    if has_template and reading.path[-1:] == ["get"]:
+        flags = ["-o", "json"]  # the -f of Docker's `inspect` doesn't mean "follow"
     if "--input" in reading.options:
         flags += [f"--input={word}" for word in (*typed, *doubtful) if "=" in word]
     if typed and names and not needed:
@@ -130,5 +136,6 @@ def _parts(reading: Reading) -> _Parts:
         elif not equals:
             place = parts.doubtful
             continue
-        place = parts.arguments
+        # In gh, a list of fields follows --json.
+        place = parts.doubtful if word == "--json" else parts.arguments
     return parts

@@ -165,8 +165,10 @@ def _check_no_program(ctx: click.Context, file: str) -> None:
     sources = map(ctx.get_parameter_source, ("first", "words", "type_", "module"))
     if ctx.meta[ARGV] or ParameterSource.COMMANDLINE in sources:
         command = "run" if ctx.command.name == "run" else "job create"
+        path = shlex.quote(file)
         raise Failure(
             "the file says what to run, so -f can't be combined with arguments, -t or --module",
-            remedy=f"Use `jobctl {command} -f {shlex.quote(file)}`. To rename the job, add --name.",
+            remedy=f"Use `jobctl {command} -f {path}`. To rename the job, add --name. "
+            f"If your command needs the file, use `--send {path}` instead of -f.",
             exit_code=USAGE,
         )

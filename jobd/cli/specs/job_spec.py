@@ -580,6 +580,12 @@ def _given(**values: Any) -> dict[str, Any]:
 
 def environment_of(texts: Sequence[str], secrets: Sequence[str]) -> dict[str, Any]:
     """Return the environment that `--env` and `--secret` give. Raises Failure."""
+    if any("=" not in text for text in secrets):
+        raise Failure(
+            "--secret needs a variable and the name of a secret",
+            remedy="Use `--secret VARIABLE=SECRET`, as in `--secret API_KEY=api-key`.",
+            exit_code=USAGE,
+        )
     named = {key: {"secret": name} for key, name in pairs("--secret", secrets).items()}
     if names := [text for text in texts if text.isidentifier()]:
         raise Failure(f"--env {names[0]} has no value: {VARIABLE_ADVICE}", exit_code=USAGE)

@@ -78,6 +78,8 @@ def test_a_schedule_is_created_and_deleted_as_in_other_tools(jobctl: InProcess) 
         ("run --cpus-per-task 2 a", "Did you mean `--cpu`"),
         ("run --interval 1h a", "Did you mean `--every`"),
         ("run --no-wait a", "Did you mean `--detach`"),
+        ("run --file a.py python3 a.py", "`--send a.py`"),
+        ("run --secret a env", "`--secret VARIABLE=SECRET`"),
         ("kill -9 a", "No such option '-9'"),
         ("ps --status done", "'done' is not one of"),
     ],
