@@ -49,7 +49,7 @@ class ChangeCallsQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_
     function: str | None = None
 
 
-async def _open_calls(call: Call[Any, None]) -> AsyncIterator[tuple[str, str, Entry[Job]]]:
+async def _open_calls(call: Call[Any, Any]) -> AsyncIterator[tuple[str, str, Entry[Job]]]:
     """Yield the function, the id and the job of each unfinished or unretried call, oldest first.
 
     A call of a durable function or of a pipeline is left to its parent once it has failed.
@@ -73,7 +73,7 @@ async def _open_calls(call: Call[Any, None]) -> AsyncIterator[tuple[str, str, En
                 yield function, job_id, entry
 
 
-def _functions(call: Call[Any, None], *, has_calls: bool) -> list[str]:
+def _functions(call: Call[Any, Any], *, has_calls: bool) -> list[str]:
     """Return the current functions that a request is about. Raises NotFound."""
     view, app, wanted = call.gateway.view, call.path("name"), call.query.function
     functions = code_of(view, find_app(view, app).record).functions
