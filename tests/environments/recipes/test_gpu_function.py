@@ -77,7 +77,7 @@ def _install_jobd(folder: Path, python_version: str) -> Path:
     base = conda_python(python_version) / "bin/python"
     subprocess.run([base, "-m", "venv", "--without-pip", folder], check=True)
     install = [find_uv(), "pip", "install", "-q", "--python", folder]
-    subprocess.run([*install, "-r", CHECKOUT / "scripts/requirements.lock"], check=True)
+    subprocess.run([*install, "-r", CHECKOUT / "scripts/locks/requirements.lock"], check=True)
     subprocess.run([*install, "--no-deps", "--editable", CHECKOUT], check=True)
     return folder / "bin/python"
 
