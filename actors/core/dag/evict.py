@@ -46,7 +46,9 @@ def evict_runs(
         entry = view.get(keys.run(run_id))
         if entry is None or entry.record.state not in RUN_TERMINAL:
             continue
-        if not buckets.is_over(run_id, now_ms) or run_id in reused:
+        if not buckets.is_over(run_id, now_ms):  # a repeated request could create the run again
+            continue
+        if run_id in reused:  # an unfinished rerun reads its steps
             continue
         outer_run = entry.record.of_run
         if outer_run and view.get(keys.run(outer_run)) is not None:  # it is a step of that run

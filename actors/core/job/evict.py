@@ -41,8 +41,11 @@ def evict(view: View, job_ids: Iterable[str], *, now_ms: int) -> Txn | None:
         entry = view.get(keys.job(job_id))
         if entry is None or entry.record.state not in TERMINAL:
             continue
-        if not held_by(view, entry.record) and buckets.is_over(job_id, now_ms):
-            going.append((keys.job(job_id), entry.revision))
+        if held_by(view, entry.record):
+            continue
+        if not buckets.is_over(job_id, now_ms):  # a repeated submission could create the job again
+            continue
+        going.append((keys.job(job_id), entry.revision))
     return delete(view, going, _parts_of, now_ms)
 
 
