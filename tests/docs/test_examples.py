@@ -7,6 +7,8 @@ default URL.
 from __future__ import annotations
 
 import shutil
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -62,6 +64,21 @@ def test_a_copy_of_a_folder_works_as_its_spec_says(spec, node, tmp_path, tmp_pat
     # Without `set -e`, a `…` would hide the error of a failed command.
     wrong = run(Block(1, "console", f"$ set -e\n{session}"), folder, variables)
     assert not wrong, wrong
+
+
+def test_a_new_recording_moves_no_other_recording_to_another_task(tmp_path: Path) -> None:
+    folder = shutil.copytree(EXAMPLE_FOLDERS / "robot-data", tmp_path / "robot-data")
+
+    def recordings_of(task: int) -> set[str]:
+        variables = {"JOBD_TASK_INDEX": str(task), "JOBD_TASK_COUNT": "2"}
+        command = [sys.executable, "resample.py"]
+        log = subprocess.check_output(command, cwd=folder, env=variables, text=True)
+        return {line.partition(":")[0] for line in log.splitlines()}
+
+    before = [recordings_of(task) for task in (0, 1)]
+    assert sorted([*before[0], *before[1]]) == ["grasp.csv", "wave.csv"]
+    shutil.copy(folder / "recordings/wave.csv", folder / "recordings/approach.csv")
+    assert [recordings_of(task) - {"approach.csv"} for task in (0, 1)] == before
 
 
 def test_the_index_of_the_examples_lists_every_spec() -> None:

@@ -5,6 +5,7 @@ import os
 from collections import defaultdict
 from pathlib import Path
 from statistics import fmean
+from zlib import crc32
 
 PERIOD_MS = 100
 
@@ -21,7 +22,10 @@ def resample(rows):
 
 task, tasks = int(os.environ["JOBD_TASK_INDEX"]), int(os.environ["JOBD_TASK_COUNT"])
 Path("resampled").mkdir(exist_ok=True)
-for recording in sorted(Path("recordings").glob("*.csv"))[task::tasks]:
+for recording in sorted(Path("recordings").glob("*.csv")):
+    # Each task downloads into its own folder, so a recording must keep its task when you add more.
+    if crc32(recording.name.encode()) % tasks != task:
+        continue
     header, *rows = csv.reader(recording.read_text().splitlines())
     with Path("resampled", recording.name).open("w", newline="") as output:
         csv.writer(output).writerows([header, *resample(rows)])
