@@ -23,6 +23,7 @@ class Receiver(BaseHTTPRequestHandler):
 HTTPServer(("127.0.0.1", 8099), Receiver).serve_forever()
 """
 _TERMINAL = 'set -e; cd jobd; source .venv/bin/activate; export JOBD_DATA="$PWD/jobd-data"\n'
+_RESTORED_LOG = "tar -xzf restored/backup.tgz -C restored; git --git-dir restored/.git log"
 
 
 def test_the_backup_is_restored_and_a_failure_is_reported(tmp_path):
@@ -43,8 +44,14 @@ def test_the_backup_is_restored_and_a_failure_is_reported(tmp_path):
             return pc.run(_TERMINAL + commands, user="ann", code=code)
 
         typed(example("README.md", "job create backup"))
-        assert "Begin" in typed("git -C restored/backup.git log --oneline")
+        assert "Begin" in typed(_RESTORED_LOG)
+
+        # The commands can be repeated, and on a repository of another user, as a service sees it.
+        typed(f"{commit} --allow-empty -m Second; sudo chown -R root .git")
+        typed(example("README.md", "job create backup"))
+        assert "Second" in typed(_RESTORED_LOG)
+
         alert = example("README.md", "alert add")
         typed(alert.replace("ntfys://ntfy.example.org", "ntfy://127.0.0.1:8099"))
-        typed("mv .git moved; jobctl start backup --wait", code=128)
-        pc.wait_for("grep -q 'does not exist' messages", user="ann")
+        typed("mv .git moved; jobctl start backup --wait", code=2)
+        pc.wait_for("grep -q 'No such file' messages", user="ann")
