@@ -1,5 +1,6 @@
 # Publishes a report once a person has approved it. Apply this spec, and run `jobctl start report`.
 # When the run waits, approve it in the admin UI or with `jobctl runs approve report`.
+# To reject the report, add `--reject`.
 name: report
 defaults: {type: command}
 jobs:

@@ -1,4 +1,5 @@
-# Runs revenue.py for each batch of records in the topic `sales`.
+# Runs revenue.py for each batch of records in the topic `sales`. If records have failed, fix the
+# script, apply this spec again, and run `jobctl stream redrive sales revenue`.
 #
 # $ jobctl apply -f revenue.yaml
 # …
