@@ -95,6 +95,7 @@ def deletable(items: Iterable[DiskItem], disks: Disks) -> tuple[DiskItem, ...]:
     """Return the largest items whose deletion by an admin would give a short disk some space."""
     useful = []
     for item in items:
+        # Stored files count even if they are kept, because an admin can delete their jobs.
         is_needed = item.kind != "files" and item.kept_for
         if is_needed or item.kind == "logs" or not item.size_bytes:
             continue
