@@ -45,7 +45,7 @@ class PastFailures:
         self.job_names: set[str] = set()
 
     def add_failure(self, key: str, work: Job | Run, spec: JobSpec | None = None) -> None:
-        """Take a failed job with its spec, or a failed run."""
+        """Take a failed job with its spec, or a failed run. Call `add_recorded` first."""
         view = self._view
         self._note_original(key, work)
         if work.since_ms <= self._from_ms or _is_part(work):
@@ -54,7 +54,9 @@ class PastFailures:
         is_item = isinstance(work, Job) and map_of(work)
         if spec and not spec.notify and (is_item or (not subject and is_seen(view, key))):
             return
-        if not origin.is_separate or is_inconclusive(view, key, work):
+        # A schedule soon forgets which of its runs were started by hand, unlike its health record.
+        is_separate = origin.is_separate or key in self._failures
+        if not is_separate or is_inconclusive(view, key, work):
             return
         name = work.pipeline if isinstance(work, Run) else display_name(work)
         same_work = self._same_work(key, work, spec)

@@ -76,6 +76,17 @@ def test_a_failure_leaves_after_a_successful_retry_or_a_day(site):
     assert site.listed() == []
 
 
+def test_a_repaired_run_by_hand_stays_repaired_after_many_runs_of_its_schedule(site):
+    site.call("POST", "/jobs", JOB | {"trigger": {"every": "1h"}})
+    site.run(1, "/schedules/train/fire")
+    assert site.listed() == [("schedule/train", "failed", 1)]
+    site.run(0, "/schedules/train/fire")
+    assert site.listed() == []
+    for _ in range(limits.SCHEDULE_RECENT):
+        site.run(0, "/schedules/train/fire")
+    assert site.listed() == []
+
+
 def test_an_earlier_success_repairs_no_failure(site):
     site.run(0)
     site.run(1)
