@@ -30,6 +30,7 @@ from jobd.cli.base.drawing.words import (
     when,
     words,
 )
+from jobd.cli.base.failed_records import how_to_repeat_records
 from jobd.cli.base.job_text import cause_text, display_name, other_date, priority_text, starter_text
 from jobd.cli.base.output import because
 from jobd.cli.base.resumed_job import has_checkpoint
@@ -197,8 +198,17 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
         return next_step("To continue the run from this step", f"jobctl retry {id_of(run['id'])}")
     if job["run"]:
         return next_step("To see its run", f"jobctl get {id_of(job['run'])}")
+    if job.get("batch"):  # only its consumer group can run it again
+        return _next_step_for_records(session, job)
+    if (job.get("spec") or {}).get("server"):  # only a request starts it again
+        return []
     if has_checkpoint(job):
         return next_step(
             "To continue from its checkpoint", f"jobctl run --resume {id_of(job['id'])}"
         )
     return next_step("To run it again", f"jobctl retry {id_of(job['id'])}")
+
+
+def _next_step_for_records(session: Session, job: _Job) -> list[str]:
+    trigger = if_available(session.client, Ops.get_trigger(job["name"]))
+    return next_step(*how_to_repeat_records(trigger)) if trigger.get("stream") else []

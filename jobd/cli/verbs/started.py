@@ -8,6 +8,7 @@ from itertools import islice
 from typing import Any, Final
 
 from jobd.cli.base.client import Client
+from jobd.cli.base.failed_records import how_to_repeat_records
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.namesakes import peek
 from jobd.cli.base.output import age, items_of, note
@@ -106,22 +107,14 @@ class Started:
             work = hinted_id(self._client, failure["work"])
             note(f"{work}  failed for {failure['input']}  {age(failure['at'])}")
         remedy = f"Retry one of the failures above by its id, or {self.kind}/{newest['id']}."
-        if stream := self.definition.get("stream"):
-            remedy = self._how_to_repeat_records(stream)
+        if self.definition.get("stream"):
+            purpose, command = how_to_repeat_records(self.definition)
+            remedy = f"{purpose}, use `{command}`."
         raise Failure(
             f"the newest {self.kind} of {self._id} has succeeded; nothing was repeated",
             remedy=remedy,
             exit_code=USAGE,
         )
-
-    def _how_to_repeat_records(self, stream: dict[str, Any]) -> str:
-        topic, group = stream["topic"], stream["group"]
-        if stream["on_failure"] == "skip":  # it keeps no dead letters
-            reset = f"jobctl stream reset {topic} {group} --to PARTITION=OFFSET"
-            return f"To repeat a skipped record and all later records, use `{reset}`."
-        if stream["on_failure"] == "pause":
-            return f"To repeat the failed records, use `jobctl resume {self._id}`."
-        return f"To repeat the failed records, use `jobctl stream redrive {topic} {group}`."
 
     def is_own(self, item: dict[str, Any]) -> bool:
         """Tell the definition's work from other work of the same name."""
