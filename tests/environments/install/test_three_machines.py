@@ -85,7 +85,7 @@ def test_an_installation_by_pip_is_taken_over(tmp_path):
         pc.run("""set -e; cd /srv/old; export JOBD_SKIP_UI=1
             python3 -m venv /usr/local/jobd
             pip='/usr/local/jobd/bin/pip install -q --no-compile'
-            $pip --require-hashes -r scripts/locks/requirements.lock
+            $pip --require-hashes -r scripts/requirements.lock
             $pip --no-deps . botocore cowsay
             ln -s /usr/local/jobd/bin/jobd /usr/local/jobd/bin/jobctl /usr/local/bin/
             jobd install
