@@ -18,6 +18,7 @@ _SHORT_CHARS: Final = 6
 ID_RE: Final = re.compile(r"[0-7][0-9a-hjkmnp-tv-z]{25}")
 MEMBER_RE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 MODULE_RE: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,127}")
+NAME_CHARS: Final = 63
 NAME_RE: Final = re.compile(r"[a-z0-9][a-z0-9._-]{0,62}")
 TOPIC_RE: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,199}")
 # The name of a group of clients needs no quoting in a URL or a shell. A trigger's has a NAME_RE.
@@ -53,3 +54,11 @@ def is_short_id(text: str) -> bool:
 def own_secret(alert: str) -> str:
     """Return the name of the secret in which `jobctl alert add` stores an alert's URL."""
     return f"alert-{alert}"
+
+
+def similar_name(text: str) -> str:
+    """Return a text if it is a valid name, or else a valid name that resembles it."""
+    if NAME_RE.fullmatch(text):
+        return text
+    parts = re.findall("[a-z0-9]+", text.lower())
+    return "-".join(parts)[:NAME_CHARS] or "my-name"

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from actors.errors import InvalidInput
-from actors.model.ids import NAME_RE
+from actors.model.ids import NAME_CHARS, NAME_RE, similar_name
 
-_NAME_CHARS: Final = 63
 _SHOWN_CHARS: Final = 80
 
 
@@ -16,10 +14,9 @@ def valid_name(name: str, kind: str) -> str:
     """Return a name if it is valid. Otherwise, raise InvalidInput with a similar name that is."""
     if NAME_RE.fullmatch(name):
         return name
-    parts = re.findall("[a-z0-9]+", name[:_SHOWN_CHARS].lower())
-    similar = "-".join(parts)[:_NAME_CHARS] or "my-name"
+    similar = similar_name(name[:_SHOWN_CHARS])
     raise InvalidInput(
         f"{name[:_SHOWN_CHARS]!r} is not a valid name for a {kind}; try {similar}",
-        remedy=f"Use up to {_NAME_CHARS} lowercase letters, digits, dots, hyphens and underscores, "
+        remedy=f"Use up to {NAME_CHARS} lowercase letters, digits, dots, hyphens and underscores, "
         "and begin with a letter or a digit.",
     )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Sequence
+from pathlib import PurePosixPath
 from typing import Final
 
 from jobd.cli.guesses.lines import names_in, suggestion
@@ -13,7 +14,7 @@ from jobd.cli.guesses.rules import is_spec_file
 from jobd.cli.guesses.search import related
 from jobd.cli.guesses.vocabulary import NOUNS
 
-_FILE_OF_JOB: Final = re.compile(r"([^:]+):([^/].*)")  # a download takes only relative paths
+_FILE_OF_JOB: Final = re.compile(r"([^:]+):(?!//)(.+)")
 _SUBMIT: Final = ("run COMMAND", "run -f FILE", "start NAME")
 _CALL: Final = ("app deploy FILE", "run --project . COMMAND")
 _REACH: Final = ("job forward NAME", "get NAME")  # a server starts with its first request
@@ -25,7 +26,7 @@ CHOICES: Final[dict[str, tuple[str, ...]]] = {
     "app start": _CALL,
     "app stop": ("app delete NAME",),
     "artifact": ("job files NAME", "job download NAME"),
-    "auth": ("login", "token create NAME", "context delete NAME"),
+    "auth": ("login INVITE", "context show"),
     "build": ("run --build .",),
     "cluster create": ("invite --node",),
     "config": ("context show", "node config NODE"),
@@ -36,12 +37,10 @@ CHOICES: Final[dict[str, tuple[str, ...]]] = {
     "execute": ("start NAME", "exec NAME"),
     "export": ("get --spec NAME", "backup create DIRECTORY"),
     "image": ("node disk NODE",),
-    "init": ("explain job", "apply -f FILE"),
     "job pause": ("job hold NAME", "pause NAME"),
     "job resume": ("job release NAME", "resume NAME", "retry --resume NAME"),
     "job run": _SUBMIT,
     "join": ("invite --node", "login INVITE"),
-    "logout": ("context delete NAME",),
     "node create": ("invite --node",),
     "node delete": ("cluster remove NAME",),
     "node label": ("node config NAME --set 'node.labels={KEY: VALUE}'",),
@@ -67,7 +66,7 @@ CHOICES: Final[dict[str, tuple[str, ...]]] = {
     "webhook": ("trigger list", "hook list"),
 }
 # Another verb follows these words, instead of a name.
-_BEFORE_A_VERB: Final = ("artifact", "auth", "rollout", "user")
+_BEFORE_A_VERB: Final = ("artifact", "rollout", "user")
 
 
 def choices_for(typed: Reading) -> list[str]:
@@ -79,12 +78,39 @@ def choices_for(typed: Reading) -> list[str]:
     choices = next((CHOICES[key] for key in keys if key in CHOICES), ())
     if choices == _SUBMIT and (lines := _submissions(Reading.of(root, ["run", *rest]))):
         return lines
-    if verb == "cp" and len(rest) == 2 and (source := _FILE_OF_JOB.fullmatch(rest[0])):
-        download = shlex.join(["job", "download", *source.groups(), "--to", rest[1]])
-        return [download, f"{download} --folder"]  # a finished job may have only its artifacts
+    if verb == "cp" and len(rest) == 2 and (lines := _copies(*rest)):
+        return lines
     if verb.removesuffix("s") in _BEFORE_A_VERB:
         rest = rest[1:]
-    return _filled(choices, names_in(Reading(root, rest)))
+    names = names_in(Reading(root, rest))
+    takes_several = choices in (CHOICES["delete"], CHOICES["stop"])
+    if takes_several and len(names) > 1 and names == rest:
+        return [choice.replace("NAME", shlex.join(names)) for choice in choices]
+    return _filled(choices, names)
+
+
+def _copies(source: str, target: str) -> list[str]:
+    """Return the lines that copy a file out of a job or into it, as Docker's `cp` does."""
+    name = PurePosixPath(source).name
+    if remote := _FILE_OF_JOB.fullmatch(target):
+        job, path = remote.groups()
+        write = shlex.join(["exec", job, "--", "tee", _file_at(path, name)])
+        return [f"{write} < {shlex.quote(source)} > /dev/null"]
+    if not (remote := _FILE_OF_JOB.fullmatch(source)):
+        return []
+    job, path = remote.groups()
+    if path.startswith("/"):  # a download takes only relative paths
+        read = shlex.join(["exec", job, "--", "cat", path])
+        artifacts = shlex.join(["job", "download", job])
+        return [artifacts, f"{read} > {shlex.quote(_file_at(target, name))}"]
+    download = shlex.join(["job", "download", job, path, "--to", target])
+    return [download, f"{download} --folder"]  # a finished job may have only its artifacts
+
+
+def _file_at(target: str, name: str) -> str:
+    """Return the path of a copy. A target without an extension is taken for a folder."""
+    path = PurePosixPath(target)
+    return target if path.suffix or path.name == name else str(path / name)
 
 
 def _filled(choices: Sequence[str], names: Sequence[str]) -> list[str]:

@@ -55,10 +55,7 @@ def _proposals(root: click.Context, words: Sequence[str]) -> Iterator[list[str]]
     if not has_verb:
         yield [suggestion(reading) for reading in in_groups if len(reading.path) > 1]
     yield _by_spelling(typed)
-    # The first word may be a noun that jobctl doesn't need, as in `compose logs`.
-    without_noun = next(filter(None, _by_verb(Reading(root, rest))), [])
-    yield [*_by_search(typed)[:2], *without_noun]
-    yield _by_search(Reading(root, rest))
+    yield _by_search(typed)[:2]
 
 
 def _in_group(typed: Reading) -> Iterator[list[str]]:

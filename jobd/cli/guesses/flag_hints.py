@@ -3,40 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
 
 from actors.core.docker.options import TAKES_VALUE
+from jobd.cli.guesses.advice import flag_advice
 from jobd.cli.guesses.flags import CONNECTION_FLAGS
 from jobd.cli.guesses.lines import did_you_mean, names_in, suggestion
 from jobd.cli.guesses.reading import Reading
 from jobd.cli.guesses.rules import find_noun, first_fitting, readings
 from jobd.cli.guesses.search import corrections, find_flag, first_sentence, related
 
-# The flags whose counterparts aren't flags. A flag also stands for its related words.
-_ADVICE: Final = {
-    ("apply", "dry-run"): "To preview the changes, use `jobctl diff -f FILE`.",
-    ("cancel", "all"): "Use `jobctl cancel TARGET…`. `jobctl ps -o name` prints the targets.",
-    ("get", "exit-status"): "To wait for the exit code, use `jobctl wait TARGET`.",
-    ("get", "log-failed"): "Use `jobctl logs RUN/STEP`. `jobctl get RUN` shows the failed steps.",
-    ("list", "filter"): "Use a flag for each field, as in `jobctl ps --state failed`.",
-    ("list", "q"): "-q searches for jobs. To print only their ids, use `jobctl ps -o name`.",
-    ("logs", "step"): "Use `jobctl logs RUN/STEP`.",
-    ("run", "dry-run"): "To preview a job, use `jobctl plan -f FILE`.",
-    ("run", "needs"): "Use `jobctl wait JOB` first, or write a pipeline whose steps have `needs`.",
-}
-
-
-def fixed_advice(typed: Reading, flag: str) -> str:
-    """Return the advice for a flag whose counterpart is no flag, or ""."""
-    word = flag.lstrip("-")
-    keys = [(typed.ctx.command.name or "", term) for term in (word, *related(word))]
-    return next((_ADVICE[key] for key in keys if key in _ADVICE), "")
-
 
 def flag_remedy(typed: Reading, flag: str) -> str:
     """Return the flag or the command that an unknown flag may mean, or ""."""
     word = flag.lstrip("-")
-    if advice := fixed_advice(typed, flag):
+    if advice := flag_advice(typed, flag):
         return advice
     if flag in CONNECTION_FLAGS:
         return _misplaced_connection_flag(typed, flag)

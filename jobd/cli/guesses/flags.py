@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from itertools import islice
+from itertools import islice, pairwise
 from typing import Final
+
+import click
 
 from actors.core.docker.options import TAKES_VALUE
 from jobd.cli.guesses.reading import Reading
-from jobd.cli.guesses.vocabulary import FLAGS, NEEDLESS_FLAGS
+from jobd.cli.guesses.vocabulary import FLAGS, NEEDLESS_FLAGS, VALUES
 
 CONNECTION_FLAGS: Final = ("--url", "--token", "--data", "--context")
 
@@ -18,7 +20,7 @@ def with_own_flags(reading: Reading) -> Reading:
     words: list[str] = []
     moved: list[str] = []
     arguments = iter(reading.arguments)
-    remaining = iter(reading.words)
+    remaining = iter(_with_long_f(reading))
     for word in remaining:
         flag, equals, value = word.partition("=")
         if word == "-" or not word.startswith("-"):
@@ -35,12 +37,17 @@ def with_own_flags(reading: Reading) -> Reading:
             condition = value if equals else next(remaining, "")
             if not (own_filter := _own_filter(reading, condition)):
                 return reading
-            words.append(own_filter)
+            words += own_filter
         elif own := own_spelling(reading, flag):
-            words += [*own[:-1], own[-1] + equals + value]
+            given = [*own[:-1], own[-1] + equals + value]
             has_value = equals or len(own) > 1
             if not has_value and not options[own[0]].is_flag:
-                words += islice(remaining, 1)
+                given += islice(remaining, 1)
+                value = given[-1]
+                if flag not in options and value.startswith("-") and value != "-":
+                    words += [word, *given[1:]]
+                    break  # without a value, the flag means something else
+            words += _with_own_value(options[own[0]], value, given)
         else:
             words.append(word)
             break  # this is `--`, or else the next word may be this flag's value
@@ -71,12 +78,36 @@ def own_spelling(reading: Reading, flag: str) -> list[str]:
     return []
 
 
-def _own_filter(reading: Reading, condition: str) -> str:
-    """Return a list's flag for a condition such as `status=failed`, or ""."""
+def _with_long_f(reading: Reading) -> list[str]:
+    """Spell out an -f before KEY=VALUE, which is a field in gh and a filter in Docker."""
+    words = list(reading.words)
+    if "-f" in reading.options or reading.takes_command or reading.path == ["api"]:
+        return words
+    for index, (word, following) in enumerate(pairwise(reading.own_words)):
+        if word == "-f" and "=" in following and not following.startswith("-"):
+            words[index] = "--field" if "--input" in reading.options else "--filter"
+    return words
+
+
+def _with_own_value(option: click.Option, value: str, given: list[str]) -> list[str]:
+    """Return the words of a flag and its value, with a value such as `failure` respelled."""
+    flag = max(option.opts, key=len)
+    choices = getattr(option.type, "choices", ())
+    meant = VALUES.get((flag, value))
+    if meant is None or value in choices:
+        return given
+    respelled = [f"{flag}={own}" for own in meant if own in choices]
+    return given if meant and not respelled else respelled
+
+
+def _own_filter(reading: Reading, condition: str) -> list[str]:
+    """Return a list's flags for a condition such as `status=failed`, or nothing."""
     field, _, value = condition.partition("=")
     own = own_spelling(reading, f"--{field}")
-    is_list = reading.ctx.command.name == "list"
-    return f"{own[0]}={value}" if is_list and value and len(own) == 1 else ""
+    is_list = reading.ctx.command.name in ("list", "ls")
+    if not (is_list and value and len(own) == 1):
+        return []
+    return _with_own_value(reading.options[own[0]], value, [f"{own[0]}={value}"])
 
 
 def _takes_only_files(reading: Reading) -> bool:

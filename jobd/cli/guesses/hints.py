@@ -9,8 +9,9 @@ from typing import Final
 import click
 
 from jobd.cli.commands import Commands, Jobctl
+from jobd.cli.guesses.advice import command_advice, flag_advice
 from jobd.cli.guesses.command_hints import commands_for, find_kind
-from jobd.cli.guesses.flag_hints import fixed_advice, flag_remedy
+from jobd.cli.guesses.flag_hints import flag_remedy
 from jobd.cli.guesses.flags import with_own_flags
 from jobd.cli.guesses.lines import did_you_mean, names_in, suggestion, synopsis
 from jobd.cli.guesses.reading import Reading
@@ -27,7 +28,10 @@ def explain_usage(
         words = words[1:]
     typed = Reading.of(root, words)
     is_unknown = isinstance(error, _UNKNOWN)
-    if is_unknown and not typed.takes_command and (meant := first_command(root, words)):
+    meant = first_command(root, words) if is_unknown else None
+    if meant is None and (advice := command_advice(typed)):
+        return error.message, advice
+    if meant and "--build" not in typed.options:  # `run` explains Docker's flags itself
         # Don't blame a word that works by itself, such as the verb of `kill -9 a`.
         if flag_error := with_own_flags(meant).flag_error():
             typed, error = with_own_flags(meant), flag_error
@@ -36,6 +40,17 @@ def explain_usage(
             return cause, _with_kind(meant) or _usual_form(meant)
     cause = error.message if isinstance(error, _UNKNOWN) else error.format_message()
     return cause, _remedy(typed, error)
+
+
+def counterpart(root: click.Context, words: Sequence[str]) -> tuple[str, str]:
+    """Return either the advice for a line or the line in jobctl's spelling. The other is ""."""
+    meant = first_command(root, words)
+    if meant is None:
+        return command_advice(Reading.of(root, words)), ""
+    error = with_own_flags(meant).flag_error()
+    if isinstance(error, click.NoSuchOption) and (advice := flag_advice(meant, error.option_name)):
+        return advice, ""
+    return "", suggestion(meant)
 
 
 def kind_remedy(kind: str, verb: str, words: Sequence[str]) -> str:
@@ -74,11 +89,13 @@ def _remedy(typed: Reading, error: click.ClickException) -> str:
     if isinstance(error, click.NoSuchOption):
         remedy = flag_remedy(typed, error.option_name) or _with_kind(typed)
     elif isinstance(error, click.BadOptionUsage):
-        remedy = fixed_advice(typed, error.option_name) or _see_help(typed)
+        remedy = flag_advice(typed, error.option_name) or _see_help(typed)
     elif isinstance(error, click.BadParameter) and not isinstance(error, click.MissingParameter):
         remedy = _value_remedy(typed, error.param)
     elif typed.fits() and not isinstance(error, click.MissingParameter):
         remedy = _see_help(typed)
+    elif typed.path == ["top"]:
+        remedy = command_advice(Reading.of(root, ["job", *typed.line]))
     else:
         remedy = _with_kind(typed)
     if remedy:
@@ -95,6 +112,9 @@ def _value_remedy(typed: Reading, param: click.Parameter | None) -> str:
         return f"The usual form is `jobctl {synopsis(typed)}`. {_see_help(typed)}"
     if param is None or typed.takes_command:
         return _see_help(typed)
+    if "--tail" in param.opts and {"0", "--tail=0"}.intersection(typed.words):
+        line = suggestion(typed._replace(words=[*names_in(typed), "--follow", "--tail", "1"]))
+        return f"To follow from the last line, use `jobctl {line}`."
     for example in ("failed", "json"):
         if example in getattr(param.type, "choices", ()):
             line = suggestion(typed._replace(words=[*names_in(typed), param.opts[0], example]))

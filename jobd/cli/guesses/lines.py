@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 from collections.abc import Iterator, Sequence
@@ -10,6 +11,7 @@ from typing import Final, NamedTuple
 
 import click
 
+from actors.model.ids import similar_name
 from jobd.cli.guesses.flags import own_spelling, with_own_flags
 from jobd.cli.guesses.reading import Reading
 from jobd.cli.guesses.rules import first_fitting
@@ -48,17 +50,32 @@ def did_you_mean(lines: Sequence[str]) -> str:
 
 def suggestion(reading: Reading) -> str:
     """Return a command with the typed words that fit, or else with placeholders."""
-    has_env_file = any(word.endswith(".env") for word in reading.words)
-    if has_env_file and reading.path == ["secret", "put"]:
-        return "secret put --env-file FILE"
-    if _has_credentials(reading.words) or reading.path in (["login"], ["secret", "put"]):
-        return synopsis(reading)  # a token, an invite or a secret is never printed
+    if has_credentials(reading.words) or reading.path == ["login"]:
+        return synopsis(reading)  # a token or an invite is never printed
+    if reading.path == ["secret", "put"]:
+        return _secret_line(reading)
     if reading.takes_command and (not reading.words or with_own_flags(reading).flag_error()):
         return synopsis(reading)
     if reading.path == ["stream", "produce"]:
         return synopsis(reading)  # other tools take the record itself instead of a file
     found = first_fitting([reading, *_shortened(reading)])
     return shlex.join(found.line) if found else synopsis(reading)
+
+
+def _secret_line(reading: Reading) -> str:
+    """Return `secret put` with a valid name, and without any word that may be the value."""
+    words = [word for word in reading.words if word != "--create"]
+    match words:
+        case ["-f", file] if ".env" in file:
+            return shlex.join([*reading.path, "--env-file", file])
+        case [name, *rest] if re.fullmatch(r"\w[\w.-]*", name):
+            line = [*reading.path, similar_name(name)]
+            if "--create" in reading.words:
+                line.append("--create")
+            if rest and os.path.lexists(rest[-1]):
+                line += ["--from-file", rest[-1]]
+            return shlex.join(line)
+    return synopsis(reading)
 
 
 def synopsis(reading: Reading) -> str:
@@ -76,14 +93,14 @@ def synopsis(reading: Reading) -> str:
     return " ".join(words)
 
 
-def _has_credentials(words: Sequence[str]) -> bool:
+def has_credentials(words: Sequence[str]) -> bool:
     """Return whether a line may contain a word that must not be printed."""
     return any(word.startswith(_CREDENTIAL_FLAGS) or "://" in word for word in words)
 
 
 def names_in(reading: Reading) -> list[str]:
     """Return the words of a line that may name something, the most likely first."""
-    if _has_credentials(reading.words):
+    if has_credentials(reading.words):
         return []
     parts = _parts(reading)
     words = [*parts.arguments, *parts.doubtful]
@@ -94,6 +111,8 @@ def _shortened(reading: Reading) -> Iterator[Reading]:
     """Yield a line without its unknown flags and spare arguments, and then with placeholders."""
     if reading.is_destructive or "--dry-run" in reading.words:
         return  # the omitted word may have limited the harm
+    if reading.path == ["api"]:
+        return  # a path could be taken for the method
     if reading.path[-1:] == ["put"]:
         return  # a value could be taken for the name, and may be a secret
     flags, typed, doubtful = _parts(reading)
@@ -137,5 +156,6 @@ def _parts(reading: Reading) -> _Parts:
             place = parts.doubtful
             continue
         # In gh, a list of fields follows --json.
-        place = parts.doubtful if word == "--json" else parts.arguments
+        is_json = word == "--json" or parts.flags[-2:] == ["--output", "json"]
+        place = parts.doubtful if is_json and word.startswith("-") else parts.arguments
     return parts

@@ -96,14 +96,14 @@ class Reading(NamedTuple):
         return [flag] if option.is_flag else [flag, self.placeholder(option)]
 
     def flag_error(self) -> click.UsageError | None:
-        """Return the error for an unknown flag, or for a value that isn't among its choices."""
+        """Return the error for an unknown flag, or for a missing or unknown value."""
         try:
             values, _, _ = self.ctx.command.make_parser(self.ctx).parse_args(list(self.own_words))
             for option in self.options.values():
                 if isinstance(option.type, click.Choice):
                     for text in _texts(values.get(option.name)):
                         option.type.convert(text, option, self.ctx)
-        except (click.NoSuchOption, click.BadParameter) as error:
+        except (click.NoSuchOption, click.BadOptionUsage, click.BadParameter) as error:
             return error
         except click.UsageError:
             return None

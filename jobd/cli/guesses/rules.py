@@ -73,6 +73,8 @@ def readings(root: click.Context, words: Sequence[str]) -> Iterator[Reading]:
             if not reading.words:
                 yield Reading(reading.ctx, ["--help"])
         return
+    if words and words[0] == "api":
+        words = ["api", *_with_method(words[1:])]
     yield Reading.of(root, words)
     if not words:
         return
@@ -114,6 +116,18 @@ def find_noun(root: click.Context, word: str) -> click.Context | None:
 def is_spec_file(word: str) -> bool:
     """Return whether a word looks like the path of a spec file."""
     return word.endswith((".yaml", ".yml", ".json"))
+
+
+def _with_method(words: Sequence[str]) -> Sequence[str]:
+    """Read gh's `api PATH` and `api -X METHOD PATH`. A valid line stays as it is."""
+    match words:
+        case ["-X" | "--method", method, path, *rest] | [path, "-X" | "--method", method, *rest]:
+            return [method, "/" + path.removeprefix("/"), *rest]
+        case [path] | [path, "-H" | "--header" | "-q" | "--jq", _] | [path, "--paginate"]:
+            is_method = path.upper() in ("DELETE", "GET", "PATCH", "POST", "PUT")
+            if not is_method and not path.startswith("-"):
+                return ["GET", "/" + path.removeprefix("/"), *words[1:]]
+    return words
 
 
 def _is_near_miss(reading: Reading) -> bool:

@@ -280,8 +280,12 @@ def _name_given(ctx: click.Context, name: str | None) -> str:
 
 def _report_made(client: Client, request: Request, made: dict[str, Any], typed: TypedLine) -> None:
     """Print a definition that was saved, or a job with which jobctl doesn't stay."""
+    from jobd.cli.jobs.missing_program import tagged_image_advice
+
     if not (defined := made.get("defined")):
         print_started(client, request.form, made, "job", resuming(request.resume))
+        if advice := tagged_image_advice(typed):
+            note(f"jobctl: warning: {advice.text}", *advice.command_lines)
         if is_watched():  # the job may well succeed, and then cron must get no mail
             _warn_of_missing_files(typed)
         return

@@ -8,8 +8,7 @@ from typing import Any, Final
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, jobctl_line
-from jobd.cli.commands import ENTRY_POINTS
-from jobd.cli.jobs.mistaken_verb import mistaken_verb_advice
+from jobd.cli.jobs.mistaken_verb import mistaken_verb_advice, verb_advice
 from jobd.cli.jobs.typed_line import TypedLine
 from jobd.cli.verbs.definitions import split_kind
 from jobd.client.definition_names import visible_definitions
@@ -33,12 +32,7 @@ def missing_program_advice(client: Client, job: dict[str, Any], typed: TypedLine
 
 def _instead_of(client: Client, typed: TypedLine) -> Advice | None:
     """Return a hint for a missing program that may be a spec, a definition or an image."""
-    from pkgutil import resolve_name
-
     program, *args = typed.command
-    verbs = resolve_name(ENTRY_POINTS["runs"]).commands
-    if program in (*verbs, "view", "watch"):  # gh's verbs work there too
-        return Advice("If you meant pipeline runs:", jobctl_line("runs", program, *args))
     if program in ("docker", "docker-compose", "podman"):
         return Advice(
             f"Choose a node that has {program} with --node. A job with --image or --build finds "
@@ -52,6 +46,19 @@ def _instead_of(client: Client, typed: TypedLine) -> Advice | None:
     if name and "/" not in name and client.run(visible_definitions(name)):
         start = jobctl_line("start", program)
         return Advice(f"{name} is a definition. To start it:", start, replaces_cause=True)
+    return verb_advice(typed.command) or _image_advice(typed)
+
+
+def tagged_image_advice(typed: TypedLine) -> Advice | None:
+    """Point to --image before a command has failed, if its program has a tag, as in `redis:7`."""
+    is_command = isinstance(typed.spec, dict) and typed.spec.get("type") == "command"
+    if is_command and typed.command and ":" in typed.command[0]:
+        return _image_advice(typed)
+    return None
+
+
+def _image_advice(typed: TypedLine) -> Advice | None:
+    program, *args = typed.command
     has_flags = bool(args) and args[0].startswith("-") and args[0] != "--"
     is_program = (has_flags and ":" not in program) or os.path.lexists(program)
     if is_program or "--project" in typed.sending_flags or not re.fullmatch(_IMAGE, program):

@@ -8,12 +8,14 @@ from __future__ import annotations
 import codecs
 import os
 import re
+import shlex
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
 import click
+from click.core import ParameterSource
 
 from actors.core.docker.options import VARIABLE_ADVICE
 from actors.core.supervisor.volume import is_name, volume_of
@@ -386,6 +388,11 @@ def _check_without_image(options: dict[str, Any]) -> None:
         "Name an image with --image. If the option belongs to your command, put the "
         "command after --."
     )
+    ctx = click.get_current_context(silent=True)
+    may_name_image = ctx and ctx.info_name == "run" and ctx.params["words"]
+    if ctx and may_name_image and ctx.get_parameter_source("type_") is ParameterSource.DEFAULT:
+        line = shlex.join(["jobctl", "run", "--type", "container", *ctx.meta[TYPED]])
+        remedy = f"If {ctx.params['words'][0]} is an image, use `{line}`. Otherwise, add --image."
     if options["ports"]:
         raise Failure("-p is only for containers", remedy=remedy, exit_code=USAGE)
     for text in options["volumes"]:

@@ -80,6 +80,7 @@ def test_a_schedule_is_created_and_deleted_as_in_other_tools(jobctl: InProcess) 
         ("run --no-wait a", "Did you mean `--detach`"),
         ("run --file a.py python3 a.py", "`--send a.py`"),
         ("run --secret a env", "`--secret VARIABLE=SECRET`"),
+        ("run -p 80:80 nginx", "`jobctl run --type container -p 80:80 nginx`"),
         ("kill -9 a", "No such option '-9'"),
         ("ps --status done", "'done' is not one of"),
     ],

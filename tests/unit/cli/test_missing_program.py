@@ -77,6 +77,7 @@ def test_docker_is_not_taken_for_an_image(jobctl: InProcess) -> None:
     [
         ("view {}", "get {}"),
         ("view {} --log", "logs {}"),
+        ("view job/{}", "get job/{}"),
         ("watch {}", "get --watch {}"),
         ("rerun {}", "retry {}"),
         ("cancel {}", "cancel {}"),
@@ -88,6 +89,22 @@ def test_a_verb_before_an_id_gets_one_hint(jobctl: InProcess, line: str, meant: 
     err = jobctl("run", *line.format(short).split()).err
     hints = [text for text in err.splitlines() if text.startswith("  jobctl")]
     assert hints == [f"  jobctl {meant.format(short)}"]
+
+
+def test_view_and_watch_get_a_warning_before_they_run(jobctl: InProcess) -> None:
+    jobctl("run", "-d", "--name", "my-job", "true", code=0)
+    for line, meant in {
+        "view my-job --log-failed": "logs my-job",
+        "watch my-job": "get --watch my-job",
+        "watch my-job --exit-status": "wait my-job",
+    }.items():
+        err = jobctl("run", *line.split()).err
+        assert err.startswith("jobctl: warning: ")
+        assert f"jobctl {meant}" in err
+
+
+def test_a_detached_image_gets_a_warning(jobctl: InProcess) -> None:
+    assert "jobctl run --image redis:7 -d" in jobctl("run", "-d", "redis:7", code=0).err
 
 
 def test_a_word_that_only_looks_like_an_id_gets_no_warning(jobctl: InProcess) -> None:
