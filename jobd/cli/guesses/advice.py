@@ -10,12 +10,14 @@ from jobd.cli.guesses.differences import OF_COMMANDS, OF_FLAGS
 from jobd.cli.guesses.flags import with_own_flags
 from jobd.cli.guesses.lines import has_credentials, names_in, suggestion
 from jobd.cli.guesses.reading import Reading
-from jobd.cli.guesses.rules import find_noun
+from jobd.cli.guesses.rules import find_noun, is_spec_file
 from jobd.cli.guesses.search import related
 
 
 def flag_advice(typed: Reading, flag: str) -> str:
     """Return the advice for a flag whose counterpart is no flag, or ""."""
+    if flag == "-f" and any(map(is_spec_file, typed.words)):
+        return ""  # this is kubectl's flag for a file
     names = (" ".join(typed.path), typed.ctx.info_name)
     spellings = [flag, *(f"--{term}" for term in related(flag.lstrip("-")))]
     for command, listed, advice in _entries(OF_FLAGS):

@@ -14,6 +14,10 @@ _EDIT: Final = (
     "Save the spec with `jobctl get --spec NAME > spec.yaml`, edit that file, and run "
     "`jobctl apply -f spec.yaml`."
 )
+_RESUBMIT: Final = (
+    "These settings of a job can't change. For a new job, use `jobctl get --spec NAME > job.yaml`, "
+    "edit that file, and run `jobctl run -f job.yaml`."
+)
 # A verb without its group stands for that verb in every group.
 OF_FLAGS: Final = {
     "jobctl: -v": "Use `jobctl version`.",
@@ -62,6 +66,7 @@ OF_FLAGS: Final = {
     "list, ls, start, pipeline run: -b= --branch= -r= --ref= -R= --repo= --commit=": (
         "JobD has no repositories or branches. Use `jobctl LINE`."
     ),
+    "job update: --cpus= -m= --memory= --restart=": _RESUBMIT,
     "login: -u= --username= -p= --password= --password-stdin": (
         "JobD has no passwords. Run `jobctl invite PERSON` on a node, and then "
         "`jobctl login INVITE` here."
@@ -114,7 +119,8 @@ OF_COMMANDS: Final = {
         "settings, use `jobctl node config NODE`."
     ),
     "context update": "To replace a context, use `jobctl context add NAME URL`.",
-    "edit, pipeline edit, schedule edit, schedule update, server update, trigger edit": _EDIT,
+    "edit, job edit, pipeline edit, schedule edit, trigger edit": _EDIT,
+    "schedule update, server update": _EDIT,
     "builder prune, image prune, system prune": (
         "To delete a node's unused images and caches, use `jobctl node prune NODE`."
     ),
@@ -160,7 +166,7 @@ OF_COMMANDS: Final = {
     ),
     "swarm leave": "Use `jobctl node drain NODE`, stop it, and use `jobctl cluster remove NODE`.",
     "swarm": "To add a machine to this node's cluster, use `jobctl invite --node`.",
-    "update: --cpus= -m= --memory= --restart=": f"A job keeps these settings. {_EDIT}",
+    "update: --cpus= -m= --memory= --restart=": _RESUBMIT,
     "variable, variables": (
         "JobD has no shared variables. Give a job its own with `jobctl run -e K=V COMMAND`, or "
         "use `jobctl secret put SECRET` and `jobctl secret list`."

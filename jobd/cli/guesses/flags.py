@@ -24,9 +24,10 @@ def with_own_flags(reading: Reading) -> Reading:
     for word in remaining:
         flag, equals, value = word.partition("=")
         if word == "-" or not word.startswith("-"):
-            words += ["--file", word] if _takes_only_files(reading) else [word]
             if next(arguments, None) == "words":
-                break  # the job's command begins here
+                words += _job_command(reading._replace(words=[word, *remaining]))
+                break
+            words += ["--file", word] if _takes_only_files(reading) else [word]
         elif _is_connection_flag(reading, flag):
             moved += [word] if equals else [word, *islice(remaining, 1)]
             if moved[-1] == flag:
@@ -78,10 +79,19 @@ def own_spelling(reading: Reading, flag: str) -> list[str]:
     return []
 
 
+def _job_command(command: Reading) -> list[str]:
+    """Return a job's command, after `--` if `exec` would reject its flags, as in `ls -l`."""
+    may_be_for_jobctl = any(word.startswith("--task") for word in command.words)
+    if command.ctx.command.name == "exec" and command.flag_error() and not may_be_for_jobctl:
+        return ["--", *command.words]
+    return list(command.words)
+
+
 def _with_long_f(reading: Reading) -> list[str]:
     """Spell out an -f before KEY=VALUE, which is a field in gh and a filter in Docker."""
     words = list(reading.words)
-    if "-f" in reading.options or reading.takes_command or reading.path == ["api"]:
+    has_own_meaning = "-f" in reading.options or "--filter" in reading.options
+    if has_own_meaning or reading.takes_command or reading.path == ["api"]:
         return words
     for index, (word, following) in enumerate(pairwise(reading.own_words)):
         if word == "-f" and "=" in following and not following.startswith("-"):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import Final
 
 import click
@@ -94,6 +95,8 @@ def _remedy(typed: Reading, error: click.ClickException) -> str:
         remedy = _value_remedy(typed, error.param)
     elif typed.fits() and not isinstance(error, click.MissingParameter):
         remedy = _see_help(typed)
+    elif any(word == "-q" and after.startswith("-") for word, after in pairwise(typed.words)):
+        remedy = flag_advice(typed, "-q")  # it has taken the next flag for its value
     elif typed.path == ["top"]:
         remedy = command_advice(Reading.of(root, ["job", *typed.line]))
     else:

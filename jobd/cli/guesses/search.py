@@ -68,12 +68,9 @@ def find_flag(command: Reading, word: str) -> str:
         if flag.startswith("--no-") != word.startswith("no-"):
             continue  # it would do the opposite
         parts = _stems(flag)
-        weights = dict.fromkeys(_stems(first_sentence(option.help)), _IN_HELP)
-        weights |= {part: _IN_NAME // len(parts) for part in parts}
+        weights = {part: _IN_NAME // len(parts) for part in parts}
         if score := _score(wanted, weights):
             scores[flag] = score
-    if len(scores) > 1 and max(scores.values()) == _IN_HELP:
-        return ""  # the word is too common in the help
     return max(scores, key=scores.__getitem__, default="")
 
 

@@ -91,6 +91,7 @@ IMPLIED_NOUNS: Final = {
 }
 # The beginnings of lines that follow no rule.
 PHRASES: Final = {
+    "artifact download": "job download",
     "auth login": "login",
     "auth status": "context show",
     "auth switch": "context use",
@@ -108,12 +109,14 @@ PHRASES: Final = {
     "config use-context": "context use",
     "config view": "context list",
     "container run": "run --type container",
+    "container stats": "top",
     "events --follow": "event tail",
     "events -f": "event tail",
     "health": "status",
     "job dispatch": "start",
     "job start": "start",
     "pipeline graph": "runs graph",
+    "pipeline watch": "runs get --watch",
     "scontrol show job": "job get",
     "server members": "cluster members",
     "service inspect": "get",
@@ -125,11 +128,13 @@ PHRASES: Final = {
     "top nodes": "top",
     "top pods": "top",
     "whoami": "context show",
+    "workflow watch": "runs get --watch",
 }
 FLAGS: Final[dict[str, tuple[str, ...]]] = {
     "--cpus": ("--cpu",),
     "--dir": ("--to",),
     "--field": ("--input",),
+    "--file": ("--from-file",),
     "--filename": ("--file",),
     "--follow": ("--watch",),
     "--format": ("--output",),
@@ -187,6 +192,7 @@ NEEDLESS_FLAGS: Final = {
     "rerun": "--failed",
     "retry": "--failed",
     "start": "-d --detach",
+    "wait": "--exit-status",
 }
 # jobctl's terms, and the nouns, verbs and flags that come close to them. They only lead to hints.
 RELATED: Final = {
@@ -208,6 +214,7 @@ RELATED: Final = {
     "download": "fetch pull",
     "drain": "shutdown stop",
     "emit": "publish send",
+    "every": "interval",
     "get": "exit-code is-active is-enabled is-failed progress state",
     "gpu": "gres nvidia-smi",
     "gpu-memory": "vram",
