@@ -11,8 +11,8 @@ from __future__ import annotations
 from typing import Final
 
 _EDIT: Final = (
-    "Save the spec with `jobctl get --spec NAME > spec.yaml`, edit that file, and run "
-    "`jobctl apply -f spec.yaml`."
+    "Edit the spec file, and apply it again. If you have no file, use `jobctl get --spec NAME > "
+    "spec.yaml`, edit that file, and run `jobctl apply -f spec.yaml --adopt`."
 )
 _RESUBMIT: Final = (
     "These settings of a job can't change. For a new job, use `jobctl get --spec NAME > job.yaml`, "
@@ -135,7 +135,7 @@ OF_COMMANDS: Final = {
         "`jobctl cluster retention --finished 1d`. For a single job, use `jobctl job delete JOB`."
     ),
     "job rename, rename": "A job can't be renamed. Name it with `jobctl run --name JOB COMMAND`.",
-    "job top": "To list a job's processes, use `jobctl exec NAME -- ps`.",
+    "job top": "To list a container's processes, use `jobctl exec NAME -- ps`.",
     "network": "JobD has no commands for networks. See `jobctl explain job.network`.",
     "node demote": "Use `jobctl cluster demote NAME`.",
     "node promote": "Use `jobctl cluster add NAME`.",
