@@ -18,6 +18,8 @@ def flag_advice(typed: Reading, flag: str) -> str:
     """Return the advice for a flag whose counterpart is no flag, or ""."""
     if flag == "-f" and any(map(is_spec_file, typed.words)):
         return ""  # this is kubectl's flag for a file
+    if flag == "--json" and not re.search(r"--json[ =]\w+,", " ".join(typed.words)):
+        return ""  # the flag works unless a list of fields follows it
     names = (" ".join(typed.path), typed.ctx.info_name)
     spellings = [flag, *(f"--{term}" for term in related(flag.lstrip("-")))]
     for command, listed, advice in _entries(OF_FLAGS):

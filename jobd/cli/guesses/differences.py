@@ -54,6 +54,9 @@ OF_FLAGS: Final = {
     ),
     "get: -j= --job=": "Use `jobctl get NAME/VALUE`.",
     "get, list, ls: --web": "To open the admin UI, use `jobctl ui`.",
+    "get, list, ls, ps, status: --json=": (
+        "jobctl can't select fields. Pipe `jobctl LINE -o json` into jq."
+    ),
     "get, list, ls, ps, status: --jq= --template=": (
         "jobctl has no built-in jq or templates. Pipe `jobctl LINE -o json` into jq."
     ),

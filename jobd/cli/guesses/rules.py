@@ -171,6 +171,8 @@ def _with_verb(group: click.Context, verb: str, words: Sequence[str]) -> Iterato
     """Yield a group's commands for a verb and for its synonyms."""
     if verb == "view" and "--log" in words:
         verb, words = "logs", [word for word in words if word != "--log"]
+    if verb == "watch" and "--exit-status" in words:
+        verb = "wait"
     for spelling in (verb, *VERBS.get(verb, ())):
         reading = Reading.of(group, [*spelling.split(" "), *words])
         if reading.ctx is not group and not _is_in_doubt(group, verb, spelling):
