@@ -16,10 +16,9 @@ import time
 from pathlib import Path
 from typing import Final
 
-from tests.bench.environments import interpreter
+from tests.bench.installation import install
 from tests.bench.report import Report
 from tests.docs.pages import ROOT
-from tests.environments.install.archives import wheel_of_checkout
 from tests.integration.node_process import running
 
 _BARE: Final = "python -c pass"
@@ -37,19 +36,9 @@ _COMMANDS: Final = {
 _GOALS: Final = {"jobctl --help": 5, "jobctl run -- true": 9, "import jobd.client": 15}
 
 
-def _install(directory: Path) -> Path:
-    """Install the checkout with its locked dependencies, and return the folder of its programs."""
-    lock = (ROOT / "scripts" / "locks" / "requirements.lock").read_text().splitlines()
-    python = interpreter("installed", tuple(line.rstrip(" \\") for line in lock if "==" in line))
-    pip = [python, "-m", "pip", "install", "-qq", "--disable-pip-version-check", "--no-deps"]
-    wheel = wheel_of_checkout(directory)
-    subprocess.run([*pip, "--force-reinstall", wheel], cwd=directory, check=True)
-    return Path(python).parent
-
-
 def measure(report: Report, directory: Path, rounds: int) -> None:
     """Run each command against an idle node."""
-    path = f"{_install(directory)}{os.pathsep}{os.defpath}"
+    path = f"{install(ROOT, 'new').parent}{os.pathsep}{os.defpath}"
     took_s: dict[str, list[float]] = {name: [] for name in _COMMANDS}
     with running(directory / "data") as node:
         env = {"PATH": path, "HOME": str(directory), "JOBD_DATA": str(node.data)}

@@ -23,8 +23,11 @@ from tests.integration.job_files.conftest import upload
 from tests.integration.node_process import NodeProcess, running
 from tests.integration.wasm.guests import NO_OP
 
+MINUTES = 15
 
-def _use(node: NodeProcess) -> None:
+
+def use(node: NodeProcess) -> None:
+    """Run a job of each type, and a query."""
     function = {"type": "python", "code": "def run(): pass", "function": "run"}
     module = upload(node, {"app.wasm": bytes(wat2wasm(NO_OP))})
     client = Client(node)
@@ -62,7 +65,7 @@ def _add(report: Report, name: str, mib: float, wakeups: float, percent: float) 
 def main() -> None:
     """Start an engine and a node, use the node, and wait."""
     parser = argparse.ArgumentParser(prog="scripts/bench idle", description=__doc__)
-    parser.add_argument("--minutes", type=float, default=15)
+    parser.add_argument("--minutes", type=float, default=MINUTES)
     wait_s = parser.parse_args().minutes * 60
     with tempfile.TemporaryDirectory(prefix="jobd-bench-") as name:
         directory = Path(name)
@@ -70,7 +73,7 @@ def main() -> None:
         try:
             engine.start()
             with running(directory / "node", environment=engine.environment) as node:
-                _use(node)
+                use(node)
                 time.sleep(0.8 * wait_s)
                 _measure(report, node, 0.2 * wait_s)
         finally:

@@ -17,10 +17,11 @@ from tests.bench.report import Report
 from tests.integration.node_process import NodeProcess, running
 
 # No node has this label, so every round finds the same pending jobs.
-_SPEC = {"name": "wait", "type": "command", "cmd": "true", "placement": {"labels": {"os": "none"}}}
+SPEC = {"name": "wait", "type": "command", "cmd": "true", "placement": {"labels": {"os": "none"}}}
 
 
-def _ready_s(node: NodeProcess, queued: int) -> float:
+def ready_s(node: NodeProcess, queued: int) -> float:
+    """Kill a node, and return the seconds until it is ready again."""
     node.kill()
     began = time.monotonic()
     node.start()
@@ -37,8 +38,8 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="jobd-bench-") as place:
         report = Report("restart", Path(place))
         with running(Path(place, "node")) as node:
-            submit_batches(node, _SPEC, asked.queued)
-            rounds_s = [_ready_s(node, asked.queued) for _ in range(asked.rounds + 1)]
+            submit_batches(node, SPEC, asked.queued)
+            rounds_s = [ready_s(node, asked.queued) for _ in range(asked.rounds + 1)]
         report.add("ready", statistics.median(rounds_s[1:]), "s")
         report.keep()
 

@@ -29,7 +29,7 @@ def measure(report: Report, directory: Path, rounds: int) -> None:
     ) as cluster:
         for number in range(rounds):
             victim = cluster.nodes[number % 3]
-            gap_s, restart_s = _kill(cluster, victim, directory)
+            gap_s, restart_s = kill(cluster, victim, directory)
             gaps.append(gap_s)
             restarts.append(restart_s)
             cluster.recover()
@@ -43,7 +43,7 @@ def measure(report: Report, directory: Path, rounds: int) -> None:
     )  # fmt: skip
 
 
-def _kill(cluster: Cluster, victim: ClusterNode, ledgers: Path) -> tuple[float, float]:
+def kill(cluster: Cluster, victim: ClusterNode, ledgers: Path) -> tuple[float, float]:
     """Return the longest pause between two writes, and when the victim's job ran again.
 
     Each job notes its starts in a file of its own, because the jobs on other nodes start too.

@@ -21,8 +21,8 @@ from jobd.release.build import CHECKOUT, build_wheel, clean_copy, default_index,
 Members = dict[str, bytes]
 
 
-def wheel_of_checkout(scratch: Path) -> Path:
-    source = clean_copy(CHECKOUT, scratch / "source")
+def wheel_of_checkout(scratch: Path, checkout: Path = CHECKOUT) -> Path:
+    source = clean_copy(checkout, scratch / "source")
     (source / "jobd/ui/static").mkdir()
     (source / "jobd/ui/static/index.html").write_text("<title>JobD</title>")
     return build_wheel(Path(sys.executable), source)
