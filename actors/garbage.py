@@ -41,6 +41,10 @@ def collect_frozen() -> None:
 def collect() -> None:
     """Free the garbage, and return its memory to the operating system."""
     gc.collect()
-    # glibc keeps the free pages that lie between blocks in use.
+    return_free_pages()
+
+
+def return_free_pages() -> None:
+    """Give back the free pages that lie between blocks in use, which glibc would keep."""
     if _IS_GLIBC:
         _LIBC.malloc_trim(ctypes.c_size_t(0))

@@ -35,7 +35,7 @@ from actors.errors import (
     JobdError,
     Unavailable,
 )
-from actors.garbage import collect_daily, collect_frozen, share_arenas
+from actors.garbage import collect_daily, collect_frozen, return_free_pages, share_arenas
 from actors.model import keys
 from actors.model.keys import attempt_parts
 from actors.runtime.hosts.clock import SystemClock
@@ -293,6 +293,7 @@ async def _serve(
         _states.add(node.state)
         gc.freeze()  # nor is what it made looked through again and again
         gc.enable()
+        return_free_pages()  # recovery has read whole segments of the log
         link = _serve_cluster(config, node, directory)
         node.open_links(link, contacts)
         runner, http = await _serve_http(config, node)

@@ -7,7 +7,9 @@ import sys
 
 import pytest
 
-from tests.integration.node_process import NodeProcess, until
+from actors.limits import SEGMENT_BYTES
+from tests.bench.processes import rss_mib
+from tests.integration.node_process import NodeProcess, running, until
 
 pytestmark = pytest.mark.real_starts
 
@@ -44,6 +46,14 @@ def test_garbage_is_freed_every_day(tmp_path):
         assert min(map(int, re.findall(r"freed (\S+) MiB", node.log()))) > 30
     finally:
         node.end()
+
+
+def test_a_restart_returns_the_memory_in_which_it_read_the_log(tmp_path):
+    with running(tmp_path / "data") as node:
+        new_mib, _ = rss_mib(node.pid)
+        node.stop()
+        restarted_mib, _ = rss_mib(node.start().pid)
+    assert restarted_mib - new_mib < SEGMENT_BYTES / 2**20 / 2
 
 
 _SHORT_DAY = """
