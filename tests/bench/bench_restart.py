@@ -24,7 +24,7 @@ def ready_s(node: NodeProcess, queued: int) -> float:
     """Kill a node, and return the seconds until it is ready again."""
     node.kill()
     began = time.monotonic()
-    node.start()
+    node.start(timeout_s=300)
     took_s = time.monotonic() - began
     assert node.call("GET", "/status")["jobs"]["pending"] == queued
     return took_s

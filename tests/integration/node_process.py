@@ -85,11 +85,11 @@ class NodeProcess:
         assert values.keys() <= vars(limits).keys(), values
         return self.patch(f"from actors import limits; vars(limits).update({values})")
 
-    def start(self) -> NodeProcess:
+    def start(self, timeout_s: float = 60.0) -> NodeProcess:
         """Start it and wait until it takes work."""
         self.launch()
-        until(self._found)
-        until(self._ready)
+        until(self._found, timeout_s)
+        until(self._ready, timeout_s)
         return self
 
     def launch(self) -> None:

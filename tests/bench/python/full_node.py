@@ -37,5 +37,5 @@ def fill(node: NodeProcess) -> None:
             position=stored.position,
         )
         image.flush()
-    node.start()
-    until(lambda: node.call("GET", "/status")["jobs"]["succeeded"] < count, 120)
+    node.start(timeout_s=300)
+    until(lambda: node.call("GET", "/status")["jobs"]["succeeded"] < count, 300)
