@@ -29,6 +29,7 @@ _BUILD_OPTION: Final = re.compile(
     r"""\s+(?:-C\s*|--config-settings?[=\s]+)((?:"[^"]*"|'[^']*'|\S)+)"""
 )
 _NAMED: Final = re.compile(r"\w[\w.-]*+(?<!\.whl)(?<!\.zip)(?<!\.gz)\s*(\[.*?\])?\s*($|[(<>=!~;@])")
+_PLAIN: Final = re.compile(r"[A-Za-z0-9]+([._-][A-Za-z0-9]+)*([=<>]=[0-9]+(\.[0-9]+)*)?")
 _URL: Final = re.compile(r"(?!file:)[\w+]{2,}:")
 _PATH: Final = re.compile(r"(?:file:(?://)?)?([^;]*?)(?:#egg=[\w.-]+)?(\[[^\]]*\])?\s*(?:;|$)")
 _NAME_IN_PLACE: Final = re.compile(r"(?<=[#&]egg=)[\w.-]+|[\w-]+?(?=-\d[^/]*\.(?:whl|tar\.gz))")
@@ -59,7 +60,7 @@ def packages_in(text: str, file: Path) -> Packages:
     folders: dict[Path, list[str]] = {}
     default, has_prereleases, has_jobd = "", False, False
     builds: dict[str, dict[str, Any]] = {}
-    for option, written in _lines(text, (file,)):
+    for option, written, source in _lines(text, (file,)):
         line = _take_build_options(written, builds) if not option else written
         value = _as_folder(_HASH.sub("", line), file) if option in _FOLDER_OPTIONS else line
         if option in ("-i", "--index-url"):
@@ -77,6 +78,7 @@ def packages_in(text: str, file: Path) -> Packages:
         elif _name_in(value) in OWN_DISTRIBUTIONS:
             has_jobd = True  # the node supplies it
         elif _NAMED.match(value) and (not option or "@" in value):
+            _check_requirement(value, source)
             requirements.append(value)
             if value != line:
                 hashed.append(line)
@@ -96,6 +98,21 @@ def packages_in(text: str, file: Path) -> Packages:
     return found._replace(has_prereleases=has_prereleases, extras=folders, has_jobd=has_jobd)
 
 
+def _check_requirement(requirement: str, file: Path) -> None:
+    """Refuse a requirement that the node would refuse, because the node can't name its file."""
+    # The parser is slow to import, so skip the lines that uv has written and the obvious ones.
+    if file.suffix == ".lock":
+        return
+    if _PLAIN.fullmatch(requirement) and name_of(requirement) != "jobd":
+        return
+    from actors.core.spec.job_types.requirements import checked_dependencies
+
+    try:
+        checked_dependencies((requirement,))
+    except ValueError as error:
+        raise InvalidInput(f"{file}: {error}", remedy="Correct or remove that line.") from None
+
+
 def _take_build_options(line: str, builds: dict[str, dict[str, Any]]) -> str:
     """Move pip's `-C KEY=VALUE` from a requirement to `builds`, where uv expects such settings."""
     requirement = _BUILD_OPTION.sub("", line)
@@ -109,20 +126,21 @@ def _take_build_options(line: str, builds: dict[str, dict[str, Any]]) -> str:
     return requirement
 
 
-def _lines(text: str, files: tuple[Path, ...], plain: str = "") -> Iterator[tuple[str, str]]:
-    """Yield the option and the value of each line. `files` is the chain of includes.
+def _lines(text: str, files: tuple[Path, ...], plain: str = "") -> Iterator[tuple[str, str, Path]]:
+    """Yield the option, the value and the file of each line. `files` is the chain of includes.
 
     A line without an option gets `plain`, which is `-c` in a file of constraints.
     """
+    file = files[-1]
     for line in re.sub(r"\\\r?\n", " ", text).splitlines():
         option, value = _OPTION.findall(re.sub(r"(^|\s)#.*", "", line).strip())[0]
         kind = "-c" if option in _CONSTRAINT else ""
         if option not in ("-r", "--requirement", *_CONSTRAINT):
             if option or value:
-                yield option or plain, value
+                yield option or plain, value, file
         elif re.match(r"https?://[^/@]+/", value):  # the node downloads it
-            yield (kind, f"-c {value}") if kind else (option, value)
-        elif (included := (files[-1].parent / value).resolve()) not in files:
+            yield (kind, f"-c {value}", file) if kind else (option, value, file)
+        elif (included := (file.parent / value).resolve()) not in files:
             yield from _lines(read_text(included), (*files, included), kind)
 
 

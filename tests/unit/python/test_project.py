@@ -171,6 +171,14 @@ def test_the_line_of_jobd_is_skipped(tmp_path, write, line):
     assert listed_packages(tmp_path / "requirements.txt") == Packages((), has_jobd=True)
 
 
+@pytest.mark.parametrize("line", ["numpy=1.2", "numpy==", "numpy~=1", "numpy; os", "jobd==1"])
+@pytest.mark.parametrize("name", ["requirements.txt", "base.txt"])
+def test_a_bad_requirement_is_reported_with_its_file(tmp_path, write, name, line):
+    write({"requirements.txt": "-r base.txt"} | {name: f"one==1\ntwo[a]>=1,<3\n{line}"})
+    with pytest.raises(InvalidInput, match=f"{name}: .(numpy|jobd)"):
+        with_project({"project": "."}, tmp_path)
+
+
 def test_a_local_folder_brings_what_it_and_its_extras_require(tmp_path, write, caplog):
     extras = "optional-dependencies = {all = ['App[tr_ain]'], Tr-ain = ['torch'], dev = ['ruff']}"
     write(
