@@ -34,7 +34,7 @@ from jobd.cli.base.output import (
     state,
     warn,
 )
-from jobd.cli.base.remarks import say_done
+from jobd.cli.base.remarks import is_watched, say_done
 from jobd.cli.base.screen_reads import printed_id
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import Screen
@@ -219,7 +219,8 @@ def _follow(client: Client, group_id: str, form: str) -> None:
             if is_live and event == "node":
                 nodes[data["node"]] = _with_log(client, data)
             elif screen is not None and event in ("progress", "end"):
-                screen.draw(_lines(data, nodes.values(), form))
+                has_end_line = event == "end" and is_watched()  # which gives the outcome
+                screen.draw(_lines(data, nodes.values(), form, with_summary=not has_end_line))
             if event == "end":
                 break
     if not is_live:
@@ -250,7 +251,9 @@ def broadcast_lines(body: dict[str, Any], form: str = "table") -> list[str]:
     return _lines(body, [node for group in _GROUPS for node in body[group]], form)
 
 
-def _lines(body: dict[str, Any], nodes: Iterable[dict[str, Any]], form: str) -> list[str]:
+def _lines(
+    body: dict[str, Any], nodes: Iterable[dict[str, Any]], form: str, *, with_summary: bool = True
+) -> list[str]:
     counts = ", ".join(f"{n} {group}" for group in _GROUPS if (n := body["counts"][group]))
     columns: tuple[Column, ...] = (
         ("NODE", lambda node: node["name"]),
@@ -262,9 +265,20 @@ def _lines(body: dict[str, Any], nodes: Iterable[dict[str, Any]], form: str) -> 
     if not is_screen(form):
         heading = f"broadcast/{body['group_id']} {body['name']} {state(body)}: {counts}"
         return [heading, *table, *_results(body, _value)]
+    results = [] if _has_collected_nothing(body) else prose(_results(body, value_text))
+    if not with_summary:
+        return sections(table, results)
     text = f"({short(body['group_id'])}) {body['state']}: {counts}"
     first = [*summary(body["state"], body["name"], text), *paragraph(body["detail"], "  ")]
-    return sections(first, table, prose(_results(body, value_text)))
+    return sections(first, table, results)
+
+
+def _has_collected_nothing(body: dict[str, Any]) -> bool:
+    """Most commands write only a log, so their collected outputs are all null."""
+    outputs = body.get("result") or body["partial_result"]  # a progress event has no result
+    if body["strategy"] != "collect" or not isinstance(outputs, list):
+        return False
+    return all(output is None for output in outputs)
 
 
 def _results(body: dict[str, Any], as_text: Callable[[Any], str]) -> list[str]:

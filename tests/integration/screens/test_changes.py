@@ -65,6 +65,16 @@ def test_changes_to_a_run(node):
     assert said(node, f"runs delete {rerun}") == [f"run/{rerun} deleted"]
 
 
+@pytest.mark.parametrize(
+    ("command", "results"), [("true", []), ("'echo 0 >$JOBD_OUTPUT'", ["collect: 0"])]
+)
+def test_a_broadcast_ends_once_and_collects_only_outputs(node, command, results):
+    text = on_terminal(node, f"broadcast run --wait {command}").both
+    rows = rows_of(text.rpartition("\x1b[?1049l")[2])  # after the alternate screen
+    assert len([row for row in rows if "succeeded" in row]) == 1, rows
+    assert [row for row in rows if "collect" in row] == results
+
+
 def test_changes_to_a_broadcast(node):
     broadcast = said(node, "broadcast run -- sleep 60")[0]
     assert said(node, f"cancel {broadcast}")[0].startswith(f"broadcast/{broadcast} ")
