@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) -> Arrival | None:
     """Download the paths of `--get` from a finished job, if it can have any."""
-    if before is None or not (job.get("started_at") or job.get("reason") == "cached"):
+    if before is None or not _may_have_artifacts(job):
         return None
     try:
         with staying_for_artifacts(job["id"]):
@@ -43,6 +43,14 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
         error.remedy = f"{error.remedy} {again}".strip()
         return Arrival(error=error)
     return Arrival(_arrived(done, before.paths), done.unmatched, step)
+
+
+def _may_have_artifacts(job: dict[str, Any]) -> bool:
+    if job.get("reason") == "cached":
+        return True
+    if job.get("reason") == "spawn" and job["attempt"] == 1 and job["tasks"] == 1:
+        return False  # its program has never run, as after a failed build
+    return bool(job.get("started_at"))
 
 
 def _arrived(done: Downloaded, paths: Sequence[str]) -> str:

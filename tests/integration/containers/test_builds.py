@@ -162,6 +162,12 @@ def test_a_failed_build_names_its_cause(node, tmp_path, instructions, words) -> 
     until(lambda: not list(node.data.glob("work/*/build")))
 
 
+def test_nothing_is_downloaded_after_a_failed_build(node, tmp_path) -> None:
+    jobctl = Laptop(node, project(tmp_path, "RNU true"))
+    ran = jobctl("run", "--resumable", "--build", ".", "--get", "model/", code=1)
+    assert "RNU" in ran.err and "artifacts" not in ran.err
+
+
 def test_old_builds_go_even_if_they_have_the_same_layers(engine, node, tmp_path) -> None:
     before = set(engine.images())
     for value, unused in ("a1", "a2", "b2"):
