@@ -29,7 +29,7 @@ def notices_after(view: View, job_id: str, task: int, attempt: int) -> Iterator[
     if record.n <= attempt and record.state in TERMINAL:
         return
     ended = next((each for each in record.last if each.n == attempt), None)
-    if ended is not None and ended.outcome == "preempted" and ended.reason != SUSPENDED:
+    if ended is not None and ended.outcome in ("preempted", "lost") and ended.reason != SUSPENDED:
         yield f"attempt {attempt}{of_task} was interrupted: {ended.detail or ended.reason}"
         if record.n > attempt and (node := node_of_attempt(view, job_id, task, attempt + 1)):
             yield f"attempt {attempt + 1}{of_task} has started on node {name_of(view, node)}"
