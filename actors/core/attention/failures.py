@@ -10,10 +10,10 @@ from actors.core.attention.item import Item
 from actors.core.attention.same_work import as_text, descriptions_of
 from actors.core.attention.seen import is_seen
 from actors.core.health.apps import app_of
+from actors.core.health.empty_results import empty_upload
 from actors.core.health.origin import origin_of
 from actors.core.health.results import is_inconclusive, result_of
 from actors.core.health.subjects import subject_name
-from actors.core.health.uploads import empty_upload
 from actors.core.job.display_name import display_name
 from actors.core.job.starter import starter_of
 from actors.core.python.map_progress import map_of

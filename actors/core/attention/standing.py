@@ -1,10 +1,11 @@
-"""Find the problems that last, and those of webhooks and deliveries that no alert reports."""
+"""Find the problems that last, and the recent problems that no alert reports."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
 from actors.core.attention.item import Item
+from actors.core.health.empty_results import empty_artifacts
 from actors.core.health.subjects import subject_name
 from actors.core.store.view import View
 from actors.model import keys
@@ -24,6 +25,20 @@ def standing_problem(view: View, subject: str, health: HealthRecord) -> Item | N
     since_ms = health.since_ms or problem.at_ms
     failures = health.failures if problem == health.last else 0
     return Item(of_object, name, state, problem.detail, since_ms, "error", problem.work, failures)
+
+
+def empty_success(view: View, subject: str, health: HealthRecord, from_ms: int) -> Item | None:
+    """Return a warning if a definition's latest run has recently succeeded without its files."""
+    if keys.kind(subject) not in ("schedule", "trigger", "pipeline"):
+        return None
+    last = health.last
+    if last is None or last.state != "succeeded" or last.at_ms <= from_ms:
+        return None
+    detail = empty_artifacts(view, last.work)
+    if not detail:
+        return None
+    name = subject_name(view, subject)
+    return Item(subject, name, "left no files", detail, last.at_ms, "warning", last.work)
 
 
 def rejected_request(key: str, trigger: TriggerRecord, from_ms: int) -> Item | None:

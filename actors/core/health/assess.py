@@ -33,10 +33,10 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.health.apps import failed_deploy, result_of_call
 from actors.core.health.delays import behind_waiters, delay_of, has_slept, with_obstacle
+from actors.core.health.empty_results import empty_upload
 from actors.core.health.origin import REGULAR, Origin, origin_of
 from actors.core.health.results import is_inconclusive, listed, result_of, with_log
 from actors.core.health.setup import setup_problem
-from actors.core.health.uploads import empty_upload
 from actors.core.health.work_index import SubjectWork
 from actors.core.placement import NodeRoom
 from actors.core.recurrence.times import due_ms

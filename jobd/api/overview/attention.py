@@ -12,7 +12,12 @@ from actors import limits
 from actors.core.attention.failures import PastFailures
 from actors.core.attention.item import Item
 from actors.core.attention.lost_results import LostResults
-from actors.core.attention.standing import failing_delivery, rejected_request, standing_problem
+from actors.core.attention.standing import (
+    empty_success,
+    failing_delivery,
+    rejected_request,
+    standing_problem,
+)
 from actors.core.attention.unpinned import placement_item
 from actors.core.history.history_port import ListJobs
 from actors.core.store.view import walk
@@ -61,6 +66,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += [each async for each in _of_hooks(gateway, from_ms) if each.subject not in known]
     items += [each async for each in live.of_queue(gateway, now_ms) if each.subject not in known]
     items += [each async for each in _of_webhooks(gateway, from_ms)]
+    items += [each async for each in _of_artifacts(gateway, from_ms)]
     items += [each async for each in _of_usual_nodes(gateway, from_ms)]
     items += [each async for each in live.of_topics(gateway)]
     items += await _of_deletions(gateway, from_ms)
@@ -153,6 +159,13 @@ async def _of_webhooks(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
     async for key, entry in paced(walk(gateway.view, keys.TRIGGERS)):
         trigger = gateway.webhooks.counts.added_to(keys.last(key), entry)
         if item := rejected_request(key, trigger, from_ms):
+            yield item
+
+
+async def _of_artifacts(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
+    async for key, entry in paced(walk(gateway.view, keys.HEALTH)):
+        subject = key.removeprefix(keys.HEALTH)
+        if item := empty_success(gateway.view, subject, entry.record, from_ms):
             yield item
 
 
