@@ -24,7 +24,7 @@ from jobd.api.base.problem import Place
 from jobd.api.base.reading import read_text
 from jobd.api.define.effect import effect_of
 from jobd.api.gateway.definitions import Expected
-from jobd.api.jobs.code_warnings import code_warnings
+from jobd.api.jobs.code_check import check_code
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.jobs.references import definition_warnings
@@ -183,7 +183,7 @@ async def _read_job(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, l
         raise InvalidSpec([Problem("$.trigger", 0, 0, message)])
     found += fit_warnings(call.gateway, spec)
     if call.principal.may("run"):  # checking the code starts a process
-        found += await code_warnings(call.gateway, spec)
+        found += await check_code(call.gateway, spec)
     for message in stream_warnings(view, spec.trigger.stream):
         found.append(Problem("$.trigger.stream.topic", 0, 0, message))
     spec = with_origin(call, with_source(view, spec, call.body))

@@ -44,7 +44,7 @@ from jobd.api.gateway.known_specs import ReadSpec
 from jobd.api.gateway.schedules import check_input
 from jobd.api.history.callers import own_call, own_job, own_steps
 from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
-from jobd.api.jobs.code_warnings import code_warnings
+from jobd.api.jobs.code_check import check_code
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.hidden_specs import shown_to
 from jobd.api.jobs.job_deletion import erase_job
@@ -439,7 +439,7 @@ async def _define(call: Call[SubmitQuery, bytes], spec: JobSpec, warnings: list[
     noun = "schedule" if spec.trigger.recurrence is not None else "trigger"
     gateway = call.gateway
     warnings = [*warnings, *replacement_warnings(gateway.view, spec, noun)]
-    warnings += [Place(*warning) for warning in await code_warnings(gateway, spec)]
+    warnings += [Place(*warning) for warning in await check_code(gateway, spec)]
     request = DefineRequest.of_job(spec, call.principal.token_id)
     written = await gateway.definitions.put_once(request, call.request_key("submit_job"))
     of_topic = stream_warnings(gateway.view, spec.trigger.stream)

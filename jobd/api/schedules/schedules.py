@@ -16,7 +16,7 @@ from actors.model import keys
 from actors.model.spec import JobSpec
 from jobd.api.base.problem import Place
 from jobd.api.gateway.definitions import Expected
-from jobd.api.jobs.code_warnings import code_warnings
+from jobd.api.jobs.code_check import check_code
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.jobs.references import definition_warnings
@@ -86,7 +86,7 @@ async def put_schedule(call: Call[ChangeQuery, bytes]) -> Reply:
     name, spec = call.path("name"), await read_spec(call.body, call.clock(), found)
     _check_put(name, spec)
     call.principal.check_defines()
-    found += await code_warnings(call.gateway, spec)
+    found += await check_code(call.gateway, spec)
     spec = with_origin(call, with_source(call.gateway.view, spec, call.body))
     request = DefineRequest.of_job(spec, call.principal.token_id)
     revision = await call.gateway.definitions.put(

@@ -187,7 +187,6 @@ def test_the_marks_of_earlier_releases_still_count(folder, served):
 @pytest.mark.parametrize(
     ("keys", "expected"),
     [
-        ({"code": "bad"}, "SyntaxError: bad"),
         ({"code": "export function handler() {} // run it"}, "export `handler`, but no"),
         ({"code": "function go() {}\nexport const a = go", "function": "go"}, "no function `go`"),
         ({"module": "stored.js"}, "export `handler`, but no"),
@@ -207,6 +206,18 @@ def test_apply_warns_about_code_that_would_fail_at_its_first_run(folder, keys, e
     ).err
     warnings = [line for line in err.splitlines() if "no node can run" not in line]
     assert [expected in line for line in warnings] == ([True, True] if expected else [])
+
+
+def test_code_that_does_not_compile_replaces_nothing(folder):
+    working = {"name": "a", "type": "js", "trigger": CRON, "code": "1"}
+    broken = working | {"code": "bad"}
+    folder.apply(a=working)
+    for trigger in CRON, EVENT:
+        refused = folder.apply("--prune", "--yes", a=broken | {"trigger": trigger}, code=None)
+        assert refused.code and "SyntaxError: bad" in refused.err
+    for method, path in ("POST", "/jobs"), ("PUT", "/schedules/a"):
+        assert b"invalid_spec" in folder.served.api(method, path, broken).body
+    assert folder.results(folder.apply(a=working)) == ["unchanged"]
 
 
 def test_a_schedule_stays_while_the_cluster_cannot_store_its_manual_successor(folder, monkeypatch):

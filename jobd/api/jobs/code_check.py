@@ -1,4 +1,4 @@
-"""Warn about code that a schedule or a trigger would otherwise only try at its first run."""
+"""Check code that a schedule or a trigger would otherwise only try at its first run."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from actors.core.job.modules import code_of
-from actors.errors import NotFound, Problem, Unavailable
+from actors.errors import InvalidSpec, NotFound, Problem, Unavailable
 from actors.model import keys
 from actors.model.spec import JobSpec
 
@@ -19,12 +19,16 @@ _OTHER_EXPORT: Final = re.compile(r"\bexport ?\{|\bexport (?:const|let|var) [\[{
 _IMPORTS_ALL: Final = re.compile(r"\b(?:export|import) ?\*")
 
 
-async def code_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
-    """Return the warnings for a spec that is about to be saved, if its code is new."""
+async def check_code(gateway: Gateway, spec: JobSpec) -> list[Problem]:
+    """Return the warnings for a spec that is about to be saved, if its code is new.
+
+    Raises InvalidSpec for JavaScript that doesn't compile, because all of its runs would fail.
+    """
     stored, own = gateway.view.get(keys.template(spec.name)), spec.backend
     if spec.type not in ("js", "python") or (stored and stored.record.backend == own):
         return []
     code, name, wrong = own.get("code"), own.get("module") or f"{spec.name}.js", ""
+    path = "$.module" if "module" in own else "$.code"
     if code is None and spec.type == "python":
         if "module" in own and not (spec.files or spec.cwd):
             wrong = f"there is no file {name}, because the job has no `code`, `files` or `cwd`"
@@ -34,9 +38,10 @@ async def code_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
     elif code is not None and spec.type == "js" and not spec.files:  # they may hold its imports
         imports = own.get("modules", {})
         with suppress(Unavailable):  # a busy node still saves the definition
-            wrong = await gateway.modules.check(name, {"code": code, "modules": imports})
+            if error := await gateway.modules.check(name, {"code": code, "modules": imports}):
+                raise InvalidSpec([Problem(path, 0, 0, error)])
     if wrong := wrong or (_missing_function(code, own.get("function")) if code else ""):
-        return [Problem("$.module" if "module" in own else "$.code", 0, 0, wrong)]
+        return [Problem(path, 0, 0, wrong)]
     return []
 
 
