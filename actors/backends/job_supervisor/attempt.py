@@ -177,7 +177,8 @@ class Attempt:
     # -- events from its runner
 
     def starting(self, spawned: Spawned) -> None:
-        """Note that it is about to run."""
+        """Note that it is about to run. The files that were prepared for it are no saves."""
+        self._writes_from_ms = _now_ms()
         self._listener.starting(self, spawned)
 
     def waiting(self, text: str) -> None:
@@ -199,11 +200,11 @@ class Attempt:
         if self.crash:
             return
         if self._started_ms:  # its reused worker had died, and another has taken its place
-            self.starting(spawned)
+            self._listener.starting(self, spawned)
             return
         now, now_ms = time.monotonic(), _now_ms()
         self._started_ms = min(started_ms or now_ms, now_ms)
-        self._writes_from_ms = started_ms or self._writes_from_ms
+        self._writes_from_ms = min(self._writes_from_ms, self._started_ms)
         self._timeout_from = now - (now_ms - self._started_ms) / 1000
         if self.launch.timeout_ms:
             self.timeout_at = self._timeout_from + self.launch.timeout_ms / 1000

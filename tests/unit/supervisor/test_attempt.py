@@ -43,6 +43,25 @@ def test_a_save_counts_even_before_a_busy_supervisor_notes_the_start(tmp_path, s
     assert listener.ended.call_args.args[1].has_saved is saves
 
 
+@pytest.mark.parametrize("saves", [True, False])
+def test_a_containers_save_counts_even_before_the_engine_confirms_the_start(tmp_path, saves):
+    (checkpoint := tmp_path / "checkpoint").mkdir()
+    listener = mock.Mock()
+    attempt = Attempt("a", Launch(argv=(), checkpoint=str(checkpoint)), str(tmp_path), listener)
+    time.sleep(0.02)  # the clock of a file system is coarse
+    (checkpoint / "from the image").touch()
+    time.sleep(0.02)
+    attempt.starting(Spawned(0, 0, None))
+    time.sleep(0.02)
+    if saves:
+        (checkpoint / "step").touch()
+    time.sleep(0.02)
+    attempt.started(Spawned(0, 0, None), int(time.time() * 1000))
+    attempt.blame("killed", "evicted")
+    attempt.ended("exit")
+    assert listener.ended.call_args.args[1].has_saved is saves
+
+
 def in_pool(tmp_path):
     launch = Launch(argv=(), timeout_ms=1, pool=InPool(start_within_ms=1000))
     return Attempt("a", launch, str(tmp_path), mock.Mock()), time.monotonic() + 60
