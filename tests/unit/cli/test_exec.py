@@ -28,7 +28,7 @@ def test_the_error_for_a_job_that_has_ended_leads_to_the_cause(served, jobctl, c
 
 
 def test_other_mistakes_and_the_commands_own_flags_are_rejected(jobctl):
-    for line in ("run --nosuch grep -i a", "run -t nosuch -- grep -i a", "job exec a ls -l"):
+    for line in ("run --nosuch grep -i a", "run -t nosuch -- grep -i a", "job exec --nosuch a ls"):
         code, _, err = jobctl(*line.split())
         assert (code, "-it" in err) == (64, False), err
 
