@@ -19,7 +19,6 @@ import click
 from click.core import ParameterSource
 
 from actors import limits
-from actors.core.python.app_name import APP
 from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, is_short_id
 from jobd.cli.base.candidates import candidate_lines
@@ -390,6 +389,8 @@ def only_of(
 
 def _backlog_advice(jobs: list[dict[str, Any]]) -> str:
     """Return a sentence for an app's calls, or for more jobs of one name than you would type."""
+    from actors.core.python.app_name import APP  # only this rare error needs it
+
     if app := jobs[0].get("labels", {}).get(APP):
         return f" `jobctl app cancel {app}/FUNCTION` cancels the backlog of a deployed function."
     names = {job["name"] for job in jobs}

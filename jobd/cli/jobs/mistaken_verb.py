@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
@@ -57,6 +56,8 @@ def verb_advice(command: Sequence[str], noun: str = "") -> Advice | None:
 
 def _noun_of(client: Client, command: Sequence[str]) -> str:
     """Return the kind of thing that a command's first argument names, or ""."""
+    import shutil  # it would slow down the start of every `jobctl run`
+
     target = next((word for word in command[1:] if not word.startswith("-")), "")
     id_ = target.removeprefix("job/").removeprefix("run/")
     with suppress(JobdError), without_waiting():
