@@ -289,11 +289,7 @@ async def _serve(
     link = None
     try:
         node.start()
-        _free_stopped_nodes()
-        _states.add(node.state)
-        gc.freeze()  # nor is what it made looked through again and again
-        gc.enable()
-        return_free_pages()  # recovery has read whole segments of the log
+        _settle_memory(node)
         link = _serve_cluster(config, node, directory)
         node.open_links(link, contacts)
         runner, http = await _serve_http(config, node)
@@ -330,6 +326,15 @@ async def _serve(
         node.switch.commit()
         node.host.release()
     return _at_ports(config, node.addresses)
+
+
+def _settle_memory(node: Node) -> None:
+    """Free the memory that a node's recovery has left, and turn the garbage collector back on."""
+    _free_stopped_nodes()
+    _states.add(node.state)
+    gc.freeze()  # the collector needn't look through the recovered state again and again
+    gc.enable()
+    return_free_pages()  # recovery has read whole segments of the log
 
 
 def _free_stopped_nodes() -> None:
