@@ -238,7 +238,7 @@ def diff(session: Session, files: tuple[str, ...], recursive: bool, set_name: st
 def plan(session: Session, files: tuple[str, ...], recursive: bool, form: str) -> None:
     """Preview how jobs and pipelines would run.
 
-    Nothing is submitted. For each spec, you see its initial state, what it would wait for, and
+    Nothing is submitted. For each spec, you see the initial state, the reasons for a wait, and
     which requirements each node fails to meet. A pipe or `-o yaml` also gets the normalized spec.
     """
     session.is_dry_run = True
