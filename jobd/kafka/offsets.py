@@ -106,11 +106,17 @@ def _check(wanted: CommitPartition, partitions: int) -> Code:
 
 
 async def fetch_offsets(session: Session, request: OffsetFetchRequest) -> OffsetFetchResponse:
-    """Return committed offsets, including those that another node has just acknowledged."""
+    """Return committed offsets, including those that another node has just acknowledged.
+
+    Raises the errors that are worth a retry, which closes the connection. librdkafka then asks
+    again, whereas NOT_COORDINATOR would make it leave the partitions unread until a rebalance.
+    """
     try:
         session.require("read", "get_group", f"/streams/*/groups/{request.group}")
         await session.catch_up()
     except JobdError as error:
+        if error.retryable:
+            raise
         code = _code_of(error)
         failed = [
             TopicOffsets(

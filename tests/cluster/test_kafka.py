@@ -11,6 +11,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 from jobd.dev.free_port import free_port
+from jobd.kafka.brokers import chosen
 from tests.cluster.cluster import TIMEOUT_S, Cluster
 from tests.integration.kafka.environments import python_clients
 from tests.integration.node_process import Refused, until
@@ -18,6 +19,7 @@ from tests.integration.node_process import Refused, until
 pytestmark = pytest.mark.timeout(600)  # of a busy machine
 PARTITIONS = 6
 PATIENCE_S = 120
+BIND = "JOBD_CFG_STREAMS__KAFKA__BIND"
 
 
 class Program:
@@ -70,49 +72,75 @@ def group_is(node, **wanted):
     return all(group[field] == value for field, value in wanted.items())
 
 
-def test_idempotent_producers_and_a_group_survive_the_death_of_nodes_and_consumers(tmp_path):
-    python = python_clients(tmp_path)
-    with ExitStack() as stack:
-        cluster = Cluster([tmp_path / f"n{number}" for number in (1, 2, 3)])
-        stack.callback(cluster.end)
-        addresses = [f"127.0.0.1:{free_port()}" for _ in cluster.nodes]
-        for node, address in zip(cluster.nodes, addresses, strict=True):
-            node.environment["JOBD_CFG_STREAMS__KAFKA__BIND"] = address
+@pytest.fixture(scope="module")
+def python(tmp_path_factory):
+    return python_clients(tmp_path_factory.mktemp("kafka"))
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    cluster = Cluster([tmp_path / f"n{number}" for number in (1, 2, 3)])
+    try:
+        for node in cluster.nodes:
+            node.environment[BIND] = f"127.0.0.1:{free_port()}"
         cluster.start()
-        first = cluster.nodes[0]
-        first.call("PUT", "/streams/orders", {"partitions": PARTITIONS})
+        cluster.nodes[0].call("PUT", "/streams/orders", {"partitions": PARTITIONS})
+        yield cluster
+    finally:
+        cluster.end()
+
+
+@pytest.fixture
+def start(python, cluster, tmp_path):
+    addresses = ",".join(node.environment[BIND] for node in cluster.nodes)
+    with ExitStack() as stack:
 
         def start(name, program, argument):
-            command = [*python, program, ",".join(addresses), cluster.token, "orders", argument]
+            command = [*python, program, addresses, cluster.token, "orders", argument]
             return stack.enter_context(closing(Program(command, tmp_path / f"{name}.out")))
 
-        producers = {name: start(name, "produce", name) for name in "ab"}
-        strategies = ["range", "cooperative-sticky", "roundrobin"]
-        consumers = [start(f"c{n}", "consume", each) for n, each in enumerate(strategies)]
-        for number, node in enumerate(cluster.nodes):
-            until(lambda: group_is(first, state="stable", member_count=3), PATIENCE_S)
-            go_on([*producers.values(), *consumers[-3:]])
-            node.kill()
-            consumers[number].close()
-            consumers.append(start(f"c{number + 3}", "consume", strategies[number]))
-            go_on([*producers.values(), *consumers[-3:]])
-            cluster.recover()
+        yield start
+
+
+def test_a_consumer_gets_its_offset_elsewhere_when_its_node_is_cut_off(cluster, start):
+    go_on([start("a", "produce", "a")])
+    consumer = start("c", "resume_later", "readers")
+    until(consumer.size, PATIENCE_S)
+    nodes = {node.call("GET", "/status")["node"]: node for node in cluster.nodes}
+    cluster.cut_off(nodes[chosen("readers", nodes)])
+    consumer.stop()
+    assert consumer.said() == [["committed"], ["1"]]
+
+
+def test_idempotent_producers_and_a_group_survive_the_death_of_nodes_and_consumers(cluster, start):
+    first = cluster.nodes[0]
+    producers = {name: start(name, "produce", name) for name in "ab"}
+    strategies = ["range", "cooperative-sticky", "roundrobin"]
+    consumers = [start(f"c{n}", "consume", each) for n, each in enumerate(strategies)]
+    for number, node in enumerate(cluster.nodes):
         until(lambda: group_is(first, state="stable", member_count=3), PATIENCE_S)
-        cluster.cut_off(cluster.nodes[1])  # its clients can still reach it
-        time.sleep(TIMEOUT_S)  # until it knows that it is cut off
+        go_on([*producers.values(), *consumers[-3:]])
+        node.kill()
+        consumers[number].close()
+        consumers.append(start(f"c{number + 3}", "consume", strategies[number]))
         go_on([*producers.values(), *consumers[-3:]])
         cluster.recover()
-        until(lambda: group_is(first, state="stable", member_count=3), PATIENCE_S)
-        cluster.cut_off(cluster.nodes[1])  # its clients can still reach it
-        go_on([*producers.values(), *consumers[-3:]], 5_000)
-        cluster.recover()
-        for producer in producers.values():
-            producer.stop()
-        until(lambda: group_is(first, lag_records=0), PATIENCE_S)
-        for consumer in consumers[-3:]:
-            consumer.stop()
-        log = stored(first)
-        assert not any("a Kafka request" in node.log() for node in cluster.nodes), cluster.log()
+    until(lambda: group_is(first, state="stable", member_count=3), PATIENCE_S)
+    cluster.cut_off(cluster.nodes[1])  # its clients can still reach it
+    time.sleep(TIMEOUT_S)  # until it knows that it is cut off
+    go_on([*producers.values(), *consumers[-3:]])
+    cluster.recover()
+    until(lambda: group_is(first, state="stable", member_count=3), PATIENCE_S)
+    cluster.cut_off(cluster.nodes[1])  # its clients can still reach it
+    go_on([*producers.values(), *consumers[-3:]], 5_000)
+    cluster.recover()
+    for producer in producers.values():
+        producer.stop()
+    until(lambda: group_is(first, lag_records=0), PATIENCE_S)
+    for consumer in consumers[-3:]:
+        consumer.stop()
+    log = stored(first)
+    assert not any("a Kafka request" in node.log() for node in cluster.nodes), cluster.log()
 
     reports = [(name, *each) for name, producer in producers.items() for each in producer.said()]
     assert {error for _, error, *_ in reports} == {""}

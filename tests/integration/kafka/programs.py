@@ -129,5 +129,18 @@ def consume(topic, strategy):
     consumer.close()
 
 
+def resume_later(topic, group):
+    """Find the group's node, and ask it for the committed offset only once the input has ended."""
+    from confluent_kafka import Consumer, TopicPartition
+
+    consumer = Consumer(LOGIN | {"group.id": group, "enable.auto.commit": False})
+    consumer.commit(offsets=[TopicPartition(topic, 0, 1)], asynchronous=False)
+    say("committed")
+    sys.stdin.read()
+    consumer.assign([TopicPartition(topic, 0)])
+    record = consumer.poll()
+    say(str(record.error() or record.offset()))
+
+
 if __name__ == "__main__":
     globals()[sys.argv[1]](*sys.argv[4:])
