@@ -23,7 +23,7 @@ class Classes(Expressions):
         """Go past a class."""
         self.expect("class")
         if self.is_name() and not self.is_name("extends", "implements"):
-            self.scope.values.add(self.text)
+            self.scope.values[self.text] = self.start
             self.next()
         self.blank_type_parameters()
         is_derived = self.take("extends")

@@ -23,7 +23,7 @@ class Enums(Classes):
             self.blank(word_end, self.last_end)
         members = self.scope.enums.setdefault(name, Scope(self.scope))
         members.enum_object = f"__{name}"  # a member, or a function in its value, may hide `name`
-        self.scope.values.add(name)
+        self.scope.values[name] = self.start
         self.next()
         self.write(self.last_end, self.last_end, f"; (({members.enum_object}) =>")
         self.expect("{")
@@ -38,7 +38,7 @@ class Enums(Classes):
         """Go past a member; return the expression for its value. `before` is that of the last."""
         start, enum = self.start, self.scope.enum_object
         key = f'"{self.text}"' if self.kind == Kind.NAME else self.text
-        self.scope.values.add(key[1:-1])
+        self.scope.values[key[1:-1]] = self.start
         self.key()
         member = f"{enum}[{key}]"
         self.write(start, self.last_end, member)

@@ -191,7 +191,7 @@ class Expressions(Types):
                 self.next()
             if self.is_mark("=>"):
                 with self.within():
-                    self.scope.values.add(name)
+                    self.scope.values[name] = self.start
                     self._arrow_body(in_choice)
                 return True
             self.references.append(Reference(name, at, self.scope))
@@ -360,7 +360,7 @@ class Expressions(Types):
         self.expect("function")
         self.take("*")
         if self.kind == Kind.NAME:
-            self.scope.values.add(self.text)
+            self.scope.values[self.text] = self.start
             self.next()
         with self.within():
             self.signature()
@@ -417,7 +417,7 @@ class Expressions(Types):
         if self.is_mark("{", "["):
             self._pattern(scope)
         elif self.kind == Kind.NAME:
-            scope.values.add(self.text)
+            scope.values[self.text] = self.start
             self.next()
         else:
             raise Unexpected(self.start)

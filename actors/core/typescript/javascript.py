@@ -40,7 +40,7 @@ def _remove_unneeded(module: Statements) -> None:
             continue
         for name in unneeded:
             module.blank(name.start, name.end)
-    types = module.scope.types - module.scope.values
+    types = module.scope.types - module.scope.values.keys()
     for name in module.exports:
         if name.is_type or name.name in types:
             remove = module.end_statement if name.is_statement else module.blank

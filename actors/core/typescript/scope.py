@@ -15,7 +15,7 @@ class Scope:
     def __init__(self, outer: Scope | None = None, *, holds_vars: bool = True) -> None:
         self.outer = outer
         self.holds_vars = holds_vars  # a `var` within it does not reach further out
-        self.values: set[str] = set()
+        self.values: dict[str, int] = {}  # with a position in their declarations
         self.types: set[str] = set()
         self.enums: dict[str, Scope] = {}  # the declarations of one enum share their scope
         self.enum_object = ""  # in the scope of an enum: the variable that holds its members

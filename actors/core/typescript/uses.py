@@ -3,28 +3,19 @@
 from __future__ import annotations
 
 import re
-from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
+from actors.core.typescript.background import background_timers
 from actors.core.typescript.javascript import edited
+from actors.core.typescript.outline import defined_at, reachable, statement_at, uses_by_statement
 from actors.core.typescript.scanner import Edit, TypeScriptError, Unexpected
 from actors.core.typescript.scope import Reference
 from actors.core.typescript.statements import Statements
 
 _TOP_LEVEL: Final = ""
-_DEFINITION: Final = re.compile(
-    r"""(?:export\s+)?(?:default\s+)?
-    (?: (?:async\s+)?(?:function|class)\b[\s*]*(?P<declared>[\w$]+)
-      | (?:const|let|var)\s+(?P<assigned>[\w$]+)\s*=\s*(?:async\b\s*)?
-        (?:function\b|(?:\([^()]*\)|[\w$]+)\s*=>|[{\[]) )""",
-    re.VERBOSE,
-)
 _EXPORT: Final = re.compile(r"export\b")
-_EXPORT_OF_NAMES: Final = re.compile(
-    r"export\s*(?:default\s*)?\{|export\s+default\s+\w+\s*(?:;|$)", re.MULTILINE
-)
 _NO_USE_BEFORE: Final = re.compile(r"(?:\b(?:new|typeof|break|continue)|\+\+|--)[ \t]*\Z")
 _LOOK_BACK: Final = 20  # characters
 _NO_USE_AFTER: Final = re.compile(
@@ -56,7 +47,7 @@ def watched(source: str, names: Sequence[str], hook: str) -> Watched:
 
     Each use of one of these top-level names goes through `use`, and `import.meta` through `meta`.
     The `catch` blocks on the way to such a use call `caught`. At its end, the code passes the
-    timers that these functions clear to `clears`.
+    timers that these functions clear to `clears`. Background work sets its timers through `aside`.
     JavaScript that this parser can't read stays as it is, because only the engine judges it.
     """
     module = Statements(source)
@@ -64,7 +55,9 @@ def watched(source: str, names: Sequence[str], hook: str) -> Watched:
         module.module()
     except (Unexpected, TypeScriptError, RecursionError):
         return Watched(source)
-    uses = _uses_by_definition(module)
+    by_statement = uses_by_statement(module)
+    uses = _uses_by_definition(module, by_statement)
+    entry = next((name for name in names if name in module.scope.values), names[0])
     reached = [use for use in _reached(uses, [_TOP_LEVEL]) if use.name in names]
     has_exports = any(_EXPORT.match(source, start) for start in module.starts)
     edits = set()
@@ -76,13 +69,16 @@ def watched(source: str, names: Sequence[str], hook: str) -> Watched:
             elif source.startswith(_META, use.at):
                 edits.add(Edit(use.at, use.at + len(_META), f"{hook}.meta({_META})"))
     reached = [use for use in reached if _may_lead_to_call(use, source)]
-    way = _way_to_entry(module, uses, names) if reached and not has_exports else set()
+    way = _way_to_entry(module, uses, entry) if reached and not has_exports else set()
     for at in module.catch_bodies:
-        if _statement_at(module, at) in way:
+        if statement_at(module, at) in way:
             edits.add(Edit(at, at, f"{hook}.caught();"))
-    handlers = (_statement_at(module, found.start()) for found in _HANDLER.finditer(source))
+    handlers = (statement_at(module, found.start()) for found in _HANDLER.finditer(source))
     if reached and (timers := _cleared_timers(module, _reached(uses, names))):
         edits.add(Edit(len(source), len(source), f"\n;{hook}.clears({', '.join(timers)});"))
+    for use in background_timers(module, by_statement, entry) if reached else ():
+        if use.name not in names and _is_call(use, source):
+            edits.add(Edit(use.at, use.at + len(use.name), f"{hook}.aside({use.name})"))
     return Watched(
         edited(source, list(edits)),
         used=tuple(use.name for use in reached),
@@ -92,41 +88,26 @@ def watched(source: str, names: Sequence[str], hook: str) -> Watched:
     )
 
 
-def _statement_at(module: Statements, at: int) -> int:
-    """Return the start of the top-level statement around a position."""
-    return module.starts[max(bisect_right(module.starts, at) - 1, 0)]
-
-
-def _uses_by_definition(module: Statements) -> _Uses:
+def _uses_by_definition(module: Statements, by_statement: dict[int, list[Reference]]) -> _Uses:
     """Group the uses of top-level names by the function, class, object or array that has them."""
-    uses = defaultdict(list)
-    for reference in module.references:
-        start = _statement_at(module, reference.at)
-        is_local = reference.declared_in() is not module.scope
-        if not is_local and not _EXPORT_OF_NAMES.match(module.source, start):
-            uses[_defined_at(module, start)].append(reference)
-    return dict(uses)
+    uses: _Uses = {}
+    for start, group in by_statement.items():
+        uses.setdefault(defined_at(module, start) or _TOP_LEVEL, []).extend(group)
+    return uses
 
 
-def _defined_at(module: Statements, start: int) -> str:
-    if definition := _DEFINITION.match(module.source, start):
-        return definition["declared"] or definition["assigned"]
-    return _TOP_LEVEL
-
-
-def _way_to_entry(module: Statements, uses: _Uses, names: Sequence[str]) -> set[int]:
+def _way_to_entry(module: Statements, uses: _Uses, entry: str) -> set[int]:
     """Return the top-level statements that lead to the entry, and the definitions that they use.
 
     An error that is caught elsewhere, such as that of an optional setting, hasn't skipped the call.
     """
-    entry = next((name for name in names if name in module.scope.values), names[0])
     callers = _callers_of(entry, uses)
-    top_level = [(_statement_at(module, use.at), use.name) for use in uses[_TOP_LEVEL]]
+    top_level = [(statement_at(module, use.at), use.name) for use in uses[_TOP_LEVEL]]
     statements = {start for start, name in top_level if name in callers}
     helpers = {name for start, name in top_level if start in statements}
     helpers.update(use.name for use in _reached(uses | {entry: []}, helpers))
     helpers.discard(entry)
-    return statements | {start for start in module.starts if _defined_at(module, start) in helpers}
+    return statements | {start for start in module.starts if defined_at(module, start) in helpers}
 
 
 def _callers_of(name: str, uses: _Uses) -> set[str]:
@@ -134,8 +115,8 @@ def _callers_of(name: str, uses: _Uses) -> set[str]:
     users = defaultdict(list)
     for definition, group in uses.items():
         for use in group:
-            users[use.name].append(use._replace(name=definition))
-    return {name, *(user.name for user in _reached(users, [name]))}
+            users[use.name].append(definition)
+    return reachable([name], lambda used: users[used])
 
 
 def _cleared_timers(module: Statements, uses: list[Reference]) -> list[str]:
@@ -151,14 +132,12 @@ def _cleared_timers(module: Statements, uses: list[Reference]) -> list[str]:
 
 def _reached(uses: _Uses, definitions: Iterable[str]) -> list[Reference]:
     """Return the uses in these definitions, and in all the definitions that they lead to."""
-    unvisited = dict(uses)
-    pending = list(definitions)
-    reached = []
-    while pending:
-        found = unvisited.pop(pending.pop(), [])
-        reached += found
-        pending += [use.name for use in found]
-    return reached
+    found = reachable(definitions, lambda name: [use.name for use in uses.get(name, ())])
+    return [use for name, group in uses.items() if name in found for use in group]
+
+
+def _is_call(use: Reference, source: str) -> bool:
+    return source.startswith("(", use.at + len(use.name)) and _may_lead_to_call(use, source)
 
 
 def _may_lead_to_call(use: Reference, source: str) -> bool:

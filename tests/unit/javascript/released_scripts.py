@@ -24,11 +24,40 @@ _TIMERS = [
     (f"const limit = setTimeout({_LATE}, 2000); const tidy = () => clearTimeout(limit)", "tidy()"),
     (f"const state = {{}}; state.limit = setTimeout({_LATE}, 2000)", "clearTimeout(state.limit)"),
 ]
-_LOOP = (
-    "let left = 99; const tick = () => { if (--left == 0) throw 1; left > 0 && setTimeout(tick) };"
-    "tick()",
-    "left = 0",
-)
+_TIRES = "let left = 99; const tire = () => { if (--left == 0) throw Error('never stopped') };"
+_LOOPS = [
+    (
+        "let left = 99;"
+        "const tick = () => { if (--left == 0) throw 1; left > 0 && setTimeout(tick) }; tick()",
+        "left = 0",
+    ),
+    (
+        _TIRES + "let done; const sleep = () => new Promise((wake) => setTimeout(wake));"
+        "(async () => { while (!done) tire(await sleep()) })()",
+        "done = true",
+    ),
+    (
+        _TIRES + "const halt = new AbortController();"
+        "function poll(signal) { if (!signal.aborted) tire(setTimeout(poll, 0, signal)) }\n"
+        "poll(halt.signal)",
+        "halt.abort()",
+    ),
+    (
+        _TIRES + "class Poller { tick() { tire(); this.done || setTimeout(() => this.tick()) } }\n"
+        "const poller = new Poller(); poller.tick()",
+        "poller.done = true",
+    ),
+    (
+        _TIRES + "function beat() { let timer; const tick = () => tire(timer = setTimeout(tick));"
+        "tick(); return { stop: () => clearTimeout(timer) } }\nconst { stop } = beat()",
+        "stop()",
+    ),
+    (
+        _TIRES + "const state = {}; const stop = () => { state.done = true };"
+        "(function tick() { state.done || tire(setImmediate(tick)) })()",
+        "stop()",
+    ),
+]
 _OTHER_ERRORS = [
     ("try { JSON.parse('') } catch {}", ""),
     ("function settings() { try { JSON.parse('') } catch {} }\nsettings()", "settings()"),
@@ -41,7 +70,11 @@ def _script(use: str, start: str, stop: str) -> str:
 
 
 SCRIPTS = [
-    *[_script(use, *other) for use in _STORES + _HANDS_ON for other in _TIMERS + _OTHER_ERRORS],
-    *[_script(use, *_LOOP) for use in _STORES],
+    *[
+        _script(use, *other)
+        for use in _STORES + _HANDS_ON
+        for other in _TIMERS + _LOOPS + _OTHER_ERRORS
+    ],
+    _script("new Map().set(NAME, run)", f"const NAME = 'a'; {_LOOPS[0][0]}, NAME", _LOOPS[0][1]),
     _script("", "const again = setTimeout(() => run(console.log(1)), 2000)", "clearTimeout(again)"),
 ]

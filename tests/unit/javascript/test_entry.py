@@ -178,6 +178,7 @@ def test_a_script_that_leaves_the_call_to_jobd_ends_as_released(script):
         ("setTimeout(run)", 2, False),
         ("new Set().add(run)", 6, True),
         ("setTimeout(run, 9000)", 10, True),
+        ("new Set().add(run); (function tick() { calls || setTimeout(tick, 9000) })()", 9, True),
     ],
 )
 def test_an_interval_holds_up_the_entry_for_at_most_five_seconds(use, end_s, warns):
@@ -195,6 +196,16 @@ def test_an_interval_holds_up_the_entry_for_at_most_five_seconds(use, end_s, war
     assert (round(now), end and end.how) == (end_s, "done")
     log = b"".join(message.text for message in sent if isinstance(message, Log))
     assert (b"run() hasn't started" in log) == warns
+
+
+def test_a_background_loop_may_import_its_sleep():
+    code = """import { sleep } from "./sleep.js";
+        let left = 99;
+        (async () => { while (left > 0) if (await sleep(), --left == 0) throw 1 })();
+        export function run() { left = 0; return 3 }
+        new Set().add(run)"""
+    sleep = "export const sleep = () => new Promise((wake) => setTimeout(wake))"
+    assert ran(code, {"sleep.js": sleep}).output == 3
 
 
 def test_a_skipped_call_gets_a_warning():

@@ -71,9 +71,12 @@
     return [...functionsOf(exports), ...methods.map((name) => `default.${name}`)];
   };
 
+  const mayCallItself = () => wanted === null && !isOnlyCaller;
+
   // `ModuleSet.entry` rewrites the code so that it calls these functions.
   const hooks = {
-    use: (run) => (wanted === null && !isOnlyCaller ? host.web("own_calls").use(run) : run),
+    use: (run) => (mayCallItself() ? host.web("own_calls").use(run) : run),
+    aside: (work) => (mayCallItself() ? host.web("own_calls").aside(work) : work),
     caught: () => host.web("own_calls").caught(),
     clears: (...timers) => {
       host.code.timersOfEntry = timers;

@@ -10,6 +10,7 @@
   const INTERVAL_WAIT_MS = 5000;
   const entries = new Map(); // by function, and by its proxy
   let calledByJobd;
+  let round = "first"; // of background work: "again" once JobD waits for the script, and then "past"
   let hasCaught = false;
   let hasHandledRejection = false;
 
@@ -63,16 +64,23 @@
     return entry.proxy;
   };
 
-  // Waiting for a timer that the function clears would be a deadlock. Any other interval may be
-  // polling before it calls the function, or until the function has run, so its time is limited.
+  // Return a stand-in for a function of background work, which labels the timers that it sets.
+  const aside = (work) => {
+    if (round === "past" || typeof work !== "function") return work;
+    return (...values) => host.web("timers").withLabel(round, () => work(...values));
+  };
+
+  // Waiting for a timer that the function clears, or for a loop that it stops, would be a deadlock.
+  // An interval or the first timer of background work may still lead to the call, so its time is limited.
   const waitForScript = async (name, entry) => {
     const { ignore } = host.web("timers");
-    const isOfEntry = (timer) => host.code.timersOfEntry?.includes(timer.id);
+    const isOfEntry = (timer) => timer.label === "again" || host.code.timersOfEntry?.includes(timer.id);
+    round = "again";
     ignore(isOfEntry);
     const limit = host.after(INTERVAL_WAIT_MS, () => {
       if (entry.calls > 0) return;
-      ignore((timer) => timer.isInterval || isOfEntry(timer));
-      host.warnOnce(`${name}() hasn't started. Unless your script calls it, JobD does so once nothing but intervals is pending. To prevent that, rename the function. To have it called at once, set \`function: ${name}\` in the job's spec.`);
+      ignore((timer) => timer.isInterval || timer.label === "first" || isOfEntry(timer));
+      host.warnOnce(`${name}() hasn't started. Unless your script calls it, JobD does so once only intervals and background loops are pending. To prevent that, rename the function. To have it called at once, set \`function: ${name}\` in the job's spec.`);
     });
     host.inBackground(limit);
     await host.idle();
@@ -93,6 +101,7 @@
     // Such a function is written for JobD, and may have to clear a timer of the top-level code.
     const isForJobd = takesContext && (hasExports || NAMES_CONTEXT.test(run));
     if (entry.calls === 0 && mayCallLater && !isForJobd) await waitForScript(name, entry);
+    round = "past";
     if (entry.calls > 0) {
       await entry.first?.catch(() => {});
       return false;
@@ -112,5 +121,5 @@
     return true;
   };
 
-  return { use, caught, watchHandlers, isLeftToJobd };
+  return { use, aside, caught, watchHandlers, isLeftToJobd };
 }

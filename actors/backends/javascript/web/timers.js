@@ -9,12 +9,23 @@
   const pending = new Map(); // by number: the host's timer, and whether it holds up the job
   let next = FIRST;
   let isIgnored; // a test for the timers that don't hold up the job for now, despite their `hasRef`
+  let label; // for the timers that are being set
 
   const holdsUp = (timer) => timer.hasRef && !isIgnored?.(timer);
 
   const ignore = (test) => {
     isIgnored = test;
     for (const timer of pending.values()) host.inBackground(timer.current, !holdsUp(timer));
+  };
+
+  const withLabel = (given, work) => {
+    const outer = label;
+    label = given;
+    try {
+      return work();
+    } finally {
+      label = outer;
+    }
   };
 
   const callable = (callback) => {
@@ -24,7 +35,7 @@
 
   const start = (ms, callback, isInterval) => {
     const id = next;
-    const timer = { id, isInterval, hasRef: true };
+    const timer = { id, isInterval, label, hasRef: true };
     const what = host.withStack(isInterval ? "an interval" : "a timer");
     const arm = () => {
       timer.current = host.after(ms, fire, what);
@@ -77,6 +88,7 @@
   const bound = (callback, args) => () => callback(...args);
   return {
     ignore,
+    withLabel,
     setTimeout: (callback, ms, ...args) => start(ms, bound(callable(callback), args), false),
     setInterval: (callback, ms, ...args) => start(ms, bound(callable(callback), args), true),
     setImmediate: (callback, ...args) => start(0, () => callable(callback)(...args), false),
