@@ -47,7 +47,7 @@ from jobd.cli.specs.documents import (
     Document,
     values_of,
 )
-from jobd.cli.specs.job_spec import ARGV, TYPED
+from jobd.cli.specs.spec_command import ARGV, TYPED
 from jobd.cli.specs.working_directory import settle, settle_document, warn_of_local_volumes
 from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting, without_waiting

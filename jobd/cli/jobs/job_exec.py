@@ -18,7 +18,8 @@ from jobd.cli.base.progress import telling_why
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.follow import ENDED, wait_for
-from jobd.cli.specs.job_spec import ARGV, SpecCommand, what_runs
+from jobd.cli.specs.job_spec import what_runs
+from jobd.cli.specs.spec_command import ARGV, SpecCommand
 from jobd.client.endpoints import Ops
 
 _SETTLE_S: Final = 3  # for the end of an attempt to reach the job's record

@@ -25,7 +25,7 @@ from jobd.cli.jobs.left_files import (
     mention_last_success,
     mention_tensorboard,
 )
-from jobd.cli.specs.job_spec import with_slashes
+from jobd.cli.specs.job_options import with_slashes
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 from jobd.files.sizes import files_text

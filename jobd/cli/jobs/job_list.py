@@ -26,7 +26,7 @@ from jobd.cli.base.since import SINCE
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.jobs.job_metrics import progress_text
 from jobd.cli.jobs.list_screen import jobs_layout
-from jobd.cli.specs.job_spec import TYPES
+from jobd.cli.specs.job_options import TYPES
 from jobd.client.endpoints import Ops
 
 STATES: Final = click.Choice(

@@ -18,7 +18,8 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session
 from jobd.cli.jobs.job_forward import FORWARD, Forward
-from jobd.cli.specs.job_spec import ARGV, spec_options
+from jobd.cli.specs.job_options import spec_options
+from jobd.cli.specs.spec_command import ARGV
 
 SECTIONS: Final = {
     "Common options": (

@@ -18,13 +18,8 @@ from jobd.cli.base.options import input_option
 from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import Document, values_of
 from jobd.cli.specs.job_name import name_of
-from jobd.cli.specs.job_spec import (
-    env_file_option,
-    environment_of,
-    pairs,
-    read_spec,
-    what_runs,
-)
+from jobd.cli.specs.job_options import env_file_option
+from jobd.cli.specs.job_spec import environment_of, pairs, read_spec, what_runs
 from jobd.cli.specs.module_files import with_module_files
 from jobd.cli.specs.program import with_program, with_typed_program
 from jobd.cli.specs.working_directory import with_sent_files

@@ -15,7 +15,8 @@ from actors.core.docker.flags import Flag, keys_for, take_flag
 from actors.core.docker.options import BY_FLAG, TAKES_VALUE
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
-from jobd.cli.specs.job_spec import TYPED, TYPES, SpecCommand
+from jobd.cli.specs.job_options import TYPES
+from jobd.cli.specs.spec_command import TYPED, SpecCommand
 from jobd.client.spec_changes import changed
 
 _CHOOSE_THE_TYPE: Final = {"--image", "--build", "-f", "--file", "-t", "--type", "--resume"}
