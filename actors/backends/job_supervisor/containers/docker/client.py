@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import http.client
 import socket
-from contextlib import closing
+import time
+from contextlib import closing, suppress
 from typing import Any, Final
 from urllib.parse import urlencode
 
@@ -16,6 +17,8 @@ from docker.api.client import APIClient
 from requests import ConnectionError as NoConnectionError
 from requests import Response
 from requests.structures import CaseInsensitiveDict
+
+from actors import limits
 
 _SCHEME: Final = "unix://"
 _PLAIN: Final = frozenset(("params", "data", "headers", "timeout"))
@@ -65,6 +68,20 @@ class _Connection(http.client.HTTPConnection):
         self.sock.settimeout(self.timeout)
         self.sock.connect(self._path)
 
+    def wait_for_creation(self) -> None:
+        """Wait beyond the timeout while the engine responds to other requests. Raises OSError.
+
+        Docker may be filling a new volume from the image. It would go on without us, and start the
+        container of the next attempt with the half-filled volume.
+        """
+        deadline_s = time.monotonic() + limits.CONTAINER_CREATION_S
+        while time.monotonic() < deadline_s:
+            with suppress(TimeoutError):
+                self.sock.recv(1, socket.MSG_PEEK)
+                return
+            _ask(self._path, "GET", "/_ping", timeout=self.timeout)
+        raise TimeoutError("the engine is still creating the container")
+
 
 def _ask(
     socket_path: str,
@@ -87,6 +104,8 @@ def _ask(
     try:
         with closing(_Connection(socket_path, timeout)) as connection:
             connection.request(method, path + query, data, headers or {})
+            if path.endswith("/containers/create"):
+                connection.wait_for_creation()
             found = connection.getresponse()
             response._content = found.read()
     except (OSError, http.client.HTTPException) as error:
