@@ -39,7 +39,8 @@ def _program(name: str, load: str = "") -> Row:
 def _busy(write: str) -> str:
     """Return a command that keeps writing until the fault, so that no copy is quiet."""
     loop = f"for i in $(seq 100 9999); do {write}; sleep 0.2; done"
-    return f'mkdir -p out; [ -e passed-halfway ] || [ -z "$TO_BE_INTERRUPTED" ] || {loop} & '
+    # Only the loop is in the background, or `halfway` could create its file before the check.
+    return f'mkdir -p out; [ -e passed-halfway ] || [ -z "$TO_BE_INTERRUPTED" ] || {{ {loop} & }}; '
 
 
 _ONCE = "[ -e {0} ] || echo ${{JOBD_ATTEMPT:-1}} >{0}"  # shows whether the work was done again
