@@ -19,9 +19,9 @@ class SpecCommand(LongHelp):
     """A command that takes a job's command behind `--`, where no word has another meaning."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Keep what stands behind the first `--` from click, which would take it for arguments.
+        """Hide the words after the first `--` from click, which would parse them as arguments.
 
-        Raises Failure when one of our options was found within a command that stands before it.
+        Raises Failure if an option before `--` could belong to jobctl or to the job's command.
         """
         own, ctx.meta[ARGV] = args, None
         if "--" in args:
