@@ -127,8 +127,10 @@ def _next_of(text: str, recurrence: Recurrence, name: str, after_s: int) -> int 
             return None
         if min(ahead) < stretch.end_s:
             return min(ahead)
-        # nothing in this stretch; it may be years until the next local time that matches
-        after_s = max(stretch.end_s - 1, min(ahead) - _FAR_S)
+        after_s = stretch.end_s - 1
+        # The next match may be years away. But a clock that goes back shows past times again.
+        if not stretch.to_repeat_s:
+            after_s = max(after_s, min(ahead) - _FAR_S)
 
 
 def _regular(text: str, name: str, stretch: Stretch, dst: Dst, after_s: int) -> int | None:

@@ -47,6 +47,7 @@ def test_of_days_that_depend_on_the_month(days: str, count: int) -> None:
     span_ms=st.integers(0, 5 * DAY_MS),
 )
 @example(["30 2 * * *"], "Europe/Berlin", Dst("shift", "both"), DAY_MS, 2 * DAY_MS)
+@example(["0 2 ? * sun,3"], "Europe/Berlin", Dst("shift", "last"), 1001, 1001)
 def test_around_a_change_of_the_clock(
     cron: list[str], zone: str, dst: Dst, before_ms: int, span_ms: int
 ) -> None:

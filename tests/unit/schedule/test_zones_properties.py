@@ -19,6 +19,7 @@ from actors.core.recurrence.zone import stretch_at
 from actors.core.recurrence.zone_data import zone_names
 from actors.model.recurrence import Dst, Recurrence
 from tests.unit.schedule.oracle import Wanted, changes, fires
+from tests.unit.schedule.scheduled import at
 
 YEARS = range(2020, 2038)
 # both hemispheres, half an hour, two hours, negative summer time, Ramadan, a change of the date's
@@ -89,6 +90,15 @@ def test_the_changes_of_far_years(zone: str) -> None:
         wanted = [each.date() for each in changes(zone, year)]
         assert len(found) == len(wanted), year
         assert all(0 <= (one - other).days <= 1 for one, other in zip(found, wanted, strict=True))
+
+
+@pytest.mark.parametrize("overlap", ["last", "both"])
+@pytest.mark.parametrize("days", ["* * sun", "25 * *", "25 10 *"])
+def test_a_rare_time_is_still_due_between_its_two_occurrences(days, overlap):
+    dst = Dst("shift", overlap)
+    recurrence = Recurrence(cron=(f"30 2 {days}",), timezone="Europe/Berlin", dst=dst)
+    times = nominal_times(recurrence, "s", at("2026-10-25T02:30:00+02:00"))
+    assert next(times) == at("2026-10-25T02:30:00+01:00")
 
 
 def main() -> int:
