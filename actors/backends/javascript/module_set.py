@@ -79,6 +79,7 @@ class ModuleSet:
             "used": code.used,
             "usedLater": code.used_later,
             "handlesRejections": code.handles_rejections,
+            "mayStopAllTimers": code.may_stop_all_timers,
             "hasExports": code.has_exports,
             "readsArguments": "process.argv[1]" in own_source,
             "needsProcess": self._need_process(),

@@ -1,72 +1,67 @@
-"""Find the timers of a script's background work, such as a heartbeat that its entry stops.
+"""Find a script's background work, such as a heartbeat that its entry stops.
 
-Background work shares a variable with the entry, and none with the code that may call the entry.
-Waiting for such work before calling the entry would be a deadlock.
+Waiting for such work before calling the entry would be a deadlock. The entry can only stop work
+with which it shares a variable or an import.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator
+import re
+from collections.abc import Iterator
 from typing import Final
 
-from actors.core.typescript.outline import is_constant, reachable, statement_at
+from actors.core.typescript.outline import Outline, reachable
 from actors.core.typescript.scope import Reference
-from actors.core.typescript.statements import Statements
 
 _TIMERS: Final = frozenset({"setTimeout", "setImmediate"})
+_SETS_TIMER: Final = re.compile("setTimeout|setImmediate|AbortSignal.timeout")
+_WAITS_FOR_PROMISE: Final = re.compile(r"\.then\(|\bawait\b")
 
 
-def background_timers(
-    module: Statements, uses: dict[int, list[Reference]], entry: str
-) -> list[Reference]:
-    """Return the places where background work uses a function that may set a timer."""
-    graph = _Graph(module, uses)
-    if entry not in graph.declared:
-        return []
-    way = graph.tied_to(graph.declared[entry])
-    variables = graph.needed_by([graph.declared[entry]]) - graph.constants
-    sharers = graph.users_of(variables) - graph.constants - way
-    background = graph.needed_by(sharers) - way
+class Background:
+    """The relation between a script's timers and the statement that declares its entry."""
 
-    setters = {start for start in uses if any(use.name in _TIMERS for use in uses[start])}
-    setters = graph.users_of(setters | graph.imports)  # an imported function may be a `sleep`
-    names = _TIMERS | {name for name, start in graph.declared.items() if start in setters}
-    return [use for start in background for use in uses.get(start, ()) if use.name in names]
+    def __init__(self, outline: Outline, entry: int) -> None:
+        self._outline = outline
+        self._entry = entry
+        everything = outline.statements
+        variables = outline.needed_by([entry], everything) - outline.constants
+        self._sharers = outline.users_of(variables, everything) - outline.constants
+        self._tied = self._tied_to_entry()
+        self._own_setters = outline.statements_with(_SETS_TIMER)
+        self._setters = self._own_setters | outline.imports  # an import may be a `sleep`
 
+    def timers(self) -> list[Reference]:
+        """Return the uses that may set a timer, in background work that can't call the entry."""
+        outline = self._outline
+        background = outline.needed_by(self._sharers - self._tied, outline.statements) - self._tied
+        setters = outline.users_of(self._setters, outline.statements)
+        names = _TIMERS | {name for name, start in outline.declared.items() if start in setters}
+        return [use for use in outline.uses_in(background) if use.name in names]
 
-class _Graph:
-    """The top-level statements. Each needs the statements that declare the names that it uses."""
+    def has_all_timers(self) -> bool:
+        """Return whether the entry may stop every timer, and no code that receives it waits."""
+        outline = self._outline
+        others = outline.statements - {self._entry}
+        callers = outline.users_of(outline.users[self._entry] & others, others)
+        receivers = outline.needed_by(callers, others)
+        if receivers & (self._setters | outline.statements_with(_WAITS_FOR_PROMISE)):
+            return False
+        stoppable = outline.needed_by({self._entry} | (self._sharers - callers), others)
+        # An import matters only if the entry or its callers are connected to it.
+        setters = self._own_setters | (outline.imports & (self._tied | stoppable))
+        return bool(setters) and outline.users_of(setters, others) - callers <= stoppable
 
-    def __init__(self, module: Statements, uses: dict[int, list[Reference]]) -> None:
-        imported = {name.name: each.start for each in module.imports for name in each.names}
-        positions = imported | module.scope.values
-        self.declared = {name: statement_at(module, at) for name, at in positions.items()}
-        self.imports = {self.declared[name] for name in imported}
-        self.constants = {start for start in module.starts if is_constant(module, start)}
-        self._needs: dict[int, set[int]] = defaultdict(set)
-        self._users: dict[int, set[int]] = defaultdict(set)
-        for start, group in uses.items():
-            for use in group:
-                if use.name in self.declared:
-                    self._needs[start].add(self.declared[use.name])
-                    self._users[self.declared[use.name]].add(start)
-
-    def needed_by(self, statements: Iterable[int]) -> set[int]:
-        return reachable(statements, lambda start: self._needs[start])
-
-    def users_of(self, statements: Iterable[int]) -> set[int]:
-        return reachable(statements, lambda start: self._users[start])
-
-    def tied_to(self, entry: int) -> set[int]:
+    def _tied_to_entry(self) -> set[int]:
         """Return the statements that may have a part in calling the entry."""
+        outline = self._outline
 
         def following(step: tuple[int, bool]) -> Iterator[tuple[int, bool]]:
             start, ties_users = step
             if ties_users:
-                yield from ((user, True) for user in self._users[start])
-            if start != entry:
+                yield from ((user, True) for user in outline.users[start])
+            if start != self._entry:
                 # A variable may hold the entry or its condition. A constant holds neither.
-                yield from ((each, each not in self.constants) for each in self._needs[start])
+                yield from ((each, each not in outline.constants) for each in outline.needs[start])
 
-        return {start for start, _ in reachable([(entry, True)], following)}
+        return {start for start, _ in reachable([(self._entry, True)], following)}

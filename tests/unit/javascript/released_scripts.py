@@ -58,6 +58,21 @@ _LOOPS = [
         "stop()",
     ),
 ]
+_HEARTBEAT = (
+    "let timer; export const start = () => { timer = setTimeout(start, 1000) };"
+    "export const stop = () => clearTimeout(timer);"
+)
+MODULES = {"beat.js": _HEARTBEAT, "beating.js": _HEARTBEAT + "start()"}
+_IMPORTED_LOOPS = [
+    ("import { start, stop } from './beat.js'; start()", "stop()"),
+    ("import * as beat from './beat.js'; beat.start()", "beat.stop()"),
+    ("import { stop } from './beating.js'", "stop()"),
+]
+# The loop and the code that hands the entry on share `config`.
+_CONFIGURED = (
+    "const config = { ms: 10 }; const jobs = []; const register = (...job) => jobs.push(job);"
+    "let done; const tick = () => done || config.done || setTimeout(tick, config.ms); tick()"
+)
 _OTHER_ERRORS = [
     ("try { JSON.parse('') } catch {}", ""),
     ("function settings() { try { JSON.parse('') } catch {} }\nsettings()", "settings()"),
@@ -66,6 +81,8 @@ _OTHER_ERRORS = [
 
 
 def _script(use: str, start: str, stop: str) -> str:
+    if start.startswith("import") and "export" not in use:
+        use += "; export { run }"  # JobD sees only the exported functions of a module
     return f"{start};\n{_RUN.replace('STOP', stop)}\n{use}"
 
 
@@ -73,7 +90,12 @@ SCRIPTS = [
     *[
         _script(use, *other)
         for use in _STORES + _HANDS_ON
-        for other in _TIMERS + _LOOPS + _OTHER_ERRORS
+        for other in _TIMERS + _LOOPS + _IMPORTED_LOOPS + _OTHER_ERRORS
+    ],
+    *[
+        _script(use, _CONFIGURED, stop)
+        for use in ("register(run, config)", "config.job = run", "if (config.hook) register(run)")
+        for stop in ("done = true", "config.done = true")
     ],
     _script("new Map().set(NAME, run)", f"const NAME = 'a'; {_LOOPS[0][0]}, NAME", _LOOPS[0][1]),
     _script("", "const again = setTimeout(() => run(console.log(1)), 2000)", "clearTimeout(again)"),

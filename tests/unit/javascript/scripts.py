@@ -27,6 +27,19 @@ class Ran(NamedTuple):
     sent: list[FromWorker]
 
 
+class SkippingClock:
+    """A clock that skips ahead instead of sleeping."""
+
+    now = 0.0
+
+    def monotonic(self) -> float:
+        return self.now
+
+    def sleep(self, seconds: float) -> None:
+        self.now += seconds
+        assert self.now < 100, "the script never ends"
+
+
 def ran(
     code: str,
     modules: Mapping[str, str] = {},
@@ -35,13 +48,14 @@ def ran(
     function: str | None = None,
     answer: Callable[[Call], Any] = lambda call: None,
     memory_bytes: int = MEMORY,
+    clock: Any = time,
     **given: Any,
 ) -> Ran:
     """Run a job's code to its end. `answer` returns what a call comes to, or raises."""
     sent: list[FromWorker] = []
     setup = json.dumps({"function": function, **given}).encode()
     run = Run(name, {name: code, **modules}, setup)
-    script = Script(sent.append, time.monotonic, memory_bytes)
+    script = Script(sent.append, clock.monotonic, memory_bytes)
     end, answered = script.begin(run), 0
     while end is None:
         calls = [each for each in sent if isinstance(each, Call)]
@@ -49,7 +63,7 @@ def ran(
             end = script.answered(_answer(calls[answered], answer))
             answered += 1
         else:
-            time.sleep(max(0, script.due() - time.monotonic()))
+            clock.sleep(max(0, script.due() - clock.monotonic()))
             end = script.on_time()
     return _closed(script, end, sent)
 

@@ -2,10 +2,8 @@
 
 import pytest
 
-from actors.backends.javascript.messages import Log, Run
-from actors.backends.javascript.script import Script
 from tests.unit.javascript import released_scripts
-from tests.unit.javascript.scripts import MEMORY, ran
+from tests.unit.javascript.scripts import SkippingClock, ran
 
 JOB = {"id": "j"}
 
@@ -166,7 +164,7 @@ def test_an_entry_that_the_script_only_stores_gets_its_context(code):
 
 @pytest.mark.parametrize("script", released_scripts.SCRIPTS)
 def test_a_script_that_leaves_the_call_to_jobd_ends_as_released(script):
-    result = ran(script)
+    result = ran(script, released_scripts.MODULES, clock=SkippingClock())
     printed = [line for line in result.log.splitlines() if not line.startswith("warning: ")]
     assert (result.end.how, result.output, printed) == ("done", 3, ["ran"])
 
@@ -186,16 +184,50 @@ def test_an_interval_holds_up_the_entry_for_at_most_five_seconds(use, end_s, war
         const beat = setInterval(() => calls && clearInterval(beat), 2000);
         function run() {{ if (++calls > 1) throw Error("twice") }}
         {use}"""
-    sent, now = [], 0
-    script = Script(sent.append, lambda: now, MEMORY)
-    end = script.begin(Run("main.js", {"main.js": code}, b'{"function": null}'))
-    while end is None and now < 20:
-        now = script.due()
-        end = script.on_time()
-    script.close()
-    assert (round(now), end and end.how) == (end_s, "done")
-    log = b"".join(message.text for message in sent if isinstance(message, Log))
-    assert (b"run() hasn't started" in log) == warns
+    clock = SkippingClock()
+    result = ran(code, clock=clock)
+    assert (round(clock.now), result.end.how) == (end_s, "done")
+    assert ("run() hasn't started" in result.log) == warns
+
+
+@pytest.mark.parametrize(
+    "start",
+    [
+        "connect(db).then(main)",
+        "const connected = connect(db); connected.then(() => main())",
+        "let connected; connected = connect(db); connected.then(main)",
+        "let connected; connected = connect(db); (async () => main(await connected))()",
+        "poll(db, main)",
+        "connect(db); globalThis.setTimeout(main, 70_000)",
+        "const when = (next) => db.isUp ? next() : setTimeout(when, 99, next);"
+        "connect(db); when(main)",
+        "const client = { open() { poll(db, () => this.onOpen()) } };"
+        "client.onOpen = main; client.open()",
+    ],
+)
+@pytest.mark.parametrize("is_imported", [False, True])
+def test_code_that_receives_the_entry_may_poll_for_a_long_time(start, is_imported):
+    library = """function poll(db, next, left = 60) {
+          if (left > 0) setTimeout(poll, 1000, db, next, left - 1);
+          else next(db.isUp = true);
+        }
+        const connect = (db) => new Promise((done) => poll(db, done));"""
+    head = "import { poll, connect } from './db.js';" if is_imported else library
+    code = f"{head} const db = {{}}; export function main() {{ console.log(db.isUp) }}\n{start}"
+    result = ran(code, {"db.js": library + "export { poll, connect }"}, clock=SkippingClock())
+    assert result.log.splitlines()[1:] == ["true"]
+
+
+def test_a_loop_that_the_entry_cannot_stop_may_poll_for_a_long_time():
+    code = """import { print } from "./print.js";
+        const bus = new EventTarget();
+        const sleep = () => new Promise((wake) => setTimeout(wake, 1000));
+        const poll = (left) => left ? sleep().then(() => poll(left - 1)) : announce();
+        const announce = () => bus.dispatchEvent(new Event("up"), console.log("up"));
+        export async function main() { await sleep(); print("ran") }
+        bus.addEventListener("up", main); poll(60)"""
+    result = ran(code, {"print.js": "export const print = console.log"}, clock=SkippingClock())
+    assert result.log.splitlines()[1:] == ["up", "ran"]
 
 
 def test_a_background_loop_may_import_its_sleep():

@@ -71,7 +71,7 @@
   };
 
   // Waiting for a timer that the function clears, or for a loop that it stops, would be a deadlock.
-  // An interval or the first timer of background work may still lead to the call, so its time is limited.
+  // An interval or any other timer of background work may still lead to the call, so its time is limited.
   const waitForScript = async (name, entry) => {
     const { ignore } = host.web("timers");
     const isOfEntry = (timer) => timer.label === "again" || host.code.timersOfEntry?.includes(timer.id);
@@ -79,7 +79,8 @@
     ignore(isOfEntry);
     const limit = host.after(INTERVAL_WAIT_MS, () => {
       if (entry.calls > 0) return;
-      ignore((timer) => timer.isInterval || timer.label === "first" || isOfEntry(timer));
+      const isBackground = (timer) => host.code.mayStopAllTimers || timer.label === "first";
+      ignore((timer) => timer.isInterval || isBackground(timer) || isOfEntry(timer));
       host.warnOnce(`${name}() hasn't started. Unless your script calls it, JobD does so once only intervals and background loops are pending. To prevent that, rename the function. To have it called at once, set \`function: ${name}\` in the job's spec.`);
     });
     host.inBackground(limit);
