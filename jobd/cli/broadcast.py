@@ -16,12 +16,11 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import paragraph, prose, sections, summary
 from jobd.cli.base.drawing.display import coloured, is_screen
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.values import value_text
 from jobd.cli.base.drawing.words import short
 from jobd.cli.base.options import cursor_option, follow_option, limit_option, wait_option
 from jobd.cli.base.output import (
-    Column,
     age,
     cell,
     item_lines,

@@ -13,13 +13,13 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import is_screen, screen_width
 from jobd.cli.base.drawing.fitting import shortened
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.values import value_text
 from jobd.cli.base.drawing.words import short
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.options import limit_option
-from jobd.cli.base.output import Column, cell, note, output_option, print_items, print_lines
+from jobd.cli.base.output import cell, note, output_option, print_items, print_lines
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops

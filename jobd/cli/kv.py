@@ -9,7 +9,7 @@ import click
 
 from jobd.cli.base.complete import KV
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.options import (
@@ -18,7 +18,7 @@ from jobd.cli.base.options import (
     if_match_option,
     limit_option,
 )
-from jobd.cli.base.output import Column, note, output_option, print_items
+from jobd.cli.base.output import note, output_option, print_items
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops

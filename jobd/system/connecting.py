@@ -13,8 +13,14 @@ def connect(address: tuple[str, int], timeout_s: float, _source: object = None) 
     *others, last = _addresses(*address, timeout_s)
     for host in others:
         with suppress(OSError):
-            return socket.create_connection((host, address[1]), timeout_s)
-    return socket.create_connection((last, address[1]), timeout_s)
+            return _connect_to(host, address[1], timeout_s)
+    return _connect_to(last, address[1], timeout_s)
+
+
+def _connect_to(host: str, port: int, timeout_s: float) -> socket.socket:
+    # For a `str`, Python loads the IDNA codec, which costs 1% of a short command's time.
+    encoded: Any = host.encode() if host.isascii() else host
+    return socket.create_connection((encoded, port), timeout_s)
 
 
 def _addresses(host: str, port: int, timeout_s: float) -> list[str]:

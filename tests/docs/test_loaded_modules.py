@@ -99,7 +99,9 @@ def test_the_help_loads_no_api_client() -> None:
 def test_running_a_command_loads_nothing_for_files_or_other_commands(data: str) -> None:
     modules = loaded_by(JOBCTL, "run", "--", "true", JOBD_DATA=data)
     assert not modules & (HEAVY | FOR_FILES | {"hashlib", "jobd.api.views", "logging", "msgspec"})
-    assert below("actors.core", modules) == {"docker", "supervisor", "text"}
+    assert below("actors.core", modules) == {"supervisor", "text"}
+    assert below("jobd.cli.base.drawing", modules) == {"display", "layout", "words"}
+    assert not modules & {"encodings.idna", "jobd.cli.jobs.job_batch", "jobd.cli.jobs.job_exec"}
     assert not below("jobd.cli", modules) & {"access", "cluster", "pipelines", "triggers"}
 
 

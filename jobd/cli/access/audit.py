@@ -9,10 +9,10 @@ import click
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, sections, summary
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.failure import CONFLICT, Failure
 from jobd.cli.base.options import cursor_option, limit_option
-from jobd.cli.base.output import Column, output_option, print_items, print_one
+from jobd.cli.base.output import output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.since import SINCE
 from jobd.cli.cluster.node_names import node_id

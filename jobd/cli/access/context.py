@@ -14,11 +14,11 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.config_file import ConfigFile
 from jobd.cli.base.context_name import CONTEXT
 from jobd.cli.base.drawing.details import facts
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.values import as_facts
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import read_argument
-from jobd.cli.base.output import Column, note, output_option, print_items, print_one
+from jobd.cli.base.output import note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.discovery.choice import Found, Given, discover, filled

@@ -9,9 +9,9 @@ import click
 from jobd.cli.access.token import SCOPES, allowed
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.ending import shown_id
-from jobd.cli.base.output import Column, note, output_option, print_items, print_one
+from jobd.cli.base.output import note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Endpoint, Ops
 from jobd.release.line import JOIN_NOTES, LOGIN_NOTES

@@ -11,13 +11,13 @@ import click
 from actors.model.ids import NAME_RE
 from jobd.cli.base.complete import SECRET
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.failure import CONFLICT, USAGE, Failure
 from jobd.cli.base.options import (
     create_option,
     if_match_option,
 )
-from jobd.cli.base.output import Column, age, is_attended, note, print_revision
+from jobd.cli.base.output import age, is_attended, note, print_revision
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops

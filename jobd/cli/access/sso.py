@@ -8,9 +8,9 @@ import click
 
 from actors.errors import InvalidInput
 from jobd.cli.access import token
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.failure import INVALID_SPEC, NOT_FOUND, Failure
-from jobd.cli.base.output import Column, note, output_option, print_items, warn
+from jobd.cli.base.output import note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.job_spec import read_spec
 from jobd.client.endpoints import Ops

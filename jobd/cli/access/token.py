@@ -13,12 +13,12 @@ from jobd.cli.access.token_changes import SHOWN_PER_KIND, note_changes
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import TOKEN
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import relative
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, of_error, too_old
 from jobd.cli.base.minting import mint_token
-from jobd.cli.base.output import Column, age, note, output_option, print_items, print_one, warn
+from jobd.cli.base.output import age, note, output_option, print_items, print_one, warn
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops

@@ -29,10 +29,9 @@ from jobd.cli.apply.spec_tree import read_tree, recursive_option
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import coloured, is_screen
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure, of_error, remedy_of
 from jobd.cli.base.output import (
-    Column,
     because,
     items_of,
     note,

@@ -6,7 +6,8 @@ from typing import Any, Final
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Column, Layout, list_lines
+from jobd.cli.base.drawing.layout import Column, Layout
+from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.output import age
 from jobd.cli.base.remarks import is_watched

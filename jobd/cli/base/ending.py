@@ -6,7 +6,6 @@ import shlex
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from jobd.cli.base.drawing.details import paragraph
 from jobd.cli.base.drawing.words import joined, mark, short
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import is_watched
@@ -53,6 +52,8 @@ def write_ending(ending: Ending) -> None:
 
 
 def _drawn(ending: Ending, step: Advice) -> list[str]:
+    from jobd.cli.base.drawing.details import paragraph
+
     sign = f"{mark(ending.state, err=True)} "
     outcome = joined(_as_sentence(ending.headline), *ending.facts, by=" ")
     together = paragraph(joined(outcome, step.text, by=" "), sign)

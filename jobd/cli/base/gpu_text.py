@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import joined, state_label
 from jobd.cli.base.job_text import display_name
-from jobd.cli.base.output import Column
 
 GPU_COLUMNS: Final[tuple[Column, ...]] = (
     ("NODE", lambda gpu: gpu["node_name"]),

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.drawing.words import mark, words
-from jobd.cli.base.output import Column, age
+from jobd.cli.base.output import age
 
 
 def health_text(item: dict[str, Any]) -> str:

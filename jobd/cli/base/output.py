@@ -12,10 +12,8 @@ from typing import Any, Final
 import click
 
 from actors.errors import InvalidSpec
-from jobd.cli.base.drawing import lists
-from jobd.cli.base.drawing.details import prose
 from jobd.cli.base.drawing.display import coloured, is_screen
-from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import rough, when
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.shown import one_line, unmarked
@@ -36,7 +34,6 @@ _SHOWN_CHARS: Final = 4_000
 _SHOWN_KEYS: Final = 100
 _AS_IN_A_PIPE: Final = Layout()
 
-Column = lists.Column
 
 output_option = click.option(
     "-o",
@@ -84,6 +81,8 @@ def item_lines(
     layout: Layout = _AS_IN_A_PIPE,
 ) -> list[str]:
     """Return a list in its layout for a terminal, or else as a table with all columns."""
+    from jobd.cli.base.drawing.lists import list_lines
+
     return list_lines(layout, items, columns) if is_screen(form) else table_lines(columns, items)
 
 
@@ -120,6 +119,8 @@ def print_one(
 
 def print_prose(form: str, lines: Iterable[str]) -> None:
     """Print sentences. On a terminal, they wrap between words."""
+    from jobd.cli.base.drawing.details import prose
+
     print_lines(prose(lines) if is_screen(form) else lines)
 
 

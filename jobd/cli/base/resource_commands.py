@@ -8,9 +8,9 @@ from typing import Any, Protocol
 import click
 
 from jobd.cli.base.deletion import note_deleted
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.options import create_option, cursor_option, if_match_option, limit_option
-from jobd.cli.base.output import Column, note_warnings, output_option, print_items
+from jobd.cli.base.output import note_warnings, output_option, print_items
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Endpoint

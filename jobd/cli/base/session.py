@@ -21,7 +21,6 @@ from click.core import ParameterSource
 from actors import limits
 from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, is_short_id
-from jobd.cli.base.candidates import candidate_lines
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
@@ -376,6 +375,8 @@ def only_of(
     """Return the only job or run that was found, if any. List several, and raise Failure."""
     if len(found) < 2:
         return found[0] if found else None
+    from jobd.cli.base.candidates import candidate_lines
+
     note(*candidate_lines(client, noun, found))
     count = f"{LISTED} or more" if len(found) >= LISTED else len(found)
     which = {None: "", False: " that have not finished", True: " that have finished"}[ended]

@@ -9,11 +9,11 @@ import click
 from jobd.cli.base.complete import ACTOR, NODE
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, paragraph, sections, summary
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.values import as_facts
 from jobd.cli.base.drawing.words import count, span
 from jobd.cli.base.options import cursor_option
-from jobd.cli.base.output import Column, output_option, print_items, print_one
+from jobd.cli.base.output import output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops

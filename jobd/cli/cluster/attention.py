@@ -8,7 +8,8 @@ from typing import Any, Final, NamedTuple
 
 from actors.errors import Forbidden, JobdError, NotFound
 from jobd.cli.base.client import Client
-from jobd.cli.base.output import Column, age, table_lines
+from jobd.cli.base.drawing.layout import Column
+from jobd.cli.base.output import age, table_lines
 from jobd.cli.verbs.kinds import DEFINITIONS
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import all_items

@@ -11,13 +11,13 @@ from jobd.cli.base.complete import NODE
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, sections, summary, warnings
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.layout import Column, Layout
+from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.drawing.words import count, span, state_label
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import CONFLICT, Failure
 from jobd.cli.base.minting import mint_token
 from jobd.cli.base.output import (
-    Column,
     heard,
     note,
     output_option,

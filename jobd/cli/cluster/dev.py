@@ -11,9 +11,9 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.failure import CONFLICT, NOT_FOUND, UNREACHABLE, USAGE, Failure
-from jobd.cli.base.output import Column, note, output_option, print_items
+from jobd.cli.base.output import note, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
 from jobd.discovery.choice import named_data
 from jobd.system.platforms import require_linux

@@ -14,10 +14,10 @@ from actors import limits
 from actors.errors import NodeUnreachable
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.failure import CHANGE_FAILED, Failure
 from jobd.cli.base.findings import exit_code_of_findings, print_findings
 from jobd.cli.base.output import (
-    Column,
     age,
     field_lines,
     heard,

@@ -12,16 +12,8 @@ from jobd.cli.base.complete import NODE
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import prose
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.lists import Layout
-from jobd.cli.base.output import (
-    Column,
-    age,
-    item_lines,
-    note,
-    output_option,
-    print_lines,
-    print_one,
-)
+from jobd.cli.base.drawing.layout import Column, Layout
+from jobd.cli.base.output import age, item_lines, note, output_option, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops

@@ -7,7 +7,7 @@ from typing import Any, Final
 from actors.core.text.sizes import size_text
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, next_step, sections, summary, warnings
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Layout
 from jobd.cli.base.drawing.values import value_text
 from jobd.cli.base.drawing.words import count, relative, state_label, when, words
 from jobd.cli.base.output import age

@@ -9,10 +9,10 @@ import click
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, sections, summary
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.layout import Column, Layout
+from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.drawing.words import joined, mark, state_label, tally, words
 from jobd.cli.base.output import (
-    Column,
     field_lines,
     item_lines,
     note,

@@ -7,7 +7,8 @@ from urllib.parse import urlsplit
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.details import facts, next_step, prose, sections, warnings
-from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.layout import Layout
+from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.drawing.words import bold, count, joined, mark, relative, short, span, tally
 from jobd.cli.base.gpu_text import gib, model_of
 from jobd.cli.base.job_text import display_name

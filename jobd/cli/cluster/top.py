@@ -21,7 +21,8 @@ import click
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import coloured, is_screen
-from jobd.cli.base.drawing.lists import Cell, Column, Layout, list_lines
+from jobd.cli.base.drawing.layout import Cell, Column, Layout
+from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.drawing.words import bold, dim
 from jobd.cli.base.gpu_text import GPU_COLUMNS, GPU_LAYOUT, use_lines
 from jobd.cli.base.job_text import beyond_state, cause_text, display_name, short_sentence

@@ -12,12 +12,11 @@ from actors.errors import NotFound
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import prose, summary
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import short
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.health_columns import health_text
 from jobd.cli.base.output import (
-    Column,
     age,
     field_lines,
     item_lines,

@@ -12,8 +12,8 @@ from actors.errors import Busy, NodeUnreachable, ReadOnly
 from jobd.cli.base.complete import DATASET, JOB, NODE
 from jobd.cli.base.deletion import note_deleted
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
-from jobd.cli.base.output import Column, age, note, warn
+from jobd.cli.base.drawing.layout import Column, Layout
+from jobd.cli.base.output import age, note, warn
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session, without_short_id
 from jobd.client.endpoints import Ops

@@ -10,12 +10,12 @@ from typing import Any
 import click
 
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import count
 from jobd.cli.base.failure import SERVER_ERROR, Failure
 from jobd.cli.base.given_input import input_key, read_argument
 from jobd.cli.base.options import follow_option, input_option, wait_option
-from jobd.cli.base.output import Column, note, note_warnings, output_option, print_items
+from jobd.cli.base.output import note, note_warnings, output_option, print_items
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output

@@ -15,12 +15,11 @@ from actors.errors import InvalidInput, JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Cell, Layout
+from jobd.cli.base.drawing.layout import Cell, Column, Layout
 from jobd.cli.base.drawing.values import json_text
 from jobd.cli.base.drawing.words import span
 from jobd.cli.base.failure import too_old
 from jobd.cli.base.output import (
-    Column,
     duration,
     note,
     number_column,

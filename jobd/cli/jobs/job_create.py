@@ -9,7 +9,6 @@ from typing import Any, Final
 
 import click
 
-from actors.core.text.placement_advice import placement_advice
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
@@ -22,9 +21,7 @@ from jobd.cli.base.remarks import is_watched, say_done, say_next_run
 from jobd.cli.base.session import Session, without_short_id
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.fetching import before_get, get_artifacts
-from jobd.cli.jobs.job_batch import submit_sweep
 from jobd.cli.jobs.job_ending import Stay, end_job
-from jobd.cli.jobs.job_exec import interact
 from jobd.cli.jobs.job_forward import forwarding_to, listening
 from jobd.cli.jobs.leaving import cancelling_on_interrupt, staying_with
 from jobd.cli.jobs.mistaken_verb import mistaken_verb_advice
@@ -42,11 +39,11 @@ from jobd.cli.jobs.run_spec import (
 from jobd.cli.jobs.starting import print_started, resuming, see_job_end
 from jobd.cli.jobs.submission import Spec, submit_spec
 from jobd.cli.jobs.typed_line import TypedLine
-from jobd.cli.specs.docker_flags import RunCommand
 from jobd.cli.specs.documents import (
     Document,
     values_of,
 )
+from jobd.cli.specs.run_command import RunCommand
 from jobd.cli.specs.spec_command import ARGV, TYPED
 from jobd.cli.specs.working_directory import settle, settle_document, warn_of_local_volumes
 from jobd.client.endpoints import Ops
@@ -158,6 +155,8 @@ def _start(
         placement = {"node": options["node"], "pool": options["pool"]}
         warn_of_local_volumes(session, {"volumes": volumes, "placement": placement})
     if request.sweeps:
+        from jobd.cli.jobs.job_batch import submit_sweep
+
         if (noun := created_noun(spec)) != "job":
             raise Failure(f"--sweep submits jobs, but this creates a {noun}", exit_code=USAGE)
         spec = refreshing(spec) if request.no_cache else spec
@@ -213,6 +212,7 @@ def _warnings_of(made: dict[str, Any], request: Request) -> Iterator[dict[str, A
         if request.file is None and "unpinned" in warning:
             import msgspec  # which most commands needn't load
 
+            from actors.core.text.placement_advice import placement_advice
             from actors.model.unpinned import Unpinned
 
             unpinned = msgspec.convert(warning["unpinned"], Unpinned)
@@ -259,6 +259,8 @@ def _see_end(client: Client, job_id: str, request: Request) -> tuple[dict[str, A
     if request.streams and request.form != "table":
         note("jobctl: -o has no effect on the job's output; use it with --detach or --wait alone")
     if request.interactive:
+        from jobd.cli.jobs.job_exec import interact
+
         return interact(client, job_id), Stay(has_shown_log=True)
     return see_job_end(client, job_id, follow=request.streams, purpose=resuming(request.resume))
 

@@ -12,12 +12,12 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import words
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option, task_option
-from jobd.cli.base.output import Column, age, note, output_option, print_items, write_bytes
+from jobd.cli.base.output import age, note, output_option, print_items, write_bytes
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.event import print_events, tail_events

@@ -12,12 +12,12 @@ from actors.core.text.sizes import size_text
 from actors.errors import JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.options import cursor_option, limit_option, task_option
-from jobd.cli.base.output import Column, note, output_option, print_items, warn
+from jobd.cli.base.output import note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.fetching import fetch
 from jobd.cli.jobs.left_files import (

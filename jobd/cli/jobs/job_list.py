@@ -9,18 +9,10 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import RUN
+from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.job_text import beyond_state, display_name
 from jobd.cli.base.options import cursor_option, limit_option
-from jobd.cli.base.output import (
-    Column,
-    age,
-    duration,
-    item_lines,
-    note,
-    output_option,
-    print_items,
-    state,
-)
+from jobd.cli.base.output import age, duration, item_lines, note, output_option, print_items, state
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.since import SINCE
 from jobd.cli.base.watch import watch, watch_option

@@ -9,9 +9,9 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import JOB
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.options import task_option
-from jobd.cli.base.output import Column, item_lines, note, print_lines, print_one
+from jobd.cli.base.output import item_lines, note, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 

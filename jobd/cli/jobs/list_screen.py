@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Layout
 from jobd.cli.base.drawing.words import joined, relative, took
 from jobd.cli.base.job_text import cause_text, priority_text
 from jobd.cli.base.output import age

@@ -9,13 +9,13 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.options import (
     create_option,
     if_match_option,
 )
-from jobd.cli.base.output import Column, age, note, print_revision, write_bytes
+from jobd.cli.base.output import age, note, print_revision, write_bytes
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.module_files import module_files

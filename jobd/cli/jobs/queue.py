@@ -10,10 +10,11 @@ import click
 
 from actors.errors import Conflict, Forbidden
 from jobd.cli.base.complete import JOB, NODE, POOL
+from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.options import limit_option
-from jobd.cli.base.output import Column, age, because, note, output_option, print_items, warn
+from jobd.cli.base.output import age, because, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.list_screen import queue_layout
 from jobd.client.endpoints import Ops

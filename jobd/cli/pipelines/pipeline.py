@@ -11,7 +11,7 @@ from jobd.cli.apply.apply import each_of, print_applied
 from jobd.cli.apply.definition import note_node_warnings, row_of
 from jobd.cli.base.complete import PIPELINE
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import state_label
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
@@ -23,12 +23,7 @@ from jobd.cli.base.options import (
     no_cache_option,
     wait_option,
 )
-from jobd.cli.base.output import (
-    Column,
-    age,
-    output_option,
-    print_items,
-)
+from jobd.cli.base.output import age, output_option, print_items
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.pipelines.run import print_runs, state_option

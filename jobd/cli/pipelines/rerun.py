@@ -11,16 +11,11 @@ from actors.errors import Forbidden
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.layout import Column, Layout
+from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.drawing.words import short
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.output import (
-    Column,
-    is_attended,
-    note,
-    print_lines,
-    table_lines,
-)
+from jobd.cli.base.output import is_attended, note, print_lines, table_lines
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output

@@ -10,11 +10,11 @@ import click
 
 from jobd.cli.base.complete import RUN
 from jobd.cli.base.drawing.display import coloured, is_screen
+from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import CONFLICT, USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
-    Column,
     age,
     field_lines,
     note,

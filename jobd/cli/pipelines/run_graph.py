@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from actors.core.text.unmatched import unmatched_in
 from jobd.cli.base.drawing.display import coloured
-from jobd.cli.base.drawing.lists import Cell
+from jobd.cli.base.drawing.layout import Cell
 from jobd.cli.base.shown import one_line
 
 _SIGNS: Final = {

@@ -16,7 +16,8 @@ from jobd.cli.base.drawing.details import (
 )
 from jobd.cli.base.drawing.display import screen_width
 from jobd.cli.base.drawing.fitting import shortened
-from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.layout import Layout
+from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.drawing.values import value_text
 from jobd.cli.base.drawing.words import (
     joined,

@@ -1,4 +1,4 @@
-"""Let `run` and `job create` take the flags of `docker run`, which their help doesn't list."""
+"""Translate the flags of `docker run` on a command line of `run` or `job create`."""
 
 from __future__ import annotations
 
@@ -9,19 +9,15 @@ from collections import deque
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-import click
-
 from actors.core.docker.flags import Flag, keys_for, take_flag
 from actors.core.docker.options import BY_FLAG, TAKES_VALUE
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.specs.job_options import TYPES
-from jobd.cli.specs.spec_command import TYPED, SpecCommand
 from jobd.client.spec_changes import changed
 
 _CHOOSE_THE_TYPE: Final = {"--image", "--build", "-f", "--file", "-t", "--type", "--resume"}
 _IMAGE: Final = re.compile(r"[a-z0-9][\w./:@-]*")
-_DOCKERFILE: Final = re.compile(r"(docker|container)file[^/\\]*$", re.IGNORECASE)
 # Docker's -t takes no value, its -h is a host name, and its --memory has other units.
 _TERMINAL: Final = Flag("-t", "true", ("-t",))
 _READ_DIFFERENTLY: Final = ("-h", "--memory")
@@ -36,39 +32,27 @@ class _Line(NamedTuple):
     rest: list[str]
 
 
-class RunCommand(SpecCommand):
-    """A command that gets the keys for Docker's flags in its parameter `docker_keys`."""
+def translated(
+    args: list[str], own: Mapping[str, bool], *, takes_name: bool
+) -> tuple[list[str], dict[str, Any]]:
+    """Return the arguments without Docker's flags, and the spec's keys for those flags.
 
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Translate Docker's flags, and parse the others. Raises Failure."""
-        typed = tuple(args)
-        keys: dict[str, Any] = {}
-        line = self._docker_line(ctx, args)
-        if line is not None and not ctx.resilient_parsing:
-            _check_counterparts(line)
-            args = [word for flag in line.own for word in flag.words]
-            args += [*line.name, *_with_image_flag(line)]
-            keys = _keys_of(line.docker)
-            if keys.pop("interactive", False):  # jobctl has to attach its terminal too
-                args.insert(0, "--interactive")
-        left = super().parse_args(ctx, args)
-        ctx.meta[TYPED] = typed
-        ctx.params["docker_keys"] = keys
-        if ctx.params["build"] and ctx.params["file"] and not ctx.resilient_parsing:
-            _check_no_dockerfile(ctx.params["file"])
-        return left
-
-    def _docker_line(self, ctx: click.Context, args: Sequence[str]) -> _Line | None:
-        """Return the parts of a command line, if it has a flag that only Docker has."""
-        options = [param for param in self.params if isinstance(param, click.Option)]
-        own = {name: not option.is_flag for option in options for name in option.opts}
-        line = _split(args, own, takes_name=ctx.allow_interspersed_args)
-        if "--help" in line.rest[:1]:
-            return _Line([], [], [], ["--help"])
-        telling = [flag for flag in line.docker if flag.name not in _READ_DIFFERENTLY]
-        if telling == [_TERMINAL] and not _has_image(line):
-            return None  # the word after -t is a misspelled type
-        return line if telling else None
+    `own` says which of jobctl's flags take a value. Raises Failure.
+    """
+    line = _split(args, own, takes_name=takes_name)
+    if "--help" in line.rest[:1]:
+        return ["--help"], {}
+    telling = [flag for flag in line.docker if flag.name not in _READ_DIFFERENTLY]
+    has_misspelled_type = telling == [_TERMINAL] and not _has_image(line)
+    if not telling or has_misspelled_type:
+        return args, {}
+    _check_counterparts(line)
+    args = [word for flag in line.own for word in flag.words]
+    args += [*line.name, *_with_image_flag(line)]
+    keys = _keys_of(line.docker)
+    if keys.pop("interactive", False):  # jobctl has to attach its terminal too
+        args.insert(0, "--interactive")
+    return args, keys
 
 
 def _split(args: Sequence[str], own: Mapping[str, bool], *, takes_name: bool) -> _Line:
@@ -110,17 +94,6 @@ def _check_counterparts(line: _Line) -> None:
         raise Failure(
             "\n".join(("some of Docker's flags don't carry over to a job", *problems)),
             remedy="Change or remove these flags. `--set KEY=VALUE` sets any key of the spec.",
-            exit_code=USAGE,
-        )
-
-
-def _check_no_dockerfile(file: str) -> None:
-    """Raise Failure if -f is used as in `docker build`."""
-    if _DOCKERFILE.search(file) and not file.endswith((".yaml", ".yml", ".json")):
-        raise Failure(
-            "-f takes the spec of a job, not a Dockerfile",
-            remedy=f"Use `--set build.dockerfile={shlex.quote(file)}`. That path starts in the "
-            "folder of --build.",
             exit_code=USAGE,
         )
 

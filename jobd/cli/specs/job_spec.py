@@ -12,7 +12,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from actors.core.docker.options import VARIABLE_ADVICE
 from actors.core.supervisor.volume import is_name, volume_of
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key, read_argument
@@ -262,6 +261,8 @@ def environment_of(texts: Sequence[str], secrets: Sequence[str]) -> dict[str, An
         )
     named = {key: {"secret": name} for key, name in pairs("--secret", secrets).items()}
     if names := [text for text in texts if text.isidentifier()]:
+        from actors.core.docker.options import VARIABLE_ADVICE
+
         raise Failure(f"--env {names[0]} has no value: {VARIABLE_ADVICE}", exit_code=USAGE)
     given: dict[str, Any] = pairs("--env", texts)
     if twice := given.keys() & named.keys():

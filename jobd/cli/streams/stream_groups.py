@@ -14,12 +14,11 @@ from jobd.cli.base.complete import TOPIC
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, sections, summary
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import count, short, when, words
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
-    Column,
     field_lines,
     item_lines,
     note,

@@ -13,8 +13,9 @@ from actors.errors import JobdError
 from actors.model.ids import own_secret
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import ALERT
+from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
-from jobd.cli.base.output import Column, note, output_option, print_items, print_one
+from jobd.cli.base.output import note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.triggers.hook import delete_hook, has_own_secret, last_delivery, send_test
 from jobd.cli.triggers.hook_screen import ALERTS, hook_screen

@@ -13,7 +13,7 @@ from actors.model.ids import own_secret
 from jobd.cli.base.complete import HOOK
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.health_columns import HEALTH_COLUMN, readable
 from jobd.cli.base.options import (
@@ -21,15 +21,7 @@ from jobd.cli.base.options import (
     if_match_option,
     limit_option,
 )
-from jobd.cli.base.output import (
-    Column,
-    age,
-    note,
-    output_option,
-    print_items,
-    print_lines,
-    print_one,
-)
+from jobd.cli.base.output import age, note, output_option, print_items, print_lines, print_one
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.working_directory import read_settled

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, next_step, paragraph, sections, summary, warnings
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Layout
 from jobd.cli.base.drawing.values import value_text
 from jobd.cli.base.drawing.words import relative, state_label
 

@@ -12,7 +12,7 @@ from actors.errors import InvalidInput
 from jobd.cli.base.complete import SCHEDULE
 from jobd.cli.base.drawing import cells, words
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import relative, span, state_label
 from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
 from jobd.cli.base.options import (
@@ -25,7 +25,6 @@ from jobd.cli.base.options import (
     wait_option,
 )
 from jobd.cli.base.output import (
-    Column,
     age,
     local_time,
     note,

@@ -7,8 +7,7 @@ from typing import Final
 import click
 
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
-from jobd.cli.base.output import Column
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.client.endpoints import Ops
 

@@ -8,10 +8,10 @@ import click
 
 from jobd.cli.base.complete import TRIGGER
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import joined, relative, short, state_label
 from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
-from jobd.cli.base.output import Column, age
+from jobd.cli.base.output import age
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session
 from jobd.cli.specs.working_directory import read_settled

@@ -22,12 +22,12 @@ from jobd.cli.base.drawing.details import (
     warnings,
 )
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.lists import Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.values import as_facts, value_text
 from jobd.cli.base.drawing.words import bold, joined, mark, relative, short, when, words
 from jobd.cli.base.failure import too_old
 from jobd.cli.base.health_columns import HEALTH_COLUMN
-from jobd.cli.base.output import Column, output_option, print_items, print_lines, print_one
+from jobd.cli.base.output import output_option, print_items, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items

@@ -12,7 +12,8 @@ from rich.cells import cell_len
 from actors.model.ids import ID_RE
 from jobd.cli.base.drawing.details import Whole, facts, next_step
 from jobd.cli.base.drawing.fitting import shortened, wrapped
-from jobd.cli.base.drawing.lists import Layout, list_lines
+from jobd.cli.base.drawing.layout import Layout
+from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.drawing.words import relative, span, state_label
 from jobd.cli.base.shown import marked, shown
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from actors.core.text.sizes import size_text
 from jobd.cli.base.drawing import words
-from jobd.cli.base.drawing.lists import Cell
+from jobd.cli.base.drawing.layout import Cell
 
 
 def text(field: str) -> Cell:

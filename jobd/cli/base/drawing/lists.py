@@ -6,33 +6,17 @@ Rich measures and cuts the cells, but this module places them. Rich's tables add
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 from jobd.cli.base.drawing.details import next_step, paragraph
 from jobd.cli.base.drawing.display import legible, screen_width
 from jobd.cli.base.drawing.fitting import flowing, padded, shortened, width_of
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import dim
 
 _GAP: Final = "  "
 _SHORTEST_TEXT: Final = 12
-
-Cell = Callable[[dict[str, Any]], str]
-Column = tuple[str, Cell]
-
-
-class Layout(NamedTuple):
-    """How a list looks on a terminal. It refers to columns by their titles."""
-
-    columns: Sequence[Column] = ()  # replaces the columns that a pipe gets
-    cells: Mapping[str, Cell] = {}  # replaces the cells of single columns
-    titles: Mapping[str, str] = {}  # replaces single titles
-    hide: Sequence[str] = ()  # the columns that only pipes and `-o wide` get
-    drop: Sequence[str] = ()  # the columns that may go, beginning with the least important
-    drop_last: Sequence[str] = ()  # the columns to go if shortening fails; then the rightmost
-    shorten: Sequence[str] = ()  # the columns with text that nobody will paste
-    empty: str = ""  # the sentence for an empty list
-    create: str = ""  # the command that creates the first entry
 
 
 class _Filled(NamedTuple):
