@@ -44,6 +44,8 @@ class Background:
         outline = self._outline
         others = outline.statements - {self._entry}
         callers = outline.users_of(outline.users[self._entry] & others, others)
+        if not callers:  # the entry's own statement hands it on
+            return False
         receivers = outline.needed_by(callers, others)
         if receivers & (self._setters | outline.statements_with(_WAITS_FOR_PROMISE)):
             return False

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_right
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
 from typing import Final, TypeVar
 
@@ -43,8 +43,9 @@ class Outline:
         self.imports = {self.declared[name] for name in imported}
         self.definitions: set[int] = set()  # of functions, classes, objects and arrays
         self.constants: set[int] = set()  # functions, classes, and constant numbers and strings
-        for start in module.starts:
-            self._classify(start)
+        for start, names in Counter(self.declared.values()).items():
+            if names == 1:  # a further declaration in the statement may run any code
+                self._classify(start)
         self.needs: dict[int, set[int]] = defaultdict(set)
         self.users: dict[int, set[int]] = defaultdict(set)
         self._uses: dict[int, list[Reference]] = defaultdict(list)

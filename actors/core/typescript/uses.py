@@ -109,7 +109,7 @@ def _way_to_entry(outline: Outline, entry: int) -> set[int]:
 def _cleared_timers(outline: Outline, entries: list[int]) -> list[str]:
     """Return an expression for each timer that these functions pass to a `clear…` function."""
     module = outline.module
-    functions = outline.needed_by(outline.definitions & set(entries), outline.definitions)
+    functions = outline.needed_by(entries, outline.definitions)
     timers = []
     for use in outline.uses_in(functions):
         is_cleared = module.source.endswith(_BEFORE_TIMER, 0, use.at)

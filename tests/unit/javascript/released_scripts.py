@@ -15,6 +15,7 @@ _HANDS_ON = [
     "const jobs = { run }; Object.keys(jobs)",
     "new Map().set('job', run)",
     "globalThis.job = run",
+    "const jobs = { run }, count = 1",
     "addEventListener('error', () => run())",
     "if (globalThis.isDirect) run().catch(console.error)",
 ]

@@ -218,6 +218,11 @@ def test_code_that_receives_the_entry_may_poll_for_a_long_time(start, is_importe
     assert result.log.splitlines()[1:] == ["true"]
 
 
+def test_the_statement_that_declares_the_entry_may_call_it_much_later():
+    code = "const main = () => console.log('ran'), timer = setTimeout(main, 60_000)"
+    assert ran(code, clock=SkippingClock()).log.splitlines()[1:] == ["ran"]
+
+
 def test_a_loop_that_the_entry_cannot_stop_may_poll_for_a_long_time():
     code = """import { print } from "./print.js";
         const bus = new EventTarget();

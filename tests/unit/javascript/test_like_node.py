@@ -71,6 +71,8 @@ CALLS = [
     "if (typeof require !== 'undefined' && require.main === module) main()",
     "export { main }; pause().then(() => main())",
     "export { main }; if (import.meta.url === `file://${process.argv[1]}`) await main()",
+    "const options = {}, started = pause().then(() => main())",
+    "var start = function () { main() }; var start; setTimeout(start)",
 ]
 AFTER_A_FAILURE = [  # each with the exit code and the output that Node.js gives
     ("main()", 1, "1"),
