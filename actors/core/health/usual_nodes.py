@@ -11,7 +11,7 @@ from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
 from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.deployed import find_function
-from actors.core.job.usual_node.learning import first_record
+from actors.core.job.usual_node.learning import first_record, late_record
 from actors.core.job.usual_node.nodes import absence_of, usual_of
 from actors.core.spec.machine_signs import is_unplaced, is_unplaced_step, sign_in, sign_of
 from actors.core.store.level import level_of
@@ -61,7 +61,7 @@ def refreshed(
         return None
     usual = usual_of(view, subject)
     if usual is None:  # an earlier release may have saved it
-        return first_record(view, subject, health) if sign_of_definition(view, subject) else None
+        return late_record(view, subject, health) if sign_of_definition(view, subject) else None
     is_placed_or_deleted = next(_signs(view, subject), None) is None
     if usual.is_retired or is_placed_or_deleted:
         return replace(usual, is_retired=True) if has_work else None

@@ -41,6 +41,14 @@ def test_backups_stay_when_a_node_joins_after_the_upgrade(old):
         until(lambda: backups.listed("isn't pinned") == ["db", "www"])
 
 
+def test_backups_are_listed_if_the_node_has_joined_before_the_upgrade(old):
+    cluster, backups, upgrade = old
+    with cluster.worker("pc", "--slots=2"):
+        upgrade()
+        until(lambda: backups.listed("isn't pinned") == ["db", "www"])
+        assert backups.run(RUNS) == {"n1"}
+
+
 def test_backups_that_have_run_on_two_nodes_need_attention(old):
     cluster, backups, upgrade = old
     with cluster.worker("pc", "--slots=2"):

@@ -15,6 +15,7 @@ from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import SCHEMA
 from actors.model.health import HealthFinding, HealthRecord
+from actors.model.ids import make_id
 from actors.model.node import NodeRecord
 from tests.unit.health.watched import Alerted
 from tests.unit.jobs.given import NODE
@@ -158,3 +159,17 @@ def test_only_the_second_node_puts_the_backup_on_the_list(home):
     home.join("n2", "cloud")
     home.wait()
     assert not placement_item(home.state, KEY, usual_of(home.state, KEY), joined_ms)
+
+
+@pytest.mark.parametrize(("joined_after_ms", "waits"), [(1, True), (-1, False)])
+def test_a_backup_of_an_earlier_release_waits_if_it_was_saved_alone(home, joined_after_ms, waits):
+    home.commit(Txn((), ((keys.node("n1"), None), (keys.session("n1"), None))))
+    home.laptop = home.join(make_id(home.schedule.created_ms + joined_after_ms, 0), "laptop")
+    home.fire()
+    home.end(home.jobs[-1])
+    home.look()
+    home.commit(put_usual(home.state, KEY, None))
+    home.look()
+    home.fire()
+    home.lose_node()
+    assert home.may_move() != waits

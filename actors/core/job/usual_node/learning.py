@@ -20,6 +20,7 @@ from actors.core.store.txn import as_read
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthRecord
+from actors.model.ids import id_time_ms, is_id
 from actors.model.run import Run, Step
 from actors.model.usual_node import USUAL_SCHEMA, UsualNode
 
@@ -37,7 +38,7 @@ def record_success(view: View, subject: str, node: str) -> Change:
     if level_of(view) < USUAL_SCHEMA or view.get(subject) is None:
         return Change()
     stored = usual_of(view, subject)
-    usual = _after_success(view, stored or first_record(view, subject), node)
+    usual = _after_success(view, stored or late_record(view, subject), node)
     if usual == stored:
         return Change()
     key = keys.usual_node(subject)
@@ -60,6 +61,19 @@ def first_record(view: View, subject: str, health: HealthRecord | None = None) -
     return UsualNode(
         node=node, name=name_of(view, node), has_succeeded=bool(nodes), was_alone=bool(sole)
     )
+
+
+def late_record(view: View, subject: str, health: HealthRecord | None = None) -> UsualNode:
+    """Return the first record of a definition that got none when it was saved.
+
+    Nodes may have joined since then. No node can have joined before the time in its id.
+    """
+    usual, defined = first_record(view, subject, health), view.get(subject)
+    saved_ms = getattr(defined.record, "created_ms", 0) if defined else 0
+    members = [keys.last(key) for key, _ in view.scan(keys.NODES)]
+    older = [node for node in members if not is_id(node) or id_time_ms(node) <= saved_ms]
+    was_alone = len(older) == 1 and usual.node in ("", *older)
+    return replace(usual, was_alone=True) if was_alone and not usual.rivals else usual
 
 
 def beside_reused_steps(view: View, run: Run, reused: Iterable[Step]) -> Run:
