@@ -55,7 +55,7 @@ from actors.model.trigger import TriggerRecord
 from actors.model.usual_node import UsualNode
 from actors.model.worker_starts import WorkerStarts
 
-SCHEMA: Final = 10  # the newest that this node reads
+SCHEMA: Final = 11  # the newest that this node reads
 
 RECORD_TYPES: Final[dict[str, Any]] = {
     "app": App,
