@@ -19,6 +19,7 @@ from actors.model.cache_lookup import CacheLookup
 from actors.model.gpu import GpuRequest
 from actors.model.job_files import Artifacts, FileSource, without_origins
 from actors.model.key_facts import UNCACHED, CachePart, Requires
+from actors.model.notice import NOTICES_SCHEMA
 from actors.model.origin import ORIGIN_SCHEMA, Origin
 from actors.model.recurrence import Recurrence
 from actors.model.resources import Resources
@@ -274,6 +275,8 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     origin: Annotated[Origin | None, Requires(ORIGIN_SCHEMA), UNCACHED] = None
     # added by the node to a job that a person or a schedule has started from a definition
     changes: Annotated[RunChanges | None, Requires(RUN_CHANGES_SCHEMA), UNCACHED] = None
+    # the codes of the notices that clients don't show
+    ignore: Annotated[tuple[str, ...], Requires(NOTICES_SCHEMA), UNCACHED] = ()
 
     @property
     def executor(self) -> str:

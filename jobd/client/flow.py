@@ -12,6 +12,7 @@ from collections.abc import Callable, Container, Generator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, TypeAlias, TypeVar, Union
 
 from actors.errors import AskTimeout
+from actors.model.notice import Notice
 from jobd.client.operation import Operation
 
 if TYPE_CHECKING:
@@ -71,6 +72,14 @@ def log_warning(text: str) -> None:
     import logging
 
     logging.getLogger("jobd.client").warning("%s", text)
+
+
+def log_notice(notice: Notice, about: str = "") -> None:
+    """Warn a user of the library. The log record has the attribute `notice`."""
+    import logging
+
+    line = f"{about}: {notice.line}" if about else notice.line
+    logging.getLogger("jobd.client").warning("%s", line, extra={"notice": notice})
 
 
 def pages(listed: Operation[Any], page: type[Page[T]], *, limit: int | None = None) -> Items[T]:

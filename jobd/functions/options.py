@@ -56,6 +56,7 @@ class _Shared(TypedDict, total=False):
     node_lost: Literal["requeue", "fail"] | _Section | None
     on_isolation: Literal["continue", "stop"] | None
     notify: bool | None
+    ignore: Sequence[str] | None
     tasks: int | None
     parallelism: int | None
     min_success: int | str | None

@@ -3,6 +3,7 @@
 Each page has one source:
 - `reference/limits.md`: the constants in `actors/limits.py` and their comments
 - `reference/errors.md`: the classes in `actors/errors.py`
+- `reference/notices.md`: the tables in `actors/core/notice_codes`
 - the API, jobctl and client references: `interfaces.py` and `client.py`
 - the history and import references: `history.py` and `importers.py`
 - `reference/job-types.md`: the table of a test, through `features.py`
@@ -31,6 +32,7 @@ from scripts.documentation.features import features_page
 from scripts.documentation.history import history_page
 from scripts.documentation.importers import import_page
 from scripts.documentation.interfaces import http_page, jobctl_page, openapi_page
+from scripts.documentation.notices import notices_page
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
@@ -186,6 +188,9 @@ PAGES = {
     "reference/compatibility.md": compatibility_page,
     "reference/limits.md": limits_page,
     "reference/errors.md": errors_page,
+    "reference/notices.md": lambda: (
+        NOTICE.format(source="actors/core/notice_codes") + notices_page()
+    ),
     "reference/client.md": lambda: NOTICE.format(source="jobd/client") + client_page(),
     "reference/http.md": lambda: NOTICE.format(source="jobd/api") + http_page(),
     "reference/jobctl.md": lambda: NOTICE.format(source="jobd/cli") + jobctl_page(),

@@ -29,6 +29,7 @@ MIN_SUCCESS: Final = "`min_success`"
 _HARMLESS: Final = frozenset(
     (
         "description",
+        "ignore",
         "labels",
         "notify",
         "poll",

@@ -263,6 +263,12 @@ COMMON: Final[dict[str, Field]] = {
         "the job is unhealthy if it takes longer, including its waiting time",
     ),
     "notify": Field("notify", BOOLEAN, "whether your alerts report the end of the job", "false"),
+    "ignore": Field(
+        "ignore",
+        list_of(text(r"[a-z][a-z0-9_]{0,62}", "the code of a warning, such as unused_gpu")),
+        "the codes of the warnings that you have considered, and no longer want to see",
+        "[]",
+    ),
     **durations("expires", "expires_ms", "the job expires if it has not started by then"),
     "retry": Field("retry", record(_RETRY, _retry), "how failures are retried"),
     "poll": Field("poll", POLL, "repeat the job until it succeeds; it holds no slot in between"),

@@ -12,6 +12,7 @@ from typing import Any, Final
 import click
 
 from actors.errors import InvalidSpec
+from actors.model.notice import Notice
 from jobd.cli.base.drawing.display import coloured, is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import rough, when
@@ -218,9 +219,10 @@ def print_revision(id_: str, revision: int) -> None:
         click.echo(revision)
 
 
-def warn(text: str) -> None:
-    """Print a warning on stderr."""
-    note(f"jobctl: warning: {text}")
+def warn(notice: Notice | str, place: str = "") -> None:
+    """Print a warning on stderr. `place` is a position in a spec file."""
+    line = notice if isinstance(notice, str) else notice.line
+    note(f"{place or 'jobctl'}: warning: {line}")
 
 
 def state(item: dict[str, Any]) -> str:

@@ -38,7 +38,7 @@ SPECS = [
     retry: {max_attempts: 2, max_delay: 1s}, idempotent: true, on_isolation: stop, tasks: 4,
     parallelism: 2, min_success: 50%, fail_fast: true, idempotency: {key: k, ttl: 1h},
     poll: {every: 1m}, description: Lists files,
-    checkpoint: {}, preempt: true, warn_after: 2h, notify: true}""",
+    checkpoint: {}, preempt: true, warn_after: 2h, notify: true, ignore: [unused_gpu]}""",
     "{name: i, type: command, cmd: ls, isolated: true}",
     """{name: b, type: container, image: alpine, command: echo hi, volumes: ["/a:/b:ro"],
     devices: [/dev/dri],

@@ -1,0 +1,20 @@
+"""Explain the code of each `Notice`. `docs/reference/notices.md` is generated from these tables.
+
+A released code keeps its meaning, and stays in its table, because specs name it in `ignore`.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from actors.core.notice_codes import attempts, clients, deploys, downloads, jobs, sending, specs
+
+SECTIONS: Final = {
+    "Specs": specs.CODES,
+    "Sent files and projects": sending.CODES,
+    "Deploys": deploys.CODES,
+    "Jobs and runs": jobs.CODES | attempts.CODES,
+    "Downloads": downloads.CODES,
+    "Clients and commands": clients.CODES,
+}
+CODES: Final = frozenset(code for section in SECTIONS.values() for code in section)

@@ -1,0 +1,29 @@
+"""The one form of a warning. `actors/core/notice_codes` explains each code."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+NOTICES_SCHEMA: Final = 11
+
+
+# This is no msgspec Struct, because jobctl starts more quickly without that library.
+class Notice(NamedTuple):
+    """A warning on which the user should act. Its `code` is stable, and its wording may change."""
+
+    code: str
+    text: str  # what has happened, or is about to happen
+    remedy: str = ""  # what to do
+
+    @property
+    def message(self) -> str:
+        """The text and the remedy in one line. A remedy with a capital is a sentence of its own."""
+        if not self.remedy:
+            return self.text
+        separator = ". " if self.remedy[0].isupper() else "; "
+        return f"{self.text}{separator}{self.remedy}"
+
+    @property
+    def line(self) -> str:
+        """The message and the code, as every client shows them. Older nodes send no code."""
+        return f"{self.message} [{self.code}]" if self.code else self.message
