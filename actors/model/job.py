@@ -13,6 +13,7 @@ from actors.model.end_cause import EndCause
 from actors.model.gpu import GpuGrant
 from actors.model.leftovers import Leftovers
 from actors.model.metric import Metric
+from actors.model.notice import Notice
 from actors.model.used_image import UsedImage
 
 JobState = Literal[
@@ -49,6 +50,7 @@ class Summary(msgspec.Struct, frozen=True, array_like=True, gc=False):
     percent: int = 0  # the progress in its log, if it has a `cause`
     lacks_state: bool = False  # it ran in a pool, and its last checkpoint didn't come back
     image: UsedImage | None = None
+    notices: tuple[Notice, ...] = ()  # from its job supervisor; only the latest attempt keeps them
 
 
 class Reservation(msgspec.Struct, frozen=True, array_like=True, gc=False):

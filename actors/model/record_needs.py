@@ -26,6 +26,7 @@ from actors.model.leftovers import UNSAVED_SCHEMA
 from actors.model.login import Login
 from actors.model.module import Module
 from actors.model.node import SETTINGS_SCHEMA, NodeRecord
+from actors.model.notice import NOTICES_SCHEMA
 from actors.model.origin import ORIGIN_SCHEMA
 from actors.model.pipeline import Definition, Pipeline
 from actors.model.pool import PoolLease
@@ -70,6 +71,10 @@ _LACKS_STATE: Final = attrgetter("lacks_state")
 
 def _has_shared_fields_of_8(record: Job | Task) -> bool:
     return bool(record.last) and (record.left is not None or any(map(_CAUSE, record.last)))
+
+
+def _has_notices(record: Job | Task) -> bool:
+    return bool(record.last and record.last[-1].notices)
 
 
 def _has_image(record: Job | Task) -> bool:
@@ -175,6 +180,8 @@ def _of_hook(hook: HookRecord) -> int:
 
 
 def _of_job(job: Job) -> int:
+    if _has_notices(job):
+        return NOTICES_SCHEMA
     if job.move_warning:
         return USUAL_SCHEMA
     if _has_image(job):
@@ -263,6 +270,8 @@ def _of_step(step: Step) -> int:
 
 
 def _of_task(task: Task) -> int:
+    if _has_notices(task):
+        return NOTICES_SCHEMA
     if _has_image(task):
         return USED_IMAGE_SCHEMA
     if _is_unsaved(task):

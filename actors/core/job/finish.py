@@ -70,6 +70,7 @@ from actors.model.job_files import ArtifactRecord
 from actors.model.keys import Key
 from actors.model.leftovers import Leftovers
 from actors.model.metric import METRICS_SCHEMA, Metric
+from actors.model.notice import NOTICES_SCHEMA, Notice
 from actors.model.spec import JobSpec
 from actors.model.used_image import USED_IMAGE_SCHEMA, UsedImage
 
@@ -105,6 +106,7 @@ class Ending(msgspec.Struct, frozen=True):
     left: Leftovers | None = None
     percent: int = 0
     lacks_state: bool = False  # its pool hasn't returned its last checkpoint
+    notices: tuple[Notice, ...] = ()
 
 
 LOST = Ending("lost", "node_lost")
@@ -260,7 +262,9 @@ def after_attempt(
 
 
 def _summaries(record: Job | Task, newest: Summary) -> tuple[Summary, ...]:
-    return (*record.last, newest)[-limits.ATTEMPT_SUMMARIES :]
+    """Add a summary. The earlier ones give up their notices, so that the record stays small."""
+    earlier = (replace(summary, notices=()) for summary in record.last)
+    return (*earlier, newest)[-limits.ATTEMPT_SUMMARIES :]
 
 
 def stopped(work: Work, *, now_ms: int, **changes: object) -> Job | Task:
@@ -448,6 +452,7 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
         percent=ending.percent if cause else 0,
         lacks_state=ending.lacks_state and level_of(view) >= PARTIAL_SCHEMA,
         image=ending.used_image if level_of(view) >= USED_IMAGE_SCHEMA else None,
+        notices=ending.notices if ending.notices and level_of(view) >= NOTICES_SCHEMA else (),
     )
 
 
