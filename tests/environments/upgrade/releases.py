@@ -27,6 +27,7 @@ COMMITS = {
     "0.4.0": "684d5a60",
     "0.5.0": "6a7673b1",
     "0.6.0": "aa14df18",
+    "0.7.0": "26999f86",
 }
 _PACKAGES = Path(sysconfig.get_path("purelib", "venv", {"base": "."}))
 
