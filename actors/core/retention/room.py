@@ -2,6 +2,9 @@
 
 A set is freed only if all of its references can go. No job or run goes with it. Spare copies, such
 as caches, need none of this (`actors/core/files/holders.py`).
+
+A node gives up only its own copy of a result, whose record ends with the last copy. That of a
+drained node counts too. It isn't safe, but these results may go even without another copy.
 """
 
 from __future__ import annotations
@@ -61,7 +64,7 @@ class Room:
             key=digest,
             size_bytes=record.size_bytes,
             is_file_set=True,
-            is_second_copy=self._stays_elsewhere(digest) and not is_original,
+            is_second_copy=self._has_other_copy(digest) and not is_original,
         )
 
     def free(self, digest: str, reason: Reason) -> Txn | None:
@@ -74,10 +77,12 @@ class Room:
         result = next(filter(_is_result, owners), None)
         if result is None:
             return self._unless_kept(self._drop_inputs(digest, owners))
-        if self._stays_elsewhere(digest):
+        if self._has_other_copy(digest):
             return None
         if keys.is_under(result, keys.ARTIFACTS):
-            return deletion(self._view, result, self._now_ms, reason, self._node)
+            txn = deletion(self._view, result, self._now_ms, reason, self._node)
+            # Another node may be about to get a copy.
+            return txn and with_checks(txn, [as_read(self._view, keys.file_set(digest))])
         assert keys.is_under(result, keys.CACHED), "there is no other kind of result"
         return self._unless_kept(cache.delete(self._view, result, self._now_ms))
 
@@ -86,7 +91,7 @@ class Room:
 
         If another node has artifacts that may go, only this node's copy goes.
         """
-        if self._stays_elsewhere(digest) and self.result(digest) is not None:
+        if self._has_other_copy(digest) and self.result(digest) is not None:
             txn = holders.leave(self._view, digest, self._node, voters, self._now_ms)
             return self._unless_kept(txn)
         return holders.release(self._view, digest, self._node, voters, self._now_ms)
@@ -102,8 +107,8 @@ class Room:
         ops = tuple(op for owner in owners for op in references.drop(owner, [digest]))
         return Txn(checks, ops, now_ms=self._now_ms)
 
-    def _stays_elsewhere(self, digest: str) -> bool:
-        return holders.has_other_holder(self._view, digest, self._node)
+    def _has_other_copy(self, digest: str) -> bool:
+        return any(node != self._node for node in references.holders_of(self._view, digest))
 
     def _owners(self, digest: str) -> list[str]:
         prefix = keys.file_references_of(digest)

@@ -82,14 +82,24 @@ def test_two_nodes_never_rely_on_each_other(first, second):
     assert given.commit(last) == ["jobd:job:result_deleted"]
 
 
-def test_a_voter_deletes_only_its_own_overdue_copy_while_the_worker_is_away():
+@pytest.mark.parametrize("case", ["away", "drained"])
+def test_a_voter_deletes_only_its_own_overdue_copy(case):
     given = Copied()
-    given.lose_node()
+    PROTECTIONS[case](given)
     given.outlast_promise()
     room = Room(given.state, VOTER, given.now)
     assert room.result(A).is_second_copy and room.free(A, "disk") is None
     given.commit(given.release(VOTER))
     assert holders.record_of(given.state, A).holders == (NODE,)
+
+
+def test_a_record_stays_if_another_node_has_just_got_a_copy():
+    given = Copied()
+    store(given, A, holders=(VOTER,))
+    given.outlast_promise()
+    txn = Room(given.state, VOTER, given.now).free(A, "disk")
+    store(given, A, holders=(VOTER, NODE))
+    assert given.conflicts(txn)
 
 
 @pytest.mark.limits("FILES_UPLOAD_PERCENT")
