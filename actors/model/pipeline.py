@@ -96,6 +96,7 @@ class PipelineSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     warn_after_ms: int = 0
     description: str = ""
     notify: bool = False
+    ignore: tuple[str, ...] = ()  # the codes of the notices to hide, for its steps too
 
 
 def scheduled_inputs(schedule: Any) -> dict[str, Any]:

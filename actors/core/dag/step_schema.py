@@ -18,6 +18,7 @@ from actors.core.dag.template import Ref, refs_in
 from actors.core.spec.job import fields_as_written, readable_part
 from actors.core.spec.pools import pool_hints
 from actors.core.spec.problems import TooManyProblemsError
+from actors.model.notice import NOTICES_SCHEMA
 from actors.model.pipeline import PipelineSpec, StepSpec, scheduled_inputs
 from actors.model.run import WAIT_SCHEMA
 from actors.model.spec_needs import DeclaredKey, keys_with_needs, schema_of_spec
@@ -35,7 +36,9 @@ def schema_of_pipeline(spec: PipelineSpec) -> int:
     )
     sources = {name for step in spec.steps for _, name in entries_of(step.job, "step")}
     needs_8 = spec.notify or any(step.pipeline and step.name in sources for step in spec.steps)
-    if needs_8:
+    if spec.ignore:
+        own = NOTICES_SCHEMA
+    elif needs_8:
         own = 8
     elif any(needs_7):
         own = 7
@@ -46,6 +49,8 @@ def schema_of_pipeline(spec: PipelineSpec) -> int:
 
 def schema_of_step(step: StepSpec) -> int:
     """Return the schema version that a valid step needs."""
+    if "ignore" in step.job:
+        return NOTICES_SCHEMA
     if step.trigger:
         return WAIT_SCHEMA
     if step.gate is not None:

@@ -29,7 +29,7 @@ from actors.model.json_path import MISSING, follow
 Level = Callable[[dict[str, Any]], dict[str, Any]]  # completes the defaults or a step by itself
 
 _OF_SOME_TYPES: Final = {key for each in JOB_TYPES.values() for key in each.form} - COMMON.keys()
-_EXPECTED_EVERYWHERE: Final = COMMON.keys() - {"name", "type", "description"}
+_EXPECTED_EVERYWHERE: Final = COMMON.keys() - {"name", "type", "description", "ignore"}
 _OF_GATES: Final = {"timeout": "in its `gate`", "notify": "on that step"}
 _UNIT: Final = re.compile(r"_(secs|ms)$")
 _FREE_KEYS: Final = ("environment", "labels", "input", "modules")

@@ -197,6 +197,9 @@ PIPELINE: Final[dict[str, Field]] = {
     "notify": COMMON["notify"]._replace(
         doc="whether your alerts report the end of each run, and each gate at which it waits"
     ),
+    "ignore": COMMON["ignore"]._replace(
+        doc="the codes of the warnings that you no longer want to see, for all steps too"
+    ),
 }
 STEP: Final[dict[str, Field]] = {
     "needs": Field("needs", _needs(), "steps that must succeed first", "[]"),
@@ -236,7 +239,7 @@ def only_waits(step: dict[str, Any]) -> bool:
     given = {key for key, value in step.items() if value is not None}
     if not step.get("trigger"):
         return "gate" in given
-    return given <= (STEP.keys() - {"pipeline"}) | {"trigger", "description", "notify"}
+    return given <= (STEP.keys() - {"pipeline"}) | {"trigger", "description", "notify", "ignore"}
 
 
 def job_type_of(written: Any) -> JobType[Any, Any] | None:

@@ -315,7 +315,7 @@ class _Reader:
             if is_gate and step.pipeline:
                 problems.add((*path, "gate"), "a step is a gate or a pipeline, not both")
             for key in job:
-                if key == "description" or (key, kind) == ("notify", "gate"):
+                if key in ("description", "ignore") or (key, kind) == ("notify", "gate"):
                     PIPELINE[key].kind.read(job[key], (*path, key), problems)
                 elif key == "artifacts" and step.pipeline:
                     hint = f"list them in the steps of {step.pipeline}"

@@ -25,6 +25,8 @@ def written_form(spec: PipelineSpec) -> dict[str, Any]:
         whole["warn_after_ms"] = spec.warn_after_ms
     if spec.notify:
         whole["notify"] = True
+    if spec.ignore:
+        whole["ignore"] = list(spec.ignore)
     if spec.timeout_ms:
         whole["timeout_ms"] = spec.timeout_ms
     if spec.concurrency is not None:
