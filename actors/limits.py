@@ -846,7 +846,7 @@ COSTLY_WORK_S: Final = 60
 LEFT_FOLDERS: Final = 700
 # Costly results that one node keeps after their date. The name with the most loses its oldest.
 OVERDUE_RESULTS: Final = 500
-# The share of the node's disk that those results may use.
+# The share of the Windows drive that those results may use under WSL, whose disk never shrinks.
 OVERDUE_DISK_PERCENT: Final = 10
 # The search for such files. After that, the folder stays, and the job names the files found so far.
 LEFT_FILES_SEARCH_S: Final = 5

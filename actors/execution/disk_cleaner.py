@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 from actors import limits
 from actors.core.storage.cleaning import (
-    beyond_share,
+    beyond_limits,
     can_make_room,
     deletable,
     has_shrunk,
@@ -120,11 +120,11 @@ class DiskCleaner:
             await self._clean(size_bytes)
 
     async def trim(self) -> None:
-        """Keep the overdue results within their share."""
+        """Keep the overdue results within their limits."""
         async with self._turn:
-            items = await self._results()
-            going = beyond_share(items, await self._disks(), self._ageing.now_ms())
-            await _release(items, going, "share")
+            items, disks = await self._results(), await self._disks()
+            for why, some in beyond_limits(items, disks, self._ageing.now_ms()).items():
+                await _release(items, some, why)
 
     async def _disks(self, arriving_bytes: int = 0) -> Disks:
         disks = await asyncio.to_thread(self._measure)

@@ -9,7 +9,7 @@ from actors import limits
 from actors.core.storage.disk_users import BUILD_CACHE, DiskItem, Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.text.image_names import short_name
-from actors.core.worth import Worth, beyond, breaks_promise, for_room, worth_of
+from actors.core.worth import Result, Worth, beyond, breaks_promise, for_room, worth_of
 from actors.model.keeping import Reason
 
 CLEANING_ORDER: Final = ("tree", "files", "environment", "image")
@@ -82,13 +82,28 @@ def can_make_room(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> bool:
     return 0 < lacking_bytes <= sum(e.size_bytes for e in for_room(here, now_ms, lacking_bytes))
 
 
-def beyond_share(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> list[DiskItem]:
-    """Return the overdue results that exceed their share of a node."""
-    results = {each.result: each for each in items if each.result}
-    overdue = (each for each in results if worth_of(each, now_ms) == Worth.OVERDUE)
-    size_bytes = disks.data.total * limits.OVERDUE_DISK_PERCENT // 100
-    going = beyond(overdue, now_ms, count=limits.OVERDUE_RESULTS, size_bytes=size_bytes)
-    return [results[each] for each in going]
+def beyond_limits(
+    items: Iterable[DiskItem], disks: Disks, now_ms: int
+) -> dict[Reason, list[DiskItem]]:
+    """Return the overdue results that a node deletes although its disk isn't low."""
+    overdue = _overdue(items, now_ms)
+    going: dict[Reason, list[DiskItem]] = {}
+    if disks.data.is_windows_drive:
+        # WSL's virtual disk doesn't shrink, so it would be too late once the drive is low.
+        share_bytes = disks.data.total * limits.OVERDUE_DISK_PERCENT // 100
+        excess = beyond(overdue, now_ms, size_bytes=share_bytes)
+        going["share"] = [overdue.pop(result) for result in excess]
+    excess = beyond(overdue, now_ms, count=limits.OVERDUE_RESULTS)
+    going["limit"] = [overdue[result] for result in excess]
+    return going
+
+
+def _overdue(items: Iterable[DiskItem], now_ms: int) -> dict[Result, DiskItem]:
+    return {
+        item.result: item
+        for item in items
+        if item.result and worth_of(item.result, now_ms) == Worth.OVERDUE
+    }
 
 
 def deletable(items: Iterable[DiskItem], disks: Disks) -> tuple[DiskItem, ...]:

@@ -52,7 +52,7 @@ _COVERED: Final = (
 )
 _FIND_ENGINE_S: Final = 5.0
 _TRIM_EVERY_S: Final = 60.0
-_ROUNDS_PER_SHARE: Final = 10
+_ROUNDS_PER_OVERDUE_CHECK: Final = 10
 
 
 def set_floor(data: Path, min_free_bytes: int | None) -> None:
@@ -139,7 +139,7 @@ class DiskSpace:
             await asyncio.sleep(_TRIM_EVERY_S)
             with suppress(JobdError, OSError):  # the disk refuses: the next round does it
                 await logs.trim()
-                if round_ % _ROUNDS_PER_SHARE == 0:
+                if round_ % _ROUNDS_PER_OVERDUE_CHECK == 0:
                     await self._cleaner.trim()
 
     def close(self) -> None:

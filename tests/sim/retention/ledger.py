@@ -236,7 +236,7 @@ class Ledger:
             for files in self.on(step.node)
             if self._class(files, step.node, surely=surely) == Class.OVERDUE
         ]
-        return len(sizes) > limits.OVERDUE_RESULTS or sum(sizes) > step.before.total // 10
+        return len(sizes) > limits.OVERDUE_RESULTS
 
     # -- what should have been deleted
 

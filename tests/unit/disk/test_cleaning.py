@@ -243,15 +243,12 @@ def test_files_that_would_be_refused_displace_overdue_results_if_they_then_fit(s
     assert disk.deleted == order[:count]
 
 
-@pytest.mark.limits("OVERDUE_DISK_PERCENT", OVERDUE_RESULTS=3)
-@pytest.mark.parametrize(("size_bytes", "count"), [(1, 1), (40, 2)])
-def test_overdue_results_have_a_share_of_an_empty_disk(size_bytes, count):
-    nights = [overdue("night", size_bytes, ended_ms=ms) for ms in (2, 3, 4)]
-    disk = Disk(
-        900, overdue("model", 50), result("folder", size_bytes=999, is_costly=True), *nights
-    )
+@pytest.mark.limits(OVERDUE_RESULTS=3)
+def test_only_their_number_limits_overdue_results_on_a_disk_that_is_not_low():
+    nights = [overdue("night", 100, ended_ms=ms) for ms in (2, 3, 4)]
+    disk = Disk(200, overdue("model", 400), result("folder", is_costly=True), *nights)
     asyncio.run(disk.cleaner.trim())
-    assert disk.deleted == nights[:count] and set(disk.reasons) == {"share"}
+    assert (disk.deleted, disk.reasons) == (nights[:1], ["limit"])
 
 
 def test_a_missing_cache_says_which_caches_are_covered():

@@ -146,15 +146,15 @@ def test_overdue_results_stay_unless_they_end_the_shortage(small) -> None:
     assert results(small) == [old, new]
 
 
-def cleaner_of(node, used_bytes: int) -> DiskCleaner:
+def cleaner_of(node, used_bytes: int, *, is_windows_drive: bool = False) -> DiskCleaner:
     def measure() -> Disks:
-        return Disks(DiskUsage(used_bytes, 2_000_000))
+        return Disks(DiskUsage(used_bytes, 2_000_000, is_windows_drive=is_windows_drive))
 
     return DiskCleaner(node.node.clock, measure, [], [], [FinishedSets(node.node.files.holdings)])
 
 
 @pytest.mark.limits("OVERDUE_DISK_PERCENT")
-def test_overdue_artifacts_get_a_tenth_of_the_disk(node) -> None:
+def test_overdue_artifacts_get_a_tenth_of_the_disk_only_under_wsl(node) -> None:
     model = trained(node, name="train", size_bytes=70_000)
     nightly = [trained(node, name="nightly", size_bytes=50_000) for _ in range(4)]
     node.pass_time(2 * WEEK_S)
@@ -162,6 +162,8 @@ def test_overdue_artifacts_get_a_tenth_of_the_disk(node) -> None:
     node.pass_time(DAY_S)
     before = node.node.files.store.usage().used_bytes
     node.wait(cleaner_of(node, 0).trim())
+    assert results(node) == [model, *nightly, promised]
+    node.wait(cleaner_of(node, 0, is_windows_drive=True).trim())
     assert results(node) == [model, *nightly[2:], promised]
     assert deletions(node) == [(each, "share") for each in nightly[:2]]
     assert before - node.node.files.store.usage().used_bytes >= 100_000
