@@ -9,7 +9,7 @@ import asyncio
 import logging
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from typing import Any, Final, Literal, NamedTuple, TypeVar
 
@@ -58,6 +58,7 @@ class Holdings:
         self._store = store
         self._threads = threads
         self._in_use: Counter[str] = Counter()
+        self._sparing: Counter[str] = Counter()  # the arriving sets for which no result may go
         self._changing: dict[str, asyncio.Task[Any]] = {}  # the last change that waits for a set
         self.clean_disk: Callable[[int], Awaitable[None]] | None = None  # for this many bytes
         self._evicting = asyncio.Lock()
@@ -81,14 +82,13 @@ class Holdings:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
 
-    @contextmanager
-    def using(self, digest: str) -> Iterator[None]:
+    def using(self, digest: str) -> AbstractContextManager[None]:
         """Keep a pinned or held set from being evicted or swept."""
-        self._in_use[digest] += 1
-        try:
-            yield
-        finally:
-            self._in_use -= Counter([digest])
+        return _counted(self._in_use, digest)
+
+    def sparing_results(self, digest: str) -> AbstractContextManager[None]:
+        """Let an arriving set displace only spare sets and old inputs."""
+        return _counted(self._sparing, digest)
 
     async def pin(self, digest: str) -> None:
         """Keep the chunks of a set for a while. Raises Busy, ReadOnly."""
@@ -273,14 +273,25 @@ class Holdings:
         if size_bytes and size_bytes > usage.room_bytes:
             if digest in self.optional:  # other files have taken its room, and it displaces nothing
                 raise _no_room(node, size_bytes, usage)
-            await self._free(size_bytes - usage.room_bytes)
-            await self._clean_for(size_bytes)
+            if digest in self._sparing:
+                if not await self._free_unneeded(size_bytes - usage.room_bytes):
+                    raise _no_room(node, size_bytes, usage)
+                return
+            await self._free_for(size_bytes)
             usage = await self._usage()
             if size_bytes > usage.room_bytes:
                 self._refusal = _Refusal(stored_bytes + size_bytes, self._now_ms())
                 raise _no_room(node, size_bytes, usage)
         if stored_bytes + size_bytes >= self._refusal.size_bytes:
             self._refusal = _Refusal()
+
+    async def _free_for(self, size_bytes: int) -> None:
+        await self._free(size_bytes - (await self._usage()).room_bytes)
+        await self._clean_for(size_bytes)
+        usage = await self._usage()
+        if usage.room_bytes < size_bytes <= usage.spare_bytes:
+            # The disk has room by now, but the share for files is still too full.
+            await self._free(size_bytes - usage.room_bytes)
 
     def refused_bytes(self) -> int:
         """Return the size of recently refused files that still don't fit, or 0. This blocks."""
@@ -290,18 +301,27 @@ class Holdings:
         return size_bytes if size_bytes > self._store.usage().room_bytes else 0
 
     async def reserve(self, digest: str, size_bytes: int) -> bool:
-        """Add a set to the `optional` ones if it fits. Spare sets make way if that is enough."""
+        """Add a set to the `optional` ones if it fits. Spare sets and old inputs make way."""
         if size_bytes > await self._optional_room():
             await self.sweep(limits.FILE_PIN_S)
-            lacking_bytes = size_bytes - await self._optional_room()
-            spare = [held async for held, used_ms in self._sets() if self.is_spare(held, used_ms)]
-            if await self._threads.run(self._store.freed_by, spare) < lacking_bytes:
-                return False
-            await self.evict(lacking_bytes)
+            await self._free_unneeded(size_bytes - await self._optional_room())
             if size_bytes > await self._optional_room():
                 return False
         self.optional[digest] = size_bytes
         return True
+
+    async def _free_unneeded(self, size_bytes: int) -> bool:
+        """Free this many bytes of spare sets and old inputs, or none. Return whether it did."""
+        before = (await self._usage()).used_bytes
+        spare = [held async for held, used_ms in self._sets() if self.is_spare(held, used_ms)]
+        beyond_bytes = size_bytes - await self._threads.run(self._store.freed_by, spare)
+        if beyond_bytes > 0:
+            # The inputs that have to go anyway may be large enough to save the caches.
+            async with self._evicting:
+                if not await self._free_sets(await self._old_inputs(), beyond_bytes):
+                    return False
+        lacking_bytes = size_bytes - (before - (await self._usage()).used_bytes)
+        return lacking_bytes <= 0 or await self.evict(lacking_bytes) >= lacking_bytes
 
     async def _optional_room(self) -> int:
         usage = await self._usage()
@@ -375,23 +395,29 @@ class Holdings:
         if size_bytes <= 0 or not self._peers.in_contact:
             return
         async with self._evicting:
-            usage = await self._usage()
-            going = await self._finished_sets(size_bytes, usage)
-            if await self._threads.run(self._store.freed_by, going) < size_bytes:
-                return
-            for digest in going:
-                is_free = await self.free_set(digest, "disk")
-                if is_free and await self._sweep_all(usage.used_bytes) >= size_bytes:
-                    return
+            await self._free_sets(await self._finished_sets(size_bytes), size_bytes)
 
-    async def _finished_sets(self, size_bytes: int, usage: ChunkUsage) -> list[str]:
+    async def _free_sets(self, digests: list[str], size_bytes: int) -> bool:
+        """Free the first sets of finished work if that frees enough, and return whether it did."""
+        before = (await self._usage()).used_bytes
+        if await self._threads.run(self._store.freed_by, digests) < size_bytes:
+            return False
+        for digest in digests:
+            if await self.free_set(digest, "disk") and await self._sweep_all(before) >= size_bytes:
+                return True
+        return False
+
+    async def _old_inputs(self) -> list[str]:
+        room = self._room(self._now_ms())
+        return [digest async for digest in self._idle_sets() if room.is_old_input(digest)]
+
+    async def _finished_sets(self, size_bytes: int) -> list[str]:
         """Return the old inputs and then the results, in the order in which they free bytes."""
-        now_ms, results = self._now_ms(), await self.results()
+        now_ms, results, usage = self._now_ms(), await self.results(), await self._usage()
         if usage.room_bytes == usage.spare_bytes:
             # The disk itself is short, and its cleaner has cheaper things than overdue results.
             results = [result for result in results if not result.is_costly]
-        room = self._room(now_ms)
-        inputs = [digest async for digest in self._idle_sets() if room.is_old_input(digest)]
+        inputs = await self._old_inputs()
         size_bytes -= await self._threads.run(self._store.freed_by, inputs)
         # Sets share chunks, so the chosen results may free too little.
         ordered = [*for_room(results, now_ms, size_bytes), *in_order(results, now_ms, by_size=True)]
@@ -435,6 +461,15 @@ class Holdings:
 
     def _now_ms(self) -> int:
         return self._host.clock.now_ms()
+
+
+@contextmanager
+def _counted(counts: Counter[str], digest: str) -> Iterator[None]:
+    counts[digest] += 1
+    try:
+        yield
+    finally:
+        counts -= Counter([digest])
 
 
 def _no_room(node: str, size_bytes: int, usage: ChunkUsage) -> ReadOnly:

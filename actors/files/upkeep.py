@@ -187,7 +187,7 @@ class Upkeep:
             await self._forgo(digest)
 
     async def _copy_if_room(self, digest: str) -> bool:
-        """Fetch a cache or a backup at the cost of spare sets only. Return whether it fitted."""
+        """Fetch a cache or a backup at the cost of no result. Return whether it fitted."""
         holdings, record = self._files.holdings, record_of(self._view, digest)
         if record is None:
             return False

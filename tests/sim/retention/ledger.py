@@ -181,6 +181,8 @@ class Ledger:
             need(class_ != Class.NEEDED, "rule 6" if files.kind == "input" else "job keep", what)
             if class_ == Class.CACHE:
                 self._check_cache(step, files, what)
+            elif class_ == Class.OLD_INPUT and step.action == "cache":
+                need(step.is_admitted and step.arriving > step.before.cache_room, "rule 6", what)
             elif class_ == Class.OLD_INPUT:
                 need(self._admits(step) and not self._having(node, Class.CACHE), "rule 6", what)
             elif class_ == Class.EXPIRED or (class_ == Class.OVERDUE and is_crowded):
@@ -248,7 +250,7 @@ class Ledger:
             need(after.cache_room >= 0, "rule 4", f"uploads lack their quarter after {step}")
         elif step.action == "cache":
             self.seen["not copied"] += 1
-            room = after.cache_room + self._size(step.node, Class.CACHE)
+            room = after.cache_room + self._size(step.node, Class.CACHE, Class.OLD_INPUT)
             need(room < step.arriving, "rule 4", f"older caches could have admitted {step}")
         elif step.action == "receive" and not step.is_admitted:
             self.seen["refused"] += 1

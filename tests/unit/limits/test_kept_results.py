@@ -13,6 +13,7 @@ from actors.core.job import Ending
 from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
+from actors.errors import ReadOnly
 from actors.execution.disk_cleaner import DiskCleaner
 from actors.files.finished_sets import FinishedSets
 from actors.files.spare_sets import SpareSets
@@ -375,6 +376,42 @@ def test_sent_files_go_only_for_new_files_and_before_any_result(small) -> None:
     assert small.node.files.store.usage().used_bytes == before
     send(small, 500_000)
     assert small.stored("job") == results(small) == [model]
+
+
+def test_old_inputs_make_way_for_a_cache(small) -> None:
+    holdings = small.node.files.holdings
+    job_id = ran(small, files=[{"set": send(small, 700_000)}])
+    small.pass_time(HOUR_S / 2)
+    assert not small.wait(holdings.reserve("a" * 64, 100_000))
+    small.pass_time(DAY_S)
+    assert small.wait(holdings.reserve("a" * 64, 100_000))
+    assert small.stored("job") == [job_id]
+
+
+def test_an_evacuation_displaces_old_inputs_but_no_result(small) -> None:
+    holdings, digest = small.node.files.holdings, "a" * 64
+    model = trained(small, files=[{"set": send(small, 400_000)}], size_bytes=400_000)
+    small.pass_time(2 * WEEK_S)
+    with holdings.sparing_results(digest):
+        with pytest.raises(ReadOnly, match="has room for only"):
+            small.wait(holdings.make_room(700_000, digest))
+        small.wait(holdings.make_room(500_000, digest))
+    assert results(small) == [model]
+
+
+def test_new_files_fit_although_overdue_results_fill_both_the_disk_and_the_share(node) -> None:
+    store, holdings = node.node.files.store, node.node.files.holdings
+    old = [trained(node, size_bytes=400_000) for _ in range(2)]
+    node.pass_time(2 * WEEK_S)
+    folders = [1_050_000]
+    store._disk = lambda _: DiskUsage(800_000 + sum(folders), 2_000_000)
+
+    async def delete_folders(_size_bytes: int) -> None:
+        folders.clear()
+
+    holdings.clean_disk = delete_folders
+    node.wait(holdings.make_room(500_000))
+    assert results(node) == old[1:]
 
 
 def test_a_kept_job_keeps_its_sent_files(small) -> None:
