@@ -15,7 +15,7 @@ import msgspec
 from actors.core.cluster.peers import Peers
 from actors.core.store.view import Change, View
 from actors.errors import Cancelled, JobdError
-from actors.files.messages import CopySet, ReadChunks
+from actors.files.messages import AskFileRoom, CopySet, ReadChunks, TakeSet
 from actors.files.node_files import NodeFiles
 from actors.files.pushes import Pushes, PushStep
 from actors.files.upkeep import Upkeep
@@ -135,6 +135,18 @@ class FileKeeper(StoreActor):
     def copy_set(self, message: CopySet, context: Context) -> Effects:
         """Fetch and hold a set for the node that received it."""
         self._answer(lambda: self._files.copy(message.digest), context.reply)
+        return None
+
+    @handles(TakeSet)
+    def take_set(self, message: TakeSet, context: Context) -> Effects:
+        """Fetch and hold a set of a node that is being evacuated."""
+        self._answer(lambda: self._files.take_over(message.digest), context.reply)
+        return None
+
+    @handles(AskFileRoom)
+    def tell_room(self, message: AskFileRoom, context: Context) -> Effects:
+        """Tell an evacuation how many more files fit."""
+        self._answer(self._files.room, context.reply)
         return None
 
     def _answer(

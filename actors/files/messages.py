@@ -6,6 +6,8 @@ from typing import ClassVar, Final
 
 import msgspec
 
+TAKE_SET_SCHEMA: Final = 11  # of the first nodes that know TakeSet and AskFileRoom
+
 
 class ReadChunks(msgspec.Struct, frozen=True):
     """Answered with ChunkData of about `most_bytes`, or fails if the first chunk isn't there.
@@ -36,6 +38,22 @@ class CopySet(msgspec.Struct, frozen=True):
     digest: str
 
 
+class TakeSet(msgspec.Struct, frozen=True):
+    """Like CopySet, for an evacuation: the node deletes no result to make room for the set."""
+
+    digest: str
+
+
+class AskFileRoom(msgspec.Struct, frozen=True):
+    """Answered with FileRoom."""
+
+
+class FileRoom(msgspec.Struct, frozen=True):
+    """How many more bytes of files fit on a node before it has to delete any."""
+
+    size_bytes: int
+
+
 class SetCopied(msgspec.Struct, frozen=True):
     """How far the copy of a set has got. Ask again until the node holds it."""
 
@@ -43,4 +61,4 @@ class SetCopied(msgspec.Struct, frozen=True):
     done_bytes: int
 
 
-FILE_TYPES: Final = (ChunkData, CopySet, ReadChunks, SetCopied)
+FILE_TYPES: Final = (AskFileRoom, ChunkData, CopySet, FileRoom, ReadChunks, SetCopied, TakeSet)

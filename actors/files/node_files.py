@@ -36,11 +36,11 @@ from actors.core.store.view import View
 from actors.errors import Busy, Corrupt, InvalidInput, NotFound
 from actors.files.durability import Durability
 from actors.files.holdings import Guard, Holdings
-from actors.files.messages import ChunkData, ReadChunks, SetCopied
+from actors.files.messages import ChunkData, FileRoom, ReadChunks, SetCopied
 from actors.files.narrow_uploads import NarrowUploads
 from actors.files.peer_chunks import PeerChunks, serve
 from actors.files.threads import FileThreads, Lane, Worker
-from actors.files.transfers import Progress, Transfer, Transfers, together
+from actors.files.transfers import Progress, Transfer, Transfers, Work, together
 from actors.folders.archives import TAR_END, pack_tar, tar_header, tar_padding
 from actors.folders.packing import Packed, Store
 from actors.runtime import LoopHost
@@ -316,7 +316,23 @@ class NodeFiles:
 
     async def copy(self, digest: str) -> SetCopied:
         """Fetch a set in the background, and return how far it has got after a moment."""
-        transfer = await self.fetches.advance(digest, partial(self._fetch, digest), _COPY_WAIT_S)
+        return await self._advance(digest, partial(self._fetch, digest))
+
+    async def take_over(self, digest: str) -> SetCopied:
+        """Like `copy`, but no result is deleted to make room."""
+
+        async def fetch(transfer: Transfer) -> None:
+            with self.holdings.sparing_results(digest):
+                await self._fetch(digest, transfer)
+
+        return await self._advance(digest, fetch)
+
+    async def room(self) -> FileRoom:
+        """Return how many more files fit."""
+        return FileRoom((await self.threads.run(self.store.usage)).room_bytes)
+
+    async def _advance(self, digest: str, work: Work) -> SetCopied:
+        transfer = await self.fetches.advance(digest, work, _COPY_WAIT_S)
         return SetCopied(transfer.task.done(), transfer.done_bytes)
 
     async def _fetch(self, digest: str, transfer: Transfer) -> None:

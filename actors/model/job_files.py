@@ -100,7 +100,7 @@ class ArtifactRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True)
     skipped: tuple[str, ...] = ()  # the first files that were left out, each with the reason
     tasks: int = 1  # of its job
     attempt: int = 0
-    node: str = ""
+    node: str = ""  # that made the artifacts, or that took them over in an evacuation
     created_ms: int = 0
     expires_ms: int = 0  # counts only if it `has_own_keep`
     keeps_a_week: bool = False

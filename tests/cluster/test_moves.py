@@ -36,9 +36,12 @@ class Home:
         self.cloud, self.pc, self.rented, self.folder = cluster.nodes[0], pc, rented, folder
         self.cluster, self.jobctl = cluster, Jobctl(self.cloud.data, folder)
 
-    def tell(self, name, verb, **body):
+    def id_of(self, name):
         nodes = {each["name"]: each["id"] for each in self.cloud.call("GET", "/nodes")["items"]}
-        self.cloud.call("POST", f"/nodes/{nodes[name]}/{verb}", body or None)
+        return nodes[name]
+
+    def tell(self, name, verb, **body):
+        self.cloud.call("POST", f"/nodes/{self.id_of(name)}/{verb}", body or None)
 
     def start_on_rented(self, script, **spec):
         self.tell("pc", "cordon")
@@ -262,6 +265,8 @@ def test_an_evacuated_machine_can_be_returned(home):
     script = """test -e $JOBD_CHECKPOINT/step && exit; touch $JOBD_CHECKPOINT/step
     seq 900000 > model; echo forgotten > notes; echo saved"""
     home.cloud.ended(job := home.start_on_rented(script, checkpoint={}, artifacts=["model"]))
+    home.cloud.ended(cached := home.start_on_rented("echo saved | tee a", artifacts=["a"]))
+    until(lambda: len(home.cloud.job(cached)["kept"][0]["nodes"]) == 2)
     held = home.start_on_rented("echo saved | tee step; sleep 600", checkpoint={"folder": True})
     home.cloud.call("POST", f"/jobs/{held}/hold")
     listed = home.jobctl("node", "drain", "rented", "--wait", code=0).both
@@ -272,6 +277,8 @@ def test_an_evacuated_machine_can_be_returned(home):
     assert "all other nodes are away" in told
     home.tell("pc", "uncordon")
     assert "Only node" not in home.jobctl("node", "drain", "rented", "--evacuate", code=0).both
+    (original,) = home.cloud.call("GET", f"/jobs/{cached}/results")["items"]
+    assert original["node"] == home.id_of("pc")
 
     assert "Only node" not in home.remove(home.rented)
     for asked in (job, f"{job} --folder notes", f"{held} --folder"):

@@ -162,11 +162,6 @@ def leave(view: View, digest: str, node: str, voters: Sequence[str], now_ms: int
     return _write(view, digest, replace(record, holders=others, copies=copies), now_ms)
 
 
-def has_other_holder(view: View, digest: str, node: str) -> bool:
-    """Return whether a set would stay on another node without this node's copy."""
-    return any(e != node and not is_draining(view, e) for e in holders_of(view, digest))
-
-
 def forgo_copy(view: View, digest: str, now_ms: int) -> Txn | None:
     """Return the transaction that ends the wait for a cache for which no voter has room."""
     record = record_of(view, digest)

@@ -2,7 +2,7 @@
 
 The node that made the artifacts has the *original*. Another node's copy is a *cache* while that
 node is up and holds the original. Only a cache may be deleted because another node has the files,
-so two nodes never rely on each other.
+so two nodes never rely on each other. An evacuation makes another node's copy the original.
 """
 
 from __future__ import annotations
@@ -11,16 +11,20 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
+from msgspec.structs import replace
+
 from actors.core.cluster.node_state import is_draining
 from actors.core.files.references import holders_of
+from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.codec import encode
 
 _MOST_RECORDS: Final = 64  # thousands of jobs may leave the same files
 
 
 def makers_of(view: View, digest: str) -> set[str]:
-    """Return the nodes on which jobs have left a set as their artifacts."""
+    """Return the nodes on which jobs have left a set as artifacts, or that have taken it over."""
     entries = (view.get(keys.artifacts(*task)) for task in _tasks(view, digest))
     return {entry.record.node for entry in entries if entry is not None}
 
@@ -42,6 +46,29 @@ def keepers_of(view: View, digest: str) -> list[str]:
         return []
     holding = makers_of(view, digest).intersection(holders_of(view, digest))
     return [node for node in holding if not is_draining(view, node)]
+
+
+def has_only_original(view: View, digest: str, node: str) -> bool:
+    """Return whether a node has the original of a set, and no node that stays has one."""
+    entry = view.get(keys.file_set(digest))
+    if entry is None or entry.record.copies == "majority":  # the voters keep these files anyway
+        return False
+    holding = makers_of(view, digest).intersection(holders_of(view, digest))
+    return node in holding and all(is_draining(view, other) for other in holding - {node})
+
+
+def hand_over(view: View, digest: str, taker: str, now_ms: int) -> Txn | None:
+    """Return the transaction that makes a holder's copy the original, or None if it is that."""
+    records = (keys.artifacts(*task) for task in _tasks(view, digest))
+    ops = tuple(
+        (key, encode(replace(entry.record, node=taker)))
+        for key in records
+        if (entry := view.get(key)) is not None and entry.record.node != taker
+    )
+    if not ops or taker not in holders_of(view, digest):
+        return None
+    checks = (as_read(view, keys.file_set(digest)), *(as_read(view, key) for key, _ in ops))
+    return Txn(checks, ops, now_ms=now_ms)
 
 
 def _may_lose_its_machine(view: View, job_id: str) -> bool:

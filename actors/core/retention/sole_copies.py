@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from typing import Literal, NamedTuple
 
 from actors import limits
 from actors.core.cluster.absence import obstacles
+from actors.core.cluster.node_state import is_draining
 from actors.core.files.datasets import dataset_of
-from actors.core.files.holders import has_other_holder, record_of
-from actors.core.files.references import is_referenced
+from actors.core.files.holders import record_of
+from actors.core.files.originals import has_only_original
+from actors.core.files.references import holders_of, is_referenced
 from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_of_task
 from actors.core.job.moves import earlier_move
 from actors.core.job.work import Work, load, load_job
@@ -32,10 +34,19 @@ class SoleCopy(NamedTuple):
 
 def of_set(view: View, node: str, digest: str) -> Iterator[SoleCopy]:
     """Yield a set in use, unless a node that stays has it too."""
+    if all(other == node or is_draining(view, other) for other in holders_of(view, digest)):
+        yield from _held(view, node, digest)
+
+
+def to_evacuate(view: View, node: str, digest: str) -> Iterator[SoleCopy]:
+    """Like `of_set`, but yield an original even if another node has a cache of it."""
+    find = _held if has_only_original(view, digest, node) else of_set
+    return find(view, node, digest)
+
+
+def _held(view: View, node: str, digest: str) -> Iterator[SoleCopy]:
     record = record_of(view, digest)
     if record is None or node not in record.holders or not is_referenced(view, digest):
-        return
-    if has_other_holder(view, digest, node):
         return
     prefix = keys.file_reference(digest, keys.ARTIFACTS)
     if name := dataset_of(view, digest):
@@ -95,3 +106,13 @@ def takers(
     freed = custody_of(view, directory_of(item.name, work.job)).freed
     able = (node for node in order if node not in freed)
     return sorted(able, key=lambda node: obstacles(view, node, work.spec) != [])
+
+
+def by_room(view: View, item: SoleCopy, rooms: Mapping[str, int]) -> list[str]:
+    """Return the nodes to try for artifacts, from the most room for files to the least."""
+    holders = holders_of(view, item.digest)
+
+    def room_left(node: str) -> int:
+        return rooms[node] if node in holders else rooms[node] - item.size_bytes
+
+    return sorted(sorted(rooms), key=room_left, reverse=True)

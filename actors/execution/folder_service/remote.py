@@ -38,6 +38,7 @@ from actors.model.ids import is_id
 from actors.runtime import LoopHost
 from actors.runtime.messages.address import at_node
 
+NO_TAKER: Final = "all other nodes are away or drained"
 _SCHEMA: Final = 6  # of the first nodes that serve folders
 _AGAIN_S: Final = 0.2
 _WHAT: Final = "the job's folder"
@@ -84,7 +85,7 @@ class JobFolders:
                 failures.append(with_node_names(self._view, f"node {taker}: {error.message}"))
             else:
                 return ""
-        return "; ".join(failures) or "all other nodes are away or drained"
+        return "; ".join(failures) or NO_TAKER
 
     async def find(
         self, job_id: str, nodes: Collection[str]

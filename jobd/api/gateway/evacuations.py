@@ -2,6 +2,8 @@
 
 An evacuation is a task of the node that got the request, and stores nothing. Only the list says
 whether data is safe, so an interrupted evacuation can simply be repeated.
+
+The original of artifacts goes to the node with the most room, even if another node has a cache.
 """
 
 from __future__ import annotations
@@ -19,22 +21,34 @@ from actors.core.cluster.node_names import name_of
 from actors.core.cluster.node_state import is_draining, running_on
 from actors.core.cluster.peers import Peers
 from actors.core.files.holders import awaits_copy
+from actors.core.files.originals import hand_over, makers_of
 from actors.core.job.checkpoint_wait import way_out
 from actors.core.job.copies import copies_of
 from actors.core.job.display_name import named
 from actors.core.job.moves import earlier_move, is_current, move_of, why_immovable
 from actors.core.job.work import load_job
-from actors.core.retention.sole_copies import SoleCopy, may_have_folder, of_set, of_task, takers
+from actors.core.retention.room import Room
+from actors.core.retention.sole_copies import (
+    SoleCopy,
+    by_room,
+    may_have_folder,
+    of_set,
+    of_task,
+    takers,
+    to_evacuate,
+)
+from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import JobdError
-from actors.execution.folder_service.remote import JobFolders
+from actors.execution.folder_service.remote import NO_TAKER, JobFolders
 from actors.execution.move_keeper import TakeFolder, TakeState
 from actors.execution.outbox_sender import AskSending, SendingState
-from actors.files.messages import CopySet
+from actors.files.messages import TAKE_SET_SCHEMA, AskFileRoom, CopySet, TakeSet
 from actors.model import keys
 from actors.model.checkpoint import MOVES_SCHEMA
 from actors.model.job import TERMINAL
 from actors.runtime import LoopHost
+from jobd.api.gateway.writer import Writer
 from jobd.api.views.node_views import SoleCopies, SoleCopyView
 
 _PAGE: Final = 100  # records between two turns of the loop
@@ -56,7 +70,10 @@ _LOGS_STAY: Final = (
 class Evacuations:
     """One per node."""
 
-    def __init__(self, host: LoopHost, view: View, peers: Peers, folders: JobFolders) -> None:
+    def __init__(
+        self, host: LoopHost, view: View, peers: Peers, folders: JobFolders, writer: Writer
+    ) -> None:
+        self._writer = writer
         self._host = host
         self._view = view
         self._peers = peers
@@ -69,7 +86,7 @@ class Evacuations:
     async def report(self, node: str) -> SoleCopies:
         """Return the data that only a node has."""
         is_evacuating, problems = self._is_evacuating(node), self._problems.get(node, {})
-        items = await self._find(node)
+        items = await self._find(node, with_originals=is_evacuating or self._has_failed(node))
         views = [
             self._shown(each, self._is_on_its_way(node, each), problems.get(each))
             for each in items[: limits.LIST_ITEMS - 1]
@@ -112,7 +129,7 @@ class Evacuations:
         move = move_of(self._view, item.name, item.task)
         return item.kind == "checkpoint" and move is not None and move.is_awaited
 
-    async def _find(self, node: str) -> list[SoleCopy]:
+    async def _find(self, node: str, *, with_originals: bool) -> list[SoleCopy]:
         view, now_ms = self._view, self._host.clock.now_ms()
         items: list[SoleCopy] = []
         async for job_id, job in self._scan(keys.JOBS):
@@ -121,7 +138,7 @@ class Evacuations:
                 if index % _PAGE == _PAGE - 1:
                     await asyncio.sleep(0)
         async for digest, _ in self._scan(keys.FILE_SETS):
-            items += of_set(view, node, digest)
+            items += (to_evacuate if with_originals else of_set)(view, node, digest)
         return [e for e in items if e.kind != "folder" or await self._has_alone(node, e, now_ms)]
 
     async def _scan(self, prefix: Any) -> AsyncIterator[tuple[str, Any]]:
@@ -151,11 +168,15 @@ class Evacuations:
     def _is_evacuating(self, node: str) -> bool:
         return node in self._tasks and not self._tasks[node].done()
 
+    def _has_failed(self, node: str) -> bool:
+        return bool(self._problems.get(node)) and is_draining(self._view, node)
+
     async def _evacuate(self, node: str) -> None:
         view, problems = self._view, self._problems[node]
         while is_draining(view, node):
             is_idle = not running_on(view, node)
-            items = [each for each in await self._find(node) if each not in problems]
+            found = await self._find(node, with_originals=True)
+            items = [item for item in found if item not in problems]
             if is_idle and not items:
                 return
             for item in items if is_idle else ():
@@ -171,12 +192,56 @@ class Evacuations:
         view, actor = self._view, addresses.FILES if item.digest else addresses.MOVES
         if node != self._peers.node and node not in self._peers.reachable():
             return f"node {name_of(view, node)} can't be reached"
+        if item.digest and makers_of(view, item.digest):
+            return await self._move_original(node, item)
         if isinstance(request := self._request(node, item), str):
             return request
         able = takers(view, item, self._folders.staying() - {node}, self._peers.voters())
         problem = await self._folders.offer(able, request, actor)
         is_outdated = isinstance(request, TakeState) and not is_current(view, request.move)
         return "" if is_outdated else problem
+
+    async def _move_original(self, node: str, item: SoleCopy) -> str:
+        """Give artifacts to the node with the most room. Return why no node took them, or ""."""
+        staying = self._folders.staying() - {node}
+        newer = {other for other in staying if self._folders.may_keep(other, TAKE_SET_SCHEMA)}
+        order = by_room(self._view, item, await self._rooms(newer))
+        problems = []
+        for taker in (*order, *sorted(staying.difference(order))):
+            if not (problem := await self._offer(node, item.digest, taker, taker in newer)):
+                return await self._hand_over(item.digest, taker)
+            problems.append(problem)
+        return "; ".join(problems) or NO_TAKER
+
+    async def _rooms(self, nodes: set[str]) -> dict[str, int]:
+        rooms = {}
+        for node in nodes:
+            with suppress(JobdError):  # it is still offered the files, and then says what is wrong
+                room = await self._folders.ask(node, AskFileRoom(), addresses.FILES)
+                rooms[node] = room.size_bytes
+        return rooms
+
+    async def _offer(self, node: str, digest: str, taker: str, is_newer: bool) -> str:
+        if is_newer:
+            return await self._folders.offer([taker], TakeSet(digest), addresses.FILES)
+        unpromised = Room(self._view, node, self._host.clock.now_ms()).result(digest)
+        if unpromised is not None and unpromised.is_costly:
+            name = name_of(self._view, taker)
+            return f"node {name} has to be upgraded first, or it may delete these overdue files"
+        return await self._folders.offer([taker], CopySet(digest), addresses.FILES)
+
+    async def _hand_over(self, digest: str, taker: str) -> str:
+        view = self._view
+
+        def decide() -> Txn | int:
+            return hand_over(view, digest, taker, self._host.clock.now_ms()) or view.revision
+
+        try:
+            await self._writer.barrier()  # this node's view may not show the taker's copy yet
+            await self._writer.write(decide, frees=True)
+        except JobdError as error:
+            return error.message
+        return ""
 
     def _request(self, node: str, item: SoleCopy) -> msgspec.Struct | str:
         """Return the message for a taker, or why there is none."""

@@ -103,7 +103,7 @@ class Gateway:
         self.job_waits = JobWaits(host, state, reads, node=peers.node, clock=clock, rooms=own.rooms)
         self.job_files = JobFiles(repeats, own.files)
         self.job_folders = JobFolders(host, state, peers, own.files)
-        self.evacuations = Evacuations(host, state, peers, self.job_folders)
+        self.evacuations = Evacuations(host, state, peers, self.job_folders, writer)
         self.datasets = Datasets(repeats, host, peers)
         self.audit = audit
         self.past = NodeHistory(host, history, self._others)

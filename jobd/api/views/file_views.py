@@ -35,7 +35,8 @@ class ResultView(msgspec.Struct, frozen=True, kw_only=True):
     """The artifacts of a job, or of one of its tasks, as a file set.
 
     `unmatched` lists the patterns that matched no file. `skipped` lists the first files that can't
-    be part of a set, such as links that lead outside.
+    be part of a set, such as links that lead outside. `node` made the files, or took them over in
+    an evacuation.
     """
 
     task: int

@@ -5,9 +5,11 @@ import pytest
 from actors.core.cluster.node_state import drain
 from actors.core.cluster.session import open_session
 from actors.core.files import holders
+from actors.core.files.originals import hand_over, is_cache
 from actors.core.files.port import ChunkUsage
 from actors.core.job.work import put
 from actors.core.retention.room import Room
+from actors.core.retention.sole_copies import by_room, of_set, to_evacuate
 from actors.core.retention.uptime import HOUR_MS, add_hours
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -100,6 +102,31 @@ def test_a_record_stays_if_another_node_has_just_got_a_copy():
     txn = Room(given.state, VOTER, given.now).free(A, "disk")
     store(given, A, holders=(VOTER, NODE))
     assert given.conflicts(txn)
+
+
+def test_an_original_needs_evacuating_until_a_node_that_stays_has_taken_it_over():
+    given = Copied()
+    PROTECTIONS["drained"](given)
+    assert not [*of_set(given.state, NODE, A)]
+    assert [item.name for item in to_evacuate(given.state, NODE, A)] == [given.job_id]
+    assert hand_over(given.state, A, "a node without a copy", given.now) is None
+    given.commit(hand_over(given.state, A, VOTER, given.now))
+    assert not [*to_evacuate(given.state, NODE, A)]
+    assert is_cache(given.state, A, NODE) and given.release(VOTER) is None
+
+
+def test_a_cache_needs_no_evacuating():
+    given = Copied()
+    given.commit(drain(given.state, VOTER, "finish", by_ms=0, now_ms=1))
+    assert not [*to_evacuate(given.state, VOTER, A)]
+
+
+def test_the_node_that_is_left_with_the_most_room_takes_an_original():
+    given = Copied()
+    store(given, A, holders=(VOTER, NODE), copies="one", size_bytes=30)
+    (item,) = to_evacuate(given.state, NODE, A)
+    rooms = {VOTER: 50, "laptop": 70, "new": 900}
+    assert by_room(given.state, item, rooms) == ["new", VOTER, "laptop"]
 
 
 @pytest.mark.limits("FILES_UPLOAD_PERCENT")
