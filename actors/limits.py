@@ -218,6 +218,10 @@ MEMBERS_PER_TXN: Final = 256
 CRON_EXPRESSIONS: Final = 32
 # A longer `detail` loses its middle.
 DETAIL_BYTES: Final = 512
+# The `notices` of a job, a run or a broadcast. Further notices are left out, ignored notices first.
+NOTICES: Final = 16
+# The tasks, steps or nodes that one notice names. It only counts the others.
+NOTICE_PLACES: Final = 3
 # Attempts that a job or a task lists. Older attempts appear only in the events.
 ATTEMPT_SUMMARIES: Final = 8
 # How often a job is requeued after losing its node. A further loss counts as a failure.

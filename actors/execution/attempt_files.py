@@ -159,8 +159,9 @@ class AttemptFiles:
         async def prepare(files: NodeFiles) -> tuple[str, tuple[str, ...]]:
             problem = await work(attempt, spec, files)
             is_first = spec.is_resumable and keys.attempt_parts(attempt)[2] == 1
-            notes = await folders.resume_warnings(attempt) if is_first else ()
-            return problem, notes + await folders.path_warnings(attempt, spec)
+            notices = await folders.resume_warnings(attempt) if is_first else ()
+            notices += await folders.path_warnings(attempt, spec)
+            return problem, tuple(each.line for each in notices if each.code not in spec.ignore)
 
         return self._ask("prepare", prepare)
 

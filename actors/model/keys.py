@@ -334,6 +334,11 @@ def step(run_id: str, name: str, index: int | None = None) -> Key[Step]:
     return f"step/{run_id}/{name}" if index is None else f"step/{run_id}/{name}/{index:05d}"
 
 
+def members_of(run_id: str, name: str) -> Key[Step]:
+    """The prefix of the members of a mapped step."""
+    return f"step/{run_id}/{name}/"
+
+
 def wait(run_id: str, name: str) -> Key[TriggerRecord]:
     """The events that a step waits for, and how far they were searched."""
     return f"wait/{run_id}/{name}"

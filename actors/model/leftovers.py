@@ -6,6 +6,8 @@ from typing import Final, Literal
 
 import msgspec
 
+from actors.model.notice import StoredNotice
+
 LEFTOVERS_SCHEMA: Final = 8
 UNSAVED_SCHEMA: Final = 10
 
@@ -36,6 +38,6 @@ class Leftovers(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The files that a task has left. With `has_state`, a resume can continue after its success."""
 
     files: tuple[LeftFiles, ...] = ()
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[StoredNotice, ...] = ()
     has_state: bool = False
     unsaved: Unsaved | None = None

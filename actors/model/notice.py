@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeAlias
 
 NOTICES_SCHEMA: Final = 11
 
@@ -27,3 +27,16 @@ class Notice(NamedTuple):
     def line(self) -> str:
         """The message and the code, as every client shows them. Older nodes send no code."""
         return f"{self.message} [{self.code}]" if self.code else self.message
+
+
+class NoticeGroup(NamedTuple):
+    """The first of `total` notices with one code. `where` names the first tasks, steps or nodes."""
+
+    first: Notice
+    is_ignored: bool = False
+    where: tuple[str, ...] = ()
+    total: int = 1
+
+
+# A cluster with an older node stores a notice's message. Read either form with `stored_notice`.
+StoredNotice: TypeAlias = Notice | str

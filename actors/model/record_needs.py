@@ -26,7 +26,7 @@ from actors.model.leftovers import UNSAVED_SCHEMA
 from actors.model.login import Login
 from actors.model.module import Module
 from actors.model.node import SETTINGS_SCHEMA, NodeRecord
-from actors.model.notice import NOTICES_SCHEMA
+from actors.model.notice import NOTICES_SCHEMA, StoredNotice
 from actors.model.origin import ORIGIN_SCHEMA
 from actors.model.pipeline import Definition, Pipeline
 from actors.model.pool import PoolLease
@@ -73,7 +73,13 @@ def _has_shared_fields_of_8(record: Job | Task) -> bool:
     return bool(record.last) and (record.left is not None or any(map(_CAUSE, record.last)))
 
 
+def _has_codes(warnings: tuple[StoredNotice, ...]) -> bool:
+    return not all(isinstance(warning, str) for warning in warnings)
+
+
 def _has_notices(record: Job | Task) -> bool:
+    if record.left is not None and _has_codes(record.left.warnings):
+        return True
     return bool(record.last and record.last[-1].notices)
 
 
@@ -230,6 +236,8 @@ def _of_pipeline(pipeline: Pipeline) -> int:
 
 
 def _of_run(run: Run) -> int:
+    if run.notices is not None or _has_codes(run.warnings):
+        return NOTICES_SCHEMA
     if run.node:
         return USUAL_SCHEMA
     if run.warnings:
@@ -260,6 +268,8 @@ def _of_session(session: Session) -> int:
 
 
 def _of_step(step: Step) -> int:
+    if step.warnings and _has_codes(step.warnings):
+        return NOTICES_SCHEMA
     if step.wait:
         return WAIT_SCHEMA
     if step.warnings:

@@ -9,6 +9,7 @@ import msgspec
 from actors.model.cause import Cause
 from actors.model.end_cause import EndCause
 from actors.model.event import Place
+from actors.model.notice import NoticeGroup, StoredNotice
 from actors.model.trigger import EventSource
 
 RunState = Literal[
@@ -67,7 +68,8 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     timeout_ms: int = 0  # of the step that began it; its pipeline may have a shorter one
     after: Place | None = None  # its steps take the events that follow this position
     node: str = ""  # of the steps that name their machine
-    warnings: tuple[str, ...] = ()  # about its inputs and outputs; its steps have their own
+    warnings: tuple[StoredNotice, ...] = ()  # about its inputs and outputs
+    notices: tuple[NoticeGroup, ...] | None = None  # all that it and its work had when it finished
 
     @property
     def repeats(self) -> str:
@@ -107,7 +109,7 @@ class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     reused: str = ""  # the run that did it; its members are there
     by: str = ""  # whose token approved or rejected it
     retries: int = 0  # how many sub-runs failed before `run`
-    warnings: tuple[str, ...] = ()  # about doubtful values; they change no state
+    warnings: tuple[StoredNotice, ...] = ()  # about doubtful values; they change no state
     wait: Wait | None = None
 
     @property

@@ -47,6 +47,7 @@ from jobd.cli.verbs.targets import OPEN_BROADCAST
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
+from jobd.client.work_notices import shown_notices
 
 _ENDED: Final = ("succeeded", "failed", "cancelled")
 _GROUPS: Final = ("ok", "failed", "missing", "pending")
@@ -147,8 +148,8 @@ def show(session: Session, group_id: str, *, watching: bool, wait: bool, form: s
     if body["detail"] and form in ("table", "wide") and not is_screen(form):
         print_lines([f"{body['state']}: {body['detail']}"])
     if form in ("table", "wide"):
-        for warning in body.get("warnings", ()):  # older nodes send none
-            warn(warning)
+        for notice in shown_notices(body):
+            warn(notice)
 
 
 @broadcast.command("list")

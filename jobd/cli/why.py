@@ -7,7 +7,6 @@ from typing import Any, NamedTuple
 
 import click
 
-from actors.core.text.unmatched import unmatched_in
 from actors.errors import JobdError
 from jobd.cli.base.complete import JOB, RUN
 from jobd.cli.base.drawing.display import coloured, is_screen, screen_width
@@ -69,7 +68,7 @@ def why_run(session: Session, reference: str, form: str) -> None:
     body = session.client.call(Ops.why_run(run_id))
     _print(form, body, f"run/{run_id}", [_step(item, form) for item in body["steps"]])
     if form in ("table", "wide"):
-        print_prose(form, warning_lines({"graph": body["steps"]}))
+        print_prose(form, warning_lines(body | {"graph": body["steps"]}))
 
 
 class _Branch(NamedTuple):
@@ -152,7 +151,7 @@ def _ended(item: dict[str, Any]) -> str:
     if item.get("exit_code") and not item.get("detail"):
         why = f"exit code {item['exit_code']}"
     if item["state"] == "succeeded":
-        why = "; ".join(unmatched_in(why))
+        why = ""
     shown = coloured(item["state"], COLOURS.get(item["state"]))
     return f"{shown} ({why})" if why else shown
 

@@ -8,11 +8,12 @@ from typing import TypeVar
 from actors.model.broadcast import BROADCAST_TERMINAL
 from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastPage, BroadcastView
 from jobd.client.endpoints import Ops
-from jobd.client.flow import Flow, Items, log_warning, pages, until
+from jobd.client.flow import Flow, Items, pages, until
 from jobd.client.jobs import JobLike, id_of
 from jobd.client.operation import Operation, Spec
 from jobd.client.sent_files import with_spec
 from jobd.client.verb import Section, listing, verb
+from jobd.client.work_notices import log_notices
 
 C = TypeVar("C")
 
@@ -35,8 +36,7 @@ class Broadcasts(Section[C]):
     def wait(self, broadcast: JobLike, *, timeout_s: float | None = None) -> Flow[BroadcastDetail]:
         """Wait until a broadcast has finished, and log its warnings. Raises AskTimeout."""
         ended = yield from until(BROADCAST_TERMINAL, _get(broadcast), "broadcast", timeout_s)
-        for warning in ended.warnings:
-            log_warning(f"{ended.name} (broadcast {ended.id}): {warning}")
+        log_notices(ended, f"{ended.name} (broadcast {ended.id})")
         return ended
 
     @listing

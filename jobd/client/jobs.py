@@ -51,6 +51,7 @@ from jobd.client.operation import Operation, Spec
 from jobd.client.output_writer import Destination, Writer, read_output
 from jobd.client.sent_files import sent_values, with_origin, with_spec
 from jobd.client.verb import Verbs, listing, verb
+from jobd.client.work_notices import log_notices
 
 C = TypeVar("C")
 _log: Final = logging.getLogger("jobd.client")
@@ -82,7 +83,12 @@ def submit(spec: Spec, idempotency_key: str | None, *, wait: bool) -> Flow[Accep
         raise InvalidInput(
             f"{accepted.defined} was created, but it is not a job that you can wait for"
         )
-    return (yield from wait_for(accepted, "terminal", None))
+    return _with_logged_notices((yield from wait_for(accepted, "terminal", None)))
+
+
+def _with_logged_notices(job: JobDetail) -> JobDetail:
+    log_notices(job, f"{job.name} (job {job.id})")
+    return job
 
 
 def wait_for_output(job_id: str, timeout_s: float | None) -> Flow[JobDetail]:
@@ -161,11 +167,8 @@ class JobVerbs(Verbs[C]):
     def wait(
         self, job: JobLike, *, until: Until = "terminal", timeout_s: float | None = None
     ) -> Flow[JobDetail]:
-        """Wait until a job has finished, or is `running`. Raises AskTimeout on timeout."""
-        found = yield from wait_for(job, until, timeout_s)
-        if found.warning:
-            _log.warning("%s (job %s): %s", found.name, found.id, found.warning)
-        return found
+        """Wait until a job has finished or is `running`, and log its notices. Raises AskTimeout."""
+        return _with_logged_notices((yield from wait_for(job, until, timeout_s)))
 
     @verb
     def cancel(self, job: JobLike, reason: str = "") -> Operation[JobDetail]:

@@ -25,13 +25,14 @@ from jobd.api.views.run_views import (
 from jobd.api.views.story_views import RunStory
 from jobd.client.endpoints import Ops
 from jobd.client.event_pages import event_pages
-from jobd.client.flow import Flow, Items, log_warning, pages, until
+from jobd.client.flow import Flow, Items, pages, until
 from jobd.client.follow import Gap
 from jobd.client.jobs import JobLike, id_of
 from jobd.client.json_value import json_of
 from jobd.client.operation import Operation, Spec, body_of
 from jobd.client.sent_files import lost_warnings, with_spec
 from jobd.client.verb import Section, listing, verb
+from jobd.client.work_notices import log_notices
 
 C = TypeVar("C")
 W = TypeVar("W", PipelinePut, PipelineRead)
@@ -107,9 +108,7 @@ class Runs(Section[C]):
         """Wait until a run has finished, and log its warnings. Raises AskTimeout on timeout."""
         read = Ops.get_run(_id(run)).into(RunDetail)
         ended = yield from until(RUN_TERMINAL, read, "run", timeout_s)
-        of_steps = [f"step {step.name}: {text}" for step in ended.graph for text in step.warnings]
-        for warning in (*ended.warnings, *of_steps):
-            log_warning(f"{ended.pipeline} (run {ended.id}): {warning}")
+        log_notices(ended, f"{ended.pipeline} (run {ended.id})")
         return ended
 
     @verb

@@ -16,6 +16,7 @@ from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import Call
 from jobd.client.ignored_lock import ignored_lock_warning
 from jobd.client.operation import body_of
+from jobd.client.work_notices import shown_notices
 from jobd.files.env_files import with_env_files
 from jobd.files.ignore import IGNORED
 from jobd.files.local_paths import artifact_paths
@@ -27,6 +28,7 @@ from jobd.files.transfer import Progress
 from jobd.files.upload import upload
 
 _log: Final = logging.getLogger("jobd.client")
+_ABOUT_ARTIFACTS: Final = ("discarded_files", "stranded_artifacts", "unwritten_artifacts")
 _warn_once: Final = lru_cache(maxsize=256)(_log.warning)
 
 
@@ -57,8 +59,9 @@ def earlier_jobs(call: Call, resumed: str, warn: Callable[[str], object]) -> Ear
             job = call(Ops.get_job(job_id))
         except (Forbidden, InvalidInput, NotFound):
             return _top_artifacts(call, job_id)
-        for warning in job.get("file_warnings", ()):
-            warn(f"job {job_id}: {warning}")
+        for notice in shown_notices(job):
+            if notice.code in _ABOUT_ARTIFACTS:
+                warn(f"job {job_id}: {notice.line}")
         paths = artifact_paths(job["spec"])
         if job["tasks"] > 1:  # each task has a numbered folder
             paths += [f"[0-9]*/{path}" for path in paths]

@@ -14,13 +14,14 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final, Generic, Self, TypeVar, overload
 
 from actors.core.python.conversion import UNCHANGED
-from actors.core.python.durable import WARNING, running
+from actors.core.python.durable import running
 from actors.errors import InvalidInput, JobdError, NotFound
 from actors.model.job import TERMINAL, JobState
 from jobd.client import Accepted, Client, JobDetail, JobProgress, LogLine
 from jobd.client.flow import Flow
 from jobd.client.jobs import wait_for, wait_for_output
 from jobd.client.retry import REFUSALS, outlasting
+from jobd.client.work_notices import log_notices
 from jobd.functions.awaited import cancelling_kept_calls, kept
 from jobd.functions.clients import async_client, blocking_client
 from jobd.functions.definition import Definition
@@ -169,9 +170,9 @@ class Call(Generic[R]):
     def _outcome(self, job: JobDetail) -> R:
         self._checked(job)
         kept.pop(job.id, None)
+        log_notices(job, f"{job.name} (job {job.id})")
         if job.state != "succeeded":
             raise failure_of(self._client, job)
-        log_warning(job)
         if self._untyped and job.output_has_bytes:
             _warn_of_base64(self._untyped)
         text = (job.output_json or "").encode()
@@ -228,13 +229,6 @@ def submit_spec(definition: Definition, spec: dict[str, Any], key: str | None = 
     if owner and not definition.is_attached:
         kept[call.id] = call
     return call
-
-
-def log_warning(job: JobDetail) -> bool:
-    """Log the warning of a job that has succeeded, and return whether it has any."""
-    if warning := (job.detail or "").partition(WARNING)[2]:
-        logging.getLogger("jobd.client").warning("%s (job %s): %s", job.name, job.id, warning)
-    return bool(warning)
 
 
 def failure_of(client: Client, job: JobDetail) -> JobFailed:

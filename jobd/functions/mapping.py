@@ -46,11 +46,13 @@ from actors.errors import AskTimeout, Conflict, JobdError, NodeUnreachable, NotF
 from actors.limits import MAP_WAITING_BYTES, REQUEUES
 from actors.model.spec import Retry
 from jobd.client import JobDetail
+from jobd.client.flow import log_notice
 from jobd.client.jobs import wait_for
 from jobd.client.operation import mint_key
 from jobd.client.retry import REFUSALS, outlasting
+from jobd.client.work_notices import notices_of
 from jobd.functions.arguments import with_argument_files
-from jobd.functions.call import failure_of, log_warning
+from jobd.functions.call import failure_of
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
 from jobd.functions.group_size import GroupSize
@@ -137,7 +139,7 @@ class _Map:
         self._unsent: dict[int, _Group] = {}
         self._window: dict[int, _Group] = {}  # the groups that have a job, the oldest first
         self._finished: dict[int, _Results] = {}
-        self._has_warned = False
+        self._logged_codes: set[str] = set()
         self._waiting_bytes = 0  # of the unsent groups and the finished results
         self._next = 0  # the index of the next result, if they come in order
         self._progress = Progress(definition.name, self._items.total)
@@ -283,6 +285,7 @@ class _Map:
                 job = self._client.run(wait_for(group.job_id, "terminal", wait_s, repeats=True))
         except AskTimeout:
             return False
+        self._log_new_notices(job)
         parts = list(self._outcome(group, job))
         del self._window[group.first]
         for part in parts:
@@ -295,6 +298,13 @@ class _Map:
             self._progress.failed += sum(isinstance(each, JobFailed) for each in part.values)
         return True
 
+    def _log_new_notices(self, job: JobDetail) -> None:
+        """Log each code once for the whole map."""
+        for notice in notices_of(job):
+            if notice.code not in self._logged_codes:
+                self._logged_codes.add(notice.code)
+                log_notice(notice, f"{job.name} (job {job.id})")
+
     def _outcome(self, group: _Group, job: JobDetail) -> Iterator[_Part]:
         """Yield the parts that replace a group whose job has finished."""
         retry = Retry(**job.spec.get("retry", {}))
@@ -302,7 +312,6 @@ class _Map:
         if job.state != "succeeded":
             yield from self._failed(group, failure_of(self._client, job), may_repeat=may_repeat)
             return
-        self._has_warned = self._has_warned or log_warning(job)
         try:
             with outlasting(unless=REFUSALS):
                 output, size_bytes = sized_output(self._client, job.id)

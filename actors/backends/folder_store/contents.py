@@ -47,6 +47,7 @@ from actors.folders.environments import moved_warnings
 from actors.folders.in_place import ArchiveInPlace, FolderInPlace, InPlace, OpenArchive
 from actors.folders.packing import Packed, Progress, Skipped, Store, is_folder, pack
 from actors.folders.tar_reader import Readable, TarReader
+from actors.model.notice import Notice
 
 _WHAT: Final = "the job's folder"
 
@@ -153,7 +154,7 @@ class FolderContents:
         wanted = Snapshot(cut, earlier, store)
         return Departure(self._work, self._connect, selection, lambda _: check(), wanted).packed
 
-    def path_warnings(self, folder: str) -> tuple[str, ...]:
+    def path_warnings(self, folder: str) -> tuple[Notice, ...]:
         """Return warnings about the files in a job folder that need its former path."""
         return moved_warnings(self._work.running_path(folder) / FILES)
 

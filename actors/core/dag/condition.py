@@ -10,10 +10,11 @@ from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from actors.core.dag.expression import Expression, is_comparable, judge, names_in
-from actors.core.dag.missing_values import bounded, unwritten
+from actors.core.dag.missing_values import unwritten
 from actors.core.dag.template import Ref, TemplateError, read_ref
 from actors.core.dag.values import Values
 from actors.core.spec.problems import shown
+from actors.model.notice import Notice
 
 _LISTED: Final = 4
 _NULL: Final = Expression("literal", (), None)
@@ -32,7 +33,7 @@ class Judged(NamedTuple):
 
     holds: bool
     seen: str = ""
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Notice, ...] = ()
 
 
 def judge_condition(condition: Expression, values: Values) -> Judged:
@@ -40,7 +41,7 @@ def judge_condition(condition: Expression, values: Values) -> Judged:
     evaluation = _Evaluation(condition, values)
     holds = bool(judge(condition, evaluation.lookup, evaluation.compared))
     seen = (f"{name} is {value}" for name, value in evaluation.seen.items())
-    return Judged(holds, ", ".join(islice(seen, _LISTED)), bounded(evaluation.warnings()))
+    return Judged(holds, ", ".join(islice(seen, _LISTED)), tuple(evaluation.warnings()))
 
 
 class _Evaluation:
@@ -51,7 +52,7 @@ class _Evaluation:
         self._values = values
         self._optional = set(_tested_for_null(condition))
         self._needed: set[str] = set()  # the names that get a warning if they are missing
-        self._mismatches: list[str] = []
+        self._mismatches: list[Notice] = []
 
     def lookup(self, name: str) -> Any:
         try:
@@ -78,7 +79,7 @@ class _Evaluation:
             self._mismatches.append(_mismatch(comparison, left, right))
             self._needed -= nulls  # the mismatch names them already
 
-    def warnings(self) -> Iterator[str]:
+    def warnings(self) -> Iterator[Notice]:
         yield from self._mismatches
         optional_steps = {_ref(name).name for name in self._optional}
         doubtful = self._needed - self._optional
@@ -88,9 +89,10 @@ class _Evaluation:
                 if ref.name not in optional_steps:
                     yield unwritten(ref.name)
             elif name in doubtful and (cause := self._values.why_missing(ref)):
-                yield (
-                    f"{name} is missing, because {cause}, so it counts as null; if you expect "
-                    "that, also compare it with `null`"
+                yield Notice(
+                    "missing_value",
+                    f"{name} is missing, because {cause}, so it counts as null",
+                    "if you expect that, also compare it with `null`",
                 )
 
 
@@ -101,18 +103,17 @@ def _tested_for_null(expression: Expression) -> Iterator[str]:
         yield from _tested_for_null(part)
 
 
-def _mismatch(comparison: Expression, left: Any, right: Any) -> str:
+def _mismatch(comparison: Expression, left: Any, right: Any) -> Notice:
     sign = comparison.op
     sides = " with ".join(map(_operand, comparison.parts, (left, right)))
     result = "true" if sign == "!=" else "false"
-    warning = f"`{sign}` can't compare {sides}, so it is {result}"
-    if sign not in ("==", "!="):
-        return warning
-    first, second = (_TYPES.get(type(value), shown(value)) for value in (left, right))
-    warning += f": {first} never equals {second}"
-    if any(part.op == "literal" for part in comparison.parts) and "text" in (first, second):
-        warning += "; put quotes around text, but not around numbers, true or false"
-    return warning
+    text, remedy = f"`{sign}` can't compare {sides}, so it is {result}", ""
+    if sign in ("==", "!="):
+        first, second = (_TYPES.get(type(value), shown(value)) for value in (left, right))
+        text += f": {first} never equals {second}"
+        if any(part.op == "literal" for part in comparison.parts) and "text" in (first, second):
+            remedy = "put quotes around text, but not around numbers, true or false"
+    return Notice("mismatched_types", text, remedy)
 
 
 def _ref(name: str) -> Ref:

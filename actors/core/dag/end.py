@@ -9,6 +9,7 @@ import msgspec
 from actors.core.dag.carried import keep_outputs, not_carried
 from actors.core.dag.draft import Draft
 from actors.core.dag.missing_values import gaps_in_text, with_warnings
+from actors.core.dag.notices import with_notices
 from actors.core.dag.states import move_run
 from actors.core.dag.template import TemplateError
 from actors.core.dag.values import Values
@@ -51,7 +52,7 @@ def end_run(draft: Draft) -> None:
         draft.delete(run.slot)
     draft.merge(Txn(held.checks, held.ops))
     ended = move_run(run, "end", state, now_ms=draft.now_ms, reason=reason, detail=brief(detail))
-    draft.put_run(ended, _WORDS[state])
+    draft.put_run(with_notices(draft.view, draft.run_id, ended, draft.steps), _WORDS[state])
 
 
 def _outputs(draft: Draft, values: Values) -> dict[str, Any]:

@@ -11,17 +11,19 @@ from msgspec.structs import replace
 from actors.core.dag.graph import refs_of
 from actors.core.dag.template import Ref
 from actors.core.dag.values import Values
-from actors.core.job.work import brief
+from actors.core.job.notice_groups import storable
 from actors.core.spec.problems import shown
 from actors.core.store.level import level_of
 from actors.core.store.view import View
+from actors.core.text.stored_notices import message_of, stored_notice
+from actors.model.notice import Notice, StoredNotice
 from actors.model.pipeline import StepSpec
 from actors.model.run import RUN_WARNINGS_SCHEMA, Run
 
 _LISTED: Final = 4
 
 
-def unwritten_outputs(spec: StepSpec, values: Values) -> Iterator[str]:
+def unwritten_outputs(spec: StepSpec, values: Values) -> Iterator[Notice]:
     """Yield a warning for each output that a step's templates or input use, but nobody wrote."""
     refs = (ref for path, ref in refs_of(spec) if path != ("if",) and isinstance(ref, Ref))
     used = [ref.name for ref in refs if ref.part == "output"]
@@ -29,7 +31,7 @@ def unwritten_outputs(spec: StepSpec, values: Values) -> Iterator[str]:
     return map(unwritten, filter(values.wrote_no_output, steps))
 
 
-def gaps_in_text(values: Values) -> Iterator[str]:
+def gaps_in_text(values: Values) -> Iterator[Notice]:
     """Yield a warning for each value that was null when it was inserted into longer text."""
     for ref, template in values.gaps.items():
         if ref.part == "output" and values.wrote_no_output(ref.name):
@@ -37,25 +39,33 @@ def gaps_in_text(values: Values) -> Iterator[str]:
             continue
         cause = values.why_missing(ref)
         state = f"missing, because {cause}" if cause else "null"
-        yield f"{ref} is {state}, so it adds nothing to {shown(template)}"
+        yield Notice("missing_value", f"{ref} is {state}, so it adds nothing to {shown(template)}")
 
 
-def with_warnings(view: View, run: Run, warnings: Iterable[str]) -> Run:
+def with_warnings(view: View, run: Run, warnings: Iterable[Notice]) -> Run:
     """Add warnings to a run, if the cluster can store them."""
     if level_of(view) < RUN_WARNINGS_SCHEMA:
         return run
-    return replace(run, warnings=bounded((*run.warnings, *warnings)))
+    return replace(run, warnings=bounded(view, (*run.warnings, *warnings)))
 
 
-def bounded(warnings: Iterable[str]) -> tuple[str, ...]:
+def bounded(view: View, warnings: Iterable[StoredNotice]) -> tuple[StoredNotice, ...]:
     """Return the first few different warnings, as a record can hold them."""
-    return tuple(map(brief, islice(dict.fromkeys(warnings), _LISTED)))
+    different = {message_of(warning): warning for warning in storable(view, warnings)}
+    return tuple(islice(different.values(), _LISTED))
 
 
-def unwritten(name: str) -> str:
+def prefixed(prefix: str, warning: StoredNotice) -> Notice:
+    """Return the warning of an item or a sub-run, as the step that it belongs to records it."""
+    notice = stored_notice(warning)
+    return notice._replace(text=f"{prefix}: {notice.text}")
+
+
+def unwritten(name: str) -> Notice:
     """Return the warning about the use of an output that a step hasn't written."""
-    return (
-        f"steps.{name}.output is empty, because {name} succeeded without writing an output; "
+    return Notice(
+        "empty_output",
+        f"steps.{name}.output is empty, because {name} succeeded without writing an output",
         "write it to $JOBD_OUTPUT, return it from the function, or list it in the "
-        "sub-pipeline's `outputs`"
+        "sub-pipeline's `outputs`",
     )

@@ -13,6 +13,7 @@ from actors.core.store.view import Entry, View
 from actors.core.text.unmatched import unmatched_in
 from actors.model import keys
 from actors.model.cache import CACHED
+from actors.model.notice import StoredNotice
 from actors.model.run import STEP_TERMINAL, Step
 
 
@@ -26,7 +27,7 @@ class Census:
         self.warned = 0
         self.failed: tuple[int, Step] | None = None  # the first that was seen, to tell why
         self.unmatched: tuple[int, str] | None = None  # the first that lacks an artifact
-        self.warnings: tuple[int, tuple[str, ...]] | None = None  # of the first that has any
+        self.warnings: tuple[int, tuple[StoredNotice, ...]] | None = None  # of the first with any
 
     def copy(self) -> Census:
         """Return a copy that can be changed independently."""

@@ -8,20 +8,21 @@ from msgspec.structs import replace
 
 from actors.core.dag.definition import plan_of
 from actors.core.dag.draft import Draft
-from actors.core.dag.missing_values import bounded
+from actors.core.dag.missing_values import bounded, prefixed
 from actors.core.dag.standing import Census
 from actors.core.dag.states import move_step
 from actors.core.dag.step_start import needed_of
 from actors.core.dag.verdict import why_it_ended
 from actors.core.dag.wait import awaited
 from actors.core.job.failure_text import failure_text
-from actors.core.job.output import output_warning
+from actors.core.job.output import output_notice
 from actors.core.job.work import brief
 from actors.core.store.view import View
 from actors.core.text.unmatched import unmatched_note
 from actors.model import keys
 from actors.model.cache import CACHED
 from actors.model.job import TERMINAL
+from actors.model.notice import Notice
 from actors.model.pipeline import StepSpec
 from actors.model.run import RUN_TERMINAL, Run, Step, StepState
 
@@ -46,8 +47,8 @@ def _by_job(view: View, step: Step, now_ms: int) -> Step | None:
     detail = failure_text(job) if state == "failed" else job.detail
     if state == "succeeded" and (job.tasks > 1 or job.reason == CACHED):  # no attempt's detail
         detail = "; ".join(filter(None, (detail, _first_unmatched(view, step.job))))
-    if warning := output_warning(view, step.job, job):
-        step = replace(step, warnings=bounded((*step.warnings, warning)))
+    if warning := output_notice(view, step.job, job):
+        step = replace(step, warnings=bounded(view, (*step.warnings, warning)))
     return _finish(step, state, now_ms, job.reason, detail)
 
 
@@ -65,16 +66,17 @@ def _by_run(view: View, step: Step, now_ms: int) -> Step | None:
         return None
     warned = run.state == "succeeded_with_warnings"
     state: StepState = run.state if run.state in ("failed", "cancelled") else "succeeded"
-    step = replace(step, warnings=bounded((*step.warnings, *_warnings_in(view, step.run, run))))
+    warnings = (*step.warnings, *_warnings_in(view, step.run, run))
+    step = replace(step, warnings=bounded(view, warnings))
     return _finish(step, state, now_ms, run.reason, run.detail, warned=warned)
 
 
-def _warnings_in(view: View, run_id: str, run: Run) -> Iterator[str]:
-    yield from (f"in its run: {warning}" for warning in run.warnings)
+def _warnings_in(view: View, run_id: str, run: Run) -> Iterator[Notice]:
+    yield from (prefixed("in its run", warning) for warning in run.warnings)
     plan = plan_of(view, run.definition)
     for name in plan.graph.nodes if plan else ():
         if entry := view.get(keys.step(run_id, name)):
-            yield from (f"in its step {name}: {each}" for each in entry.record.warnings)
+            yield from (prefixed(f"in its step {name}", each) for each in entry.record.warnings)
 
 
 def _finish(
@@ -132,8 +134,10 @@ def end_of_map(draft: Draft, name: str, step: Step, *, stopped: bool) -> Step | 
         detail = f"{detail}; item {index}: {note}"
     if census.warnings is not None:
         index, warnings = census.warnings
-        of_item = (f"item {index}: {text}" for text in warnings if text not in step.warnings)
-        step = replace(step, warnings=bounded((*step.warnings, *of_item)))
+        of_item = (
+            prefixed(f"item {index}", each) for each in warnings if each not in step.warnings
+        )
+        step = replace(step, warnings=bounded(draft.view, (*step.warnings, *of_item)))
     if stopped and state == "failed":
         state = "cancelled"
     warned = state == "succeeded" and census.warned > 0

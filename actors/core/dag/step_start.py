@@ -53,6 +53,7 @@ from actors.core.store.level import level_of, too_new
 from actors.errors import Busy, Conflict, InvalidInput, InvalidSpec, NotFound, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
+from actors.model.notice import Notice
 from actors.model.pipeline import StepSpec
 from actors.model.run import WARNINGS_SCHEMA, Run, Step
 from actors.model.spec import JobSpec
@@ -79,7 +80,7 @@ def start_step(draft: Draft, node: Node) -> None:
         judge_condition(node.condition, values) if node.condition else Judged(True)
     )
     if holds:
-        warnings = bounded((*warnings, *unwritten_outputs(node.spec, values)))
+        warnings += tuple(unwritten_outputs(node.spec, values))
         try:
             step = _begin(draft, node.spec, values)
         except _Unstartable as error:
@@ -91,9 +92,9 @@ def start_step(draft: Draft, node: Node) -> None:
     _put(draft, name, _warned(draft, step, (*warnings, *gaps_in_text(values))))
 
 
-def _warned(draft: Draft, step: Step, warnings: Iterable[str]) -> Step:
+def _warned(draft: Draft, step: Step, warnings: Iterable[Notice]) -> Step:
     """Add warnings to a step, if the cluster can store them."""
-    kept = bounded((*step.warnings, *warnings))
+    kept = bounded(draft.view, (*step.warnings, *warnings))
     if kept == step.warnings or level_of(draft.view) < WARNINGS_SCHEMA:
         return step
     return msgspec.structs.replace(step, warnings=kept)

@@ -41,6 +41,7 @@ from actors.errors import TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
+from actors.model.notice import Notice
 from actors.model.pipeline import PipelineSpec
 from actors.model.run import RUN_TERMINAL, Run
 
@@ -146,7 +147,8 @@ def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
     if level_of(view) >= DATE_SCHEMA:
         run = replace(run, date=run.date or inherited_date(view, run) or date_of(view, run))
     dates = date_warnings(plan.spec.inputs, run.inputs)
-    run = with_warnings(view, run, (f"inputs{text_of_path(path)}: {text}" for path, text in dates))
+    texts = (f"inputs{text_of_path(path)}: {text}" for path, text in dates)
+    run = with_warnings(view, run, (Notice("malformed_date", text) for text in texts))
     run, named = keep_datasets(view, run_id, run, plan)
     try:
         run, held = keep_inputs(view, run_id, run)

@@ -40,6 +40,7 @@ from actors.errors import Busy, InvalidInput, TooLarge
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import LAST_K, Event, Place, parse_event_id, shown_event
+from actors.model.notice import Notice
 from actors.model.pipeline import StepSpec
 from actors.model.run import Run, Step, Wait
 from actors.model.spec import Trigger
@@ -171,7 +172,8 @@ def take_event(view: View, key: str, matched: list[Event], now_ms: int) -> Txn |
     except Busy:
         return None
     except TooLarge as error:
-        return _skip(view, key, event.place, f"it skipped {event.id}: {error.message}", now_ms)
+        warning = Notice("missed_event", f"it skipped {event.id}: {error.message}")
+        return _skip(view, key, event.place, warning, now_ms)
     checks = (at(key, entry.revision), at(step_key, step.revision), *held.checks)
     return Txn(checks, (*held.ops, (step_key, encode(taken)), (key, None)), now_ms=now_ms)
 
@@ -181,16 +183,17 @@ def skip_lost_events(view: View, key: str, floor: Place, now_ms: int) -> Txn | N
     entry = view.get(key) if keys.is_under(key, keys.WAITS) else None
     if entry is None or floor <= entry.record.after:
         return None
-    warning = (
-        "some events since the run's start are no longer kept, so the step may have missed its "
-        "own; if so, send it again, or continue with `jobctl runs approve RUN STEP`"
+    warning = Notice(
+        "missed_event",
+        "some events since the run's start are no longer kept, so the step may have missed its own",
+        "if so, send it again, or continue with `jobctl runs approve RUN STEP`",
     )
     return _skip(view, key, floor, warning, now_ms)
 
 
-def _skip(view: View, key: str, upto: Place, warning: str, now_ms: int) -> Txn:
+def _skip(view: View, key: str, upto: Place, warning: Notice, now_ms: int) -> Txn:
     entry, step_key, step = _records(view, key)
-    warned = replace(step.record, warnings=bounded((warning, *step.record.warnings)))
+    warned = replace(step.record, warnings=bounded(view, (warning, *step.record.warnings)))
     moved = replace(entry.record, after=upto, paused=False)  # the step's revision was the end
     ops = ((key, encode(moved)), (step_key, encode(warned)))
     return Txn((at(key, entry.revision), at(step_key, step.revision)), ops, now_ms=now_ms)

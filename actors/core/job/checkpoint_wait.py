@@ -44,6 +44,7 @@ from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, NOT_STARTED
 from actors.model import keys
 from actors.model.checkpoint import PARTIAL_SCHEMA, StateCopy
 from actors.model.job import FRESH_START_SCHEMA, TERMINAL, FreshStart, Job, Summary, Task
+from actors.model.notice import Notice
 from actors.model.spec import Checkpoint, JobSpec, Placement
 
 _STARTING_MS: Final = 60_000  # a training script may need this long for its first step
@@ -193,17 +194,17 @@ def _from_copy(
     return replace(start, copy_age_ms=max(1, earlier[-1].ended_ms - copy.taken_ms), busy=copy.busy)
 
 
-def checkpoint_warning(view: View, job_id: str, job: Job) -> str:
-    """Return the warnings about work that a job has had to repeat or can't continue, or ""."""
-    is_stuck = job.state == "pending" and job.last and cause_of(job.last[-1]) == "unmoved"
-    unmoved = job.last[-1].detail if is_stuck else ""
-    warnings = (_fresh_start_warning(view, job_id, job), unsaved_warning(job), unmoved)
-    return "; ".join(filter(None, warnings))
+def checkpoint_notices(view: View, job_id: str, job: Job) -> list[Notice]:
+    """Return the notices about work that a job has had to repeat or can't continue."""
+    notices = [_fresh_start_notice(view, job_id, job), unsaved_notice(job)]
+    if job.state == "pending" and job.last and cause_of(job.last[-1]) == "unmoved":
+        notices.append(Notice("unmoved_checkpoint", job.last[-1].detail))
+    return [notice for notice in notices if notice]
 
 
-def _fresh_start_warning(view: View, job_id: str, job: Job) -> str:
+def _fresh_start_notice(view: View, job_id: str, job: Job) -> Notice | None:
     if (start := job.fresh_start) is None:
-        return ""
+        return None
     attempt = f"attempt {start.n}" + (f" of task {start.task}" if job.tasks > 1 else "")
     source = "an older checkpoint" if start.has_older else "scratch"
     if start.has_copy:
@@ -222,13 +223,14 @@ def _fresh_start_warning(view: View, job_id: str, job: Job) -> str:
         text += f"; that copy was {age} old when the attempt before it ended"
     if start.busy:
         text += f"; it is partial, and lacks the latest version of {start.busy}"
+    remedy = ""
     if _can_undo_partial_start(view, job_id, job, start):
         first = "" if job.state in TERMINAL else "cancel the job and "
-        text += (
-            f". To continue from the older, complete copy, {first}run "
+        remedy = (
+            f"To continue from the older, complete copy, {first}run "
             f"`jobctl job retry {job_id} --resume --older-copy`"
         )
-    return text
+    return Notice("fresh_start", text, remedy)
 
 
 def _can_undo_partial_start(view: View, job_id: str, job: Job, start: FreshStart) -> bool:
@@ -242,20 +244,20 @@ def _can_undo_partial_start(view: View, job_id: str, job: Job, start: FreshStart
     return older.taken_ms <= max(earlier_ends_ms, default=job.submitted_ms)
 
 
-def unsaved_warning(record: Job | Task) -> str:
-    """Return a warning if interruptions keep discarding the work of an unfinished job, or ""."""
+def unsaved_notice(record: Job | Task) -> Notice | None:
+    """Return a notice if interruptions keep discarding the work of an unfinished job."""
     if record.unsaved < _UNSAVED_TOLD or record.state in TERMINAL:
-        return ""
+        return None
     remedy = "make it save on its stop signal, and allow enough time with `kill_grace`"
     if all(each.ended_ms - each.started_ms < _STARTING_MS for each in record.last[-_UNSAVED_TOLD:]):
         remedy = (
             "it ran for less than a minute each time, so check whether a client polls a server "
             f"that has `preempt`; otherwise, {remedy}"
         )
-    return (
-        f"the job was interrupted {record.unsaved} times in a row without changing its checkpoint; "
-        f"{remedy}"
+    text = (
+        f"the job was interrupted {record.unsaved} times in a row without changing its checkpoint"
     )
+    return Notice("unsaved_interruptions", text, remedy)
 
 
 def placed_there(spec: JobSpec, bound: Bound | None, now_ms: int) -> JobSpec:

@@ -24,6 +24,7 @@ from actors.core.supervisor.pools.kubernetes import unkept_start
 from actors.model import keys
 from actors.model.checkpoint import PARTIAL_SCHEMA, Copies, StateCopy
 from actors.model.job import Job
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
 _POOL_COPY_MS: Final = 15 * 60_000
@@ -68,15 +69,17 @@ def last_copy(view: View, attempt: str) -> str:
     return fallback(view, work.job_id, work.job, "") if work is not None else ""
 
 
-def copy_warning(view: View, job_id: str, job: Job) -> str:
-    """Return why a job's latest saves have no copy, or may never get one, or ""."""
+def copy_notice(view: View, job_id: str, job: Job) -> Notice | None:
+    """Return why a job's latest saves have no copy, or may never get one."""
     entry = view.get(keys.spec(job_id)) if job.type == "container" else None
-    unkept = ""
     if entry and job.state != "succeeded":
         spec = entry.record
-        if spec.placement.pool and spec.is_resumable:
-            unkept = unkept_start(spec.cwd, has_work=spec.starts_in_work)
-    return unkept or (copies_of(view, job_id, job).problem if job.state == "running" else "")
+        is_on_pool = spec.placement.pool and spec.is_resumable
+        if is_on_pool and (unkept := unkept_start(spec.cwd, has_work=spec.starts_in_work)):
+            return Notice("uncopied_checkpoint", *unkept.split("; "))
+    if job.state == "running" and (problem := copies_of(view, job_id, job).problem):
+        return Notice("uncopied_checkpoint", problem)
+    return None
 
 
 def copy_of(digest: str, taken_ms: int, stamps: Stamps, busy: str = "") -> StateCopy:

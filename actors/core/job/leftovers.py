@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from actors.core.files.kept import WrittenFile
 from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_with
+from actors.core.job.notice_groups import storable
 from actors.core.job.work import Work
 from actors.core.store.level import level_of
 from actors.core.store.view import View
@@ -16,10 +17,12 @@ from actors.core.text.tensorboard_names import is_event_file
 from actors.model import keys
 from actors.model.job import Job, Task
 from actors.model.leftovers import LEFTOVERS_SCHEMA, UNSAVED_SCHEMA, LeftFiles, Leftovers
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
-UNWRITTEN_WARNING: Final = (
-    "the job wrote none of its artifacts, so they contain only what it was given"
+UNWRITTEN: Final = Notice(
+    "unwritten_artifacts",
+    "the job wrote none of its artifacts, so they contain only what it was given",
 )
 _NAMED: Final = 5  # files
 _PATH_CHARS: Final = 120
@@ -73,28 +76,33 @@ def named_paths(paths: Sequence[str], count: int = 0) -> str:
     return f"{named} and {others:,} more" if others > 0 else named
 
 
-def discarded_warning(tally: Tally) -> str:
-    """Return the warning about the written files of a short job."""
-    return (
+def discarded_notice(tally: Tally) -> Notice:
+    """Return the notice about the written files of a short job."""
+    return Notice(
+        "discarded_files",
         "the job's temporary working directory was deleted with these files: "
-        f"{named_paths(tally.paths, tally.files)}; to keep them, use `artifacts` or --get"
+        f"{named_paths(tally.paths, tally.files)}",
+        "to keep them, use `artifacts` or --get",
     )
 
 
-def unreplaced_warning(paths: Sequence[str]) -> str:
-    """Return the warning about sent files that the job had written itself."""
-    return (
+def unreplaced_notice(paths: Sequence[str]) -> Notice:
+    """Return the notice about sent files that the job had written itself."""
+    return Notice(
+        "unreplaced_files",
         f"the resume kept the job's own {named_paths(paths)}, because sent files never replace "
-        "files that the job wrote"
+        "files that the job wrote",
     )
 
 
-def stranded_warning(job_id: str, n: int, paths: Sequence[str]) -> str:
-    """Return the warning about artifacts whose newest version is in an earlier attempt's folder."""
-    return (
+def stranded_notice(job_id: str, n: int, paths: Sequence[str]) -> Notice:
+    """Return the notice about artifacts whose newest version is in an earlier attempt's folder."""
+    return Notice(
+        "stranded_artifacts",
         f"the artifacts lack {named_paths(paths)} as written by attempt {n}, which didn't end "
-        f"cleanly; these files may be partial, and `jobctl job download {job_id} --folder "
-        f"--attempt {n}` gets them; with --resumable, all attempts share one folder"
+        "cleanly",
+        f"these files may be partial, and `jobctl job download {job_id} --folder --attempt {n}` "
+        "gets them; with --resumable, all attempts share one folder",
     )
 
 
@@ -106,7 +114,7 @@ def with_leftovers(view: View, spec: JobSpec, record: Job | Task, new: Leftovers
     """Add an attempt's leftovers to a record, if the cluster can store them."""
     earlier = record.left.files if record.left is not None else ()
     files = (*(each for each in earlier if not _is_in_job_folder(spec, each)), *new.files)
-    left = replace(new, files=files[-_ENTRIES:])
+    left = replace(new, files=files[-_ENTRIES:], warnings=storable(view, new.warnings))
     if level_of(view) < UNSAVED_SCHEMA:
         left = replace(left, unsaved=None)
     is_stored = left != Leftovers() and level_of(view) >= LEFTOVERS_SCHEMA

@@ -19,6 +19,7 @@ from actors.core.store.view import View
 from actors.errors import Busy, TooLarge
 from actors.model import keys
 from actors.model.job import IGNORED_JSON_SCHEMA, Job, Output
+from actors.model.notice import Notice
 
 
 def keep_output(view: View, key: str, data: bytes) -> content.Change:
@@ -39,17 +40,19 @@ def storable_output(view: View, output: Output | None) -> Output | None:
     return msgspec.structs.replace(output, ignores_json=False)
 
 
-def output_warning(view: View, job_id: str, job: Job) -> str:
-    """Return a warning if a job or one of its tasks wrote more JSON than its output has, or ""."""
+def output_notice(view: View, job_id: str, job: Job) -> Notice | None:
+    """Return a notice if a job or one of its tasks wrote more JSON than its output has."""
     for task in range(job.tasks):
         entry = view.get(keys.output(job_id, task))
         if entry is not None and entry.record.ignores_json:
             whose = f"in task {task}, " if job.tasks > 1 else ""
-            return (
+            return Notice(
+                "truncated_output",
                 f"{whose}the output is only the last line of $JOBD_OUTPUT, although earlier lines "
-                "are JSON too; to keep them all, write one list, for example with `jq -s`"
+                "are JSON too",
+                "to keep them all, write one list, for example with `jq -s`",
             )
-    return ""
+    return None
 
 
 def let_output_go(view: View, key: str, output: Output, going: Container[str]) -> content.Change:

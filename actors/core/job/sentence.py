@@ -16,6 +16,7 @@ from actors.core.job.moves import awaited_by
 from actors.core.job.permits import in_use
 from actors.core.job.poll import is_unmet_check
 from actors.core.store.view import View
+from actors.core.text.stored_notices import without_warnings
 from actors.model import keys
 from actors.model.end_cause import EndCause
 from actors.model.job import TERMINAL, Job
@@ -67,6 +68,8 @@ def handed_to(pool: str) -> str:
 
 def _finished(job: Job) -> str:
     why = job.detail
+    if why and job.state == "succeeded":
+        why = without_warnings(why)
     if job.state == "failed":
         why = failure_text(job) or job.reason.replace("_", " ")
     return f"{job.state}: {' '.join(why.split())}" if why and why != job.state else job.state

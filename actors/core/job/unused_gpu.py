@@ -15,6 +15,7 @@ from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import UNUSED_GPU_SCHEMA, Job, UnusedGpu
+from actors.model.notice import Notice
 
 
 def record_unused_gpu(view: View, attempt: str, idle_s: int, now_ms: int) -> Txn | None:
@@ -31,16 +32,18 @@ def record_unused_gpu(view: View, attempt: str, idle_s: int, now_ms: int) -> Txn
     return Txn(checks=checks, ops=(put(key, replace(entry.record, unused_gpu=new)),), now_ms=now_ms)
 
 
-def unused_gpu_warning(view: View, job_id: str, job: Job) -> str:
-    """Return the warning about an attempt that has ended or run for long without its GPU, or ""."""
+def unused_gpu_notice(view: View, job_id: str, job: Job) -> Notice | None:
+    """Return the notice about an attempt that has ended or run for long without its GPU."""
     if (unused := job.unused_gpu) is None:
-        return ""
+        return None
     is_running = view.get(keys.attempt(job_id, unused.task, unused.n)) is not None
     if is_running and not unused.is_long:
-        return ""
+        return None
     who = f"task {unused.task}" if job.tasks > 1 else "the job"
     what = "holds a GPU, but hasn't used it yet" if is_running else "held a GPU, but never used it"
-    return (
-        f"{who} {what}. Check that its packages are built for CUDA, and for a version that the "
-        "node's driver supports (`jobctl node doctor NODE`)"
+    return Notice(
+        "unused_gpu",
+        f"{who} {what}",
+        "Check that its packages are built for CUDA, and for a version that the node's driver "
+        "supports (`jobctl node doctor NODE`)",
     )

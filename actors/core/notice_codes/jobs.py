@@ -4,4 +4,71 @@ from __future__ import annotations
 
 from typing import Final
 
-CODES: Final[dict[str, str]] = {}
+CODES: Final[dict[str, str]] = {
+    "abandoned_children": (
+        "A durable function returned while some of its children were unfinished, so they were "
+        "cancelled."
+    ),
+    "discarded_files": (
+        "A quick job without `artifacts` wrote files beside the code that you sent, and they were "
+        "deleted with its folder."
+    ),
+    "empty_output": "A step or a pipeline's `outputs` use the output of a step that wrote none.",
+    "failed_download": "A job didn't succeed, and the files of `--get` couldn't be downloaded.",
+    "fresh_start": (
+        "An attempt started without the job's latest checkpoint, so it repeats some work."
+    ),
+    "left_usual_node": (
+        "Saved work that names its machine ran on another node than its [usual "
+        "node](usual-node.md)."
+    ),
+    "malformed_date": "An input isn't a date of the `format` that its schema names.",
+    "mismatched_types": (
+        "A step's `if` compared values of different types, which always gives the same result."
+    ),
+    "missed_event": (
+        "A step that waits for an event has passed events that it couldn't take or examine."
+    ),
+    "missing_value": "A template or a condition used a value that was missing or null.",
+    "mixed_datasets": (
+        "A dataset changed while a durable function ran, so its children got different contents."
+    ),
+    "moved_environment": (
+        "A resumed job's folder has a new path, and its virtual environment still names the "
+        "former path."
+    ),
+    "moved_tag": "The image's tag got another image between the job's submission and its start.",
+    "other": "A node of an older release reported a warning without a code.",
+    "outdated_image": (
+        "The job ran the node's copy of a `latest` image, although the registry has a newer image."
+    ),
+    "skipped_links": "Symbolic links among the artifacts were not uploaded to the bucket.",
+    "stranded_artifacts": (
+        "An attempt that failed or was lost wrote artifacts that the job's artifacts lack."
+    ),
+    "truncated_output": (
+        "The job wrote several lines of JSON to `$JOBD_OUTPUT`, and only the last line is its "
+        "output."
+    ),
+    "uncopied_checkpoint": (
+        "The job has `checkpoint.copy_every`, but its latest saves have no copy on another node."
+    ),
+    "unmatched_artifacts": (
+        "The job succeeded, but a path of `artifacts` or `--get` matched no file."
+    ),
+    "unmoved_checkpoint": (
+        "The job's checkpoint can't move to another node, so the job waits for the node that has "
+        "it."
+    ),
+    "unreplaced_files": (
+        "You sent files to a resumed job that had written the same paths, and the job's versions "
+        "stayed."
+    ),
+    "unsaved_interruptions": (
+        "The job keeps being interrupted before it saves, so it makes no progress."
+    ),
+    "unused_gpu": "The job held a GPU without using it, so it has probably run on the CPU.",
+    "unwritten_artifacts": (
+        "The job succeeded, but its artifacts contain only the files that you sent."
+    ),
+}

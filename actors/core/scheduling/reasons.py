@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from actors.core.job.checkpoint_wait import unsaved_warning
+from actors.core.job.checkpoint_wait import unsaved_notice
 from actors.core.job.display_name import named
 from actors.core.store.view import View
 from actors.model.job import Job, Task
@@ -20,8 +20,8 @@ def new_reason(code: str, message: str, **data: Any) -> dict[str, Any]:
 
 def unsaved_reasons(record: Job | Task) -> Iterable[dict[str, Any]]:
     """Yield the warning about work that was interrupted without a save, if there is one."""
-    if text := unsaved_warning(record):
-        yield new_reason("unsaved", text)
+    if notice := unsaved_notice(record):
+        yield new_reason("unsaved", notice.message)
 
 
 def removal_advice(node: str) -> str:

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-_WORDS: Final = "no artifact matches "
+UNMATCHED: Final = "no artifact matches "
 
 
 def unmatched_note(patterns: Sequence[str]) -> str:
     """Return the note about these patterns."""
-    return _WORDS + ", ".join(patterns)
+    return UNMATCHED + ", ".join(patterns)
 
 
 def unmatched_in(detail: str | None) -> list[str]:
     """Return the parts of a detail that are such notes."""
-    return [part for part in detail.split("; ") if _WORDS in part] if detail else []
+    return [part for part in detail.split("; ") if UNMATCHED in part] if detail else []

@@ -42,15 +42,15 @@ from actors.core.job.folder_fate import (
     with_recorded_times,
 )
 from actors.core.job.leftovers import (
-    UNWRITTEN_WARNING,
+    UNWRITTEN,
     Tally,
-    discarded_warning,
-    stranded_warning,
-    unreplaced_warning,
+    discarded_notice,
+    stranded_notice,
+    unreplaced_notice,
 )
 from actors.core.job.moves import awaited_by
 from actors.core.job.saves import unsaved_after
-from actors.core.job.work import brief, load
+from actors.core.job.work import load
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.level import level_of
 from actors.core.store.view import View
@@ -65,6 +65,7 @@ from actors.files.threads import FileThreads, Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys
 from actors.model.leftovers import LEFTOVERS_SCHEMA, LeftFiles, Leftovers, Place, Unsaved
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 from actors.runtime import Clock
 
@@ -88,7 +89,7 @@ class ContentStore(Protocol):
     def copy_written(self, selection: Selection, top: Path, check: Check) -> None:
         """Put the written artifacts of an attempt into a directory."""
 
-    def path_warnings(self, folder: str) -> tuple[str, ...]:
+    def path_warnings(self, folder: str) -> tuple[Notice, ...]:
         """Return warnings about the files in a job folder that need its former path."""
 
 
@@ -166,15 +167,15 @@ class AttemptFolders:
         may_roll_back = level_of(self._view) < LEFTOVERS_SCHEMA
         return str(await self._threads.run(self.store.checkpoint, folder, may_roll_back))
 
-    async def resume_warnings(self, attempt: str) -> tuple[str, ...]:
+    async def resume_warnings(self, attempt: str) -> tuple[Notice, ...]:
         """Return the warning about the files that a resume didn't replace, if there are any."""
         asked = self.job_folder_of(attempt), keys.attempt_parts(attempt)[0]
         with suppress(JobdError):
             if paths := await self._threads.run(self.store.unreplaced, *asked):
-                return (unreplaced_warning(paths),)
+                return (unreplaced_notice(paths),)
         return ()
 
-    async def path_warnings(self, attempt: str, spec: JobSpec) -> tuple[str, ...]:
+    async def path_warnings(self, attempt: str, spec: JobSpec) -> tuple[Notice, ...]:
         """Return the warnings of a job that sees its folder at this node's path for it."""
         if not (spec.is_resumable and works_in_node_folder(spec)) or spec.type == "container":
             return ()
@@ -210,12 +211,12 @@ class AttemptFolders:
             return False
         return True
 
-    async def _stranded(self, own: Selection) -> list[str]:
+    async def _stranded(self, own: Selection) -> list[Notice]:
         """Return warnings about the artifacts that only the folders of failed attempts have."""
         job_id, index, _ = keys.attempt_parts(own.attempt)
         failed = await self.kept.of_failures(lineage_of(self._view, job_id), index)
         carried = Selection(self.job_folder_of(own.attempt), own.patterns, is_artifacts=True)
-        warnings: list[str] = []
+        warnings: list[Notice] = []
 
         def compare(worker: Worker) -> None:
             times, seen = self._times(carried, worker.check), set(self._times(own, worker.check))
@@ -223,14 +224,15 @@ class AttemptFolders:
                 its = self._times(Selection(attempt, own.patterns, True), worker.check)
                 if paths := [path for path in its.keys() - seen if its[path] > times.get(path, -1)]:
                     its_job, _, n = keys.attempt_parts(attempt)
-                    warnings.append(stranded_warning(its_job, n, paths))
+                    warnings.append(stranded_notice(its_job, n, paths))
                     seen.update(paths)
 
         try:
             if failed:
                 await self._threads.run_long("disk", compare)
         except JobdError as error:
-            warnings.append(f"failed attempts may have written further artifacts: {error.message}")
+            text = f"failed attempts may have written further artifacts: {error.message}"
+            warnings.append(Notice("stranded_artifacts", text))
         return warnings[:_WARNINGS]
 
     # -- after the exit
@@ -245,7 +247,7 @@ class AttemptFolders:
         if may_return_its_input(spec, ending):
             left = left or Leftovers()  # which replaces the warning of an earlier attempt
             if not await self._has_written_artifacts(attempt, spec):
-                left = replace(left, warnings=(*left.warnings, UNWRITTEN_WARNING))
+                left = replace(left, warnings=(*left.warnings, UNWRITTEN))
         await self.old_paths.retire_after(attempt, spec)
         return left
 
@@ -277,7 +279,7 @@ class AttemptFolders:
             if spec.checkpoint is not None:
                 left = await self._leave_shared(attempt, spec, work_ms, ending, left)
             if exit_.warning:
-                left = replace(left, warnings=(*left.warnings, brief(exit_.warning)))
+                left = replace(left, warnings=(*left.warnings, exit_.warning))
         except JobdError as error:
             if work_ms and isinstance(error, ReadOnly):
                 raise
@@ -289,7 +291,7 @@ class AttemptFolders:
         """Name the written files in a folder that won't be kept."""
         await self.kept.take(attempt, exit_.left_in)
         tally = await self._tally(Selection(attempt, _VISIBLE), own_files(spec, is_saved=False))
-        return Leftovers(warnings=(discarded_warning(tally),)) if tally.files else None
+        return Leftovers(warnings=(discarded_notice(tally),)) if tally.files else None
 
     async def leave_without_slot(self, attempt: str, exit_: ExitRecord) -> None:
         """Keep the folder of an attempt that was given up while this node was stopped."""

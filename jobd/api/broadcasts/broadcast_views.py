@@ -11,6 +11,7 @@ from msgspec.structs import asdict
 
 from actors import limits
 from actors.core.broadcast import members
+from actors.core.broadcast.notices import broadcast_notices
 from actors.core.broadcast.strategies import BUILT_IN, Combined, combine
 from actors.core.records import content
 from actors.core.store.view import View
@@ -20,6 +21,7 @@ from actors.model.broadcast import BROADCAST_TERMINAL, Broadcast
 from jobd.api.base.stamp import stamp
 from jobd.api.view_builders.jobs import warning_of
 from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastView, NodeResult
+from jobd.api.views.notice_views import NoticeView
 
 
 def broadcast_view(view: View, group_id: str, record: Broadcast) -> BroadcastView:
@@ -59,6 +61,7 @@ def broadcast_detail(view: View, group_id: str, record: Broadcast) -> BroadcastD
         missing=nodes["missing"],
         pending=nodes["pending"],
         warnings=_warnings(view, record),
+        notices=list(map(NoticeView.of, broadcast_notices(view, record))),
     )
 
 

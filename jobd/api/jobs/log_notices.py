@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from actors.core.cluster.node_names import name_of
-from actors.core.job.unused_gpu import unused_gpu_warning
+from actors.core.job.unused_gpu import unused_gpu_notice
 from actors.core.job.work import load
 from actors.core.store.view import View
 from actors.model import keys
@@ -17,8 +17,11 @@ from jobd.api.view_builders.jobs import node_of_attempt
 def notices_during(view: View, job_id: str, task: int, attempt: int) -> Iterator[str]:
     """Yield the notices about a running attempt."""
     entry = view.get(keys.job(job_id))
-    if entry is not None and entry.record.unused_gpu == UnusedGpu(task, attempt, is_long=True):
-        yield f"warning: {unused_gpu_warning(view, job_id, entry.record)}"
+    if entry is None or entry.record.unused_gpu != UnusedGpu(task, attempt, is_long=True):
+        return
+    notice, spec = unused_gpu_notice(view, job_id, entry.record), view.get(keys.spec(job_id))
+    if notice and spec and notice.code not in spec.record.ignore:
+        yield f"warning: {notice.line}"
 
 
 def notices_after(view: View, job_id: str, task: int, attempt: int) -> Iterator[str]:

@@ -10,10 +10,8 @@ from typing import Final
 from actors import limits
 from actors.core.attention.item import Item
 from actors.core.consumer.consumer import consumers_of
-from actors.core.job.checkpoint_wait import checkpoint_warning
-from actors.core.job.copies import copy_warning
 from actors.core.job.display_name import display_name
-from actors.core.job.unused_gpu import unused_gpu_warning
+from actors.core.job.notices import job_notices
 from actors.core.job.work import is_queued
 from actors.core.python.map_progress import MAP, has_failed_items, map_of
 from actors.core.scheduling.stalls import BEHIND_WAITERS
@@ -130,14 +128,19 @@ async def _dead_letters(gateway: Gateway, source: StreamSource, letters: TopicVi
     return sum(lag.records for lag in lags if lag) if all(lags) else letters.records
 
 
+def _warnings(view: View, job_id: str, job: Job) -> str:
+    """Return a job's notices in one line. A move to another node has an item of its own."""
+    groups = job_notices(view, job_id, job, reads_tasks=False)
+    shown = (group.first for group in groups if not group.is_ignored)
+    return "; ".join(notice.line for notice in shown if notice.code != "left_usual_node")
+
+
 async def of_queue(gateway: Gateway, now_ms: int) -> AsyncIterator[Item]:
     """Yield the unfinished jobs with warnings, and the oldest of each name if it can't start."""
     oldest: dict[str, tuple[str, Job]] = {}
     for state in ("running", "waiting", "pending"):
         for key, job in await newest_jobs(gateway, JobList(state=[state]), now_ms):
-            of_job = gateway.view, keys.last(key), job
-            texts = unused_gpu_warning(*of_job), checkpoint_warning(*of_job), copy_warning(*of_job)
-            if detail := "; ".join(filter(None, texts)):
+            if detail := _warnings(gateway.view, keys.last(key), job):
                 yield Item(key, display_name(job), "has a warning", detail, level="warning")
             elif is_queued(job) or job.tasks > 1:  # a fan-out runs even if no task can start
                 oldest[job.name] = key, job

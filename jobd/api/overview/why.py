@@ -63,7 +63,8 @@ async def why_run(call: Call[ReadQuery, None]) -> Reply:
     """Return the chain of causes that led to a pipeline run, and the outcome of its steps."""
     run_id, gateway = call.path("id"), call.gateway
     run = await summary_of(gateway, run_id)
-    graph = run_detail(gateway.view, run, is_narrow=call.principal.is_narrow).graph
+    detail = run_detail(gateway.view, run, is_narrow=call.principal.is_narrow)
+    graph = detail.graph
     failed = [step.job for step in graph if step.state == "failed" and step.job][:SHOWN]
     lines = await asyncio.gather(*(_last_line_of_job(gateway, job_id) for job_id in failed))
     said: dict[str | None, _Line] = dict(zip(failed, lines, strict=True))
@@ -74,6 +75,7 @@ async def why_run(call: Call[ReadQuery, None]) -> Reply:
             StepOutcome(**msgspec.structs.asdict(step), **said.get(step.job, _NOTHING)._asdict())
             for step in graph
         ],
+        notices=detail.notices,
     )
     return Reply(story)
 

@@ -15,19 +15,17 @@ from actors.core.files.references import holders_of
 from actors.core.history.past_job import PastJob
 from actors.core.job import whole
 from actors.core.job.checkpoint import resumed_by, saved
-from actors.core.job.checkpoint_wait import checkpoint_warning
-from actors.core.job.copies import copies_of, copy_every_ms, copy_warning
+from actors.core.job.copies import copies_of, copy_every_ms
 from actors.core.job.display_name import display_name
 from actors.core.job.finish import adoption_note
 from actors.core.job.leftovers import left_files
 from actors.core.job.moves import keeps_copies, where_earlier
-from actors.core.job.output import output_warning
+from actors.core.job.notices import job_notices, record_notices
 from actors.core.job.run_changes import changed_files
 from actors.core.job.run_date import date_of, has_own_date
 from actors.core.job.saves import has_saved
 from actors.core.job.sentence import sentence_of
 from actors.core.job.starter import starter_of
-from actors.core.job.unused_gpu import unused_gpu_warning
 from actors.core.job.work import Work, load, load_job
 from actors.core.python.unset_fields import without_marks
 from actors.core.spec.job_types import JOB_TYPES
@@ -35,6 +33,7 @@ from actors.core.spec.job_types.job_type import SUMMARY_CHARS
 from actors.core.spec.quantity import duration_text
 from actors.core.store.view import Entry, View
 from actors.core.supervisor.published_port import addresses_of
+from actors.core.text.stored_notices import message_of
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.cause import Cause
@@ -63,6 +62,7 @@ from jobd.api.views.job_views import (
     LeftFilesView,
     OriginView,
 )
+from jobd.api.views.notice_views import NoticeView
 
 _TASKS_WITH_FILES: Final = 10
 
@@ -207,7 +207,8 @@ def _left_view(work: Work, left: LeftFiles, until_ms: int | None) -> LeftFilesVi
 
 def _file_warnings(work: Work) -> list[str]:
     whose = f"in task {work.task_index}, " if work.spec.fanned_out else ""
-    return [whose + text for text in work.record.left.warnings] if work.record.left else []
+    stored = work.record.left.warnings if work.record.left else ()
+    return [whose + message_of(warning) for warning in stored]
 
 
 def _shown_spec(spec: JobSpec) -> dict[str, Any]:
@@ -322,6 +323,7 @@ def _progresses(view: View, job_id: str, job: Job, after: int) -> Iterator[tuple
 
 def _fields(view: View, job_id: str, entry: Entry[Job], *, reads_tasks: bool) -> dict[str, Any]:
     job = entry.record
+    notices = job_notices(view, job_id, job, reads_tasks=reads_tasks)
     fields: dict[str, Any] = {
         "id": job_id,
         "name": job.name,
@@ -346,7 +348,8 @@ def _fields(view: View, job_id: str, entry: Entry[Job], *, reads_tasks: bool) ->
         "cancel_requested": job.cancel_ms > 0,
         "held": job.is_held,
         "timeout": duration_text(job.timeout_ms) if job.timeout_ms else None,
-        "warning": warning_of(view, job_id, job, reads_tasks=reads_tasks),
+        "notices": list(map(NoticeView.of, notices)),
+        "warning": warning_of(view, job_id, job, reads_tasks=reads_tasks) if notices else None,
         "metrics": metric_views(job.metrics),
         "archived": isinstance(view, PastJob),
         "retry_of": job.retry_of,
@@ -376,18 +379,9 @@ def _fields(view: View, job_id: str, entry: Entry[Job], *, reads_tasks: bool) ->
 
 
 def warning_of(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> str | None:
-    """Return all of a job's warnings in one line."""
-    reads_outputs = job.state in TERMINAL and (reads_tasks or job.tasks == 1)
-    image = job.last[-1].image if job.last else None
-    warnings = (
-        output_warning(view, job_id, job) if reads_outputs else "",
-        unused_gpu_warning(view, job_id, job),
-        job.move_warning,
-        checkpoint_warning(view, job_id, job),
-        copy_warning(view, job_id, job),
-        image.warning if image else "",
-    )
-    return "; ".join(filter(None, warnings)) or None
+    """Return the released field `warning`."""
+    notices = record_notices(view, job_id, job, reads_tasks=reads_tasks)
+    return "; ".join(notice.message for notice in notices) or None
 
 
 def origin_view(origin: Origin | None) -> OriginView | None:

@@ -9,6 +9,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core import dag
+from actors.core.dag.notices import run_notices
 from actors.core.dag.rerun import is_outdated
 from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.dag.wait import awaited
@@ -17,6 +18,7 @@ from actors.core.job.work import load_job
 from actors.core.pipeline_spec import written_form
 from actors.core.records.names import unknown
 from actors.core.store.view import Entry, View
+from actors.core.text.stored_notices import message_of
 from actors.core.trigger.step_webhooks import receives
 from actors.errors import NotFound
 from actors.model import keys
@@ -26,6 +28,7 @@ from actors.model.run import RUN_TERMINAL, STEP_TERMINAL, Run, RunSummary, Step,
 from actors.model.target import Target
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.view_builders.health import health_view
+from jobd.api.views.notice_views import NoticeView
 from jobd.api.views.run_views import (
     PipelineDetail,
     PipelineView,
@@ -111,6 +114,7 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
         _with_texts(view, run, _with_wait(view, run, told, is_narrow=is_narrow))
         for told in summary.steps
     ]
+    steps = {told.name: told.step for told in summary.steps if told.step}
     has_failures = run.state in RUN_TERMINAL and run.state != "succeeded"
     return RunDetail(
         **_run(view, summary.id, run, summary.revision, _count(graph)),
@@ -123,7 +127,8 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
         commits=run.commits,
         checkpoints=steps_with_checkpoints(view, summary.id) if has_failures else [],
         outdated=is_outdated(view, run),
-        warnings=list(run.warnings),
+        warnings=list(map(message_of, run.warnings)),
+        notices=list(map(NoticeView.of, run_notices(view, summary.id, run, steps))),
     )
 
 
@@ -266,5 +271,5 @@ def _step(run: Run, told: StepSummary) -> StepView:
         continued=ended and bad and told.may_fail,
         reused=step.reused or None,
         answered_by=step.by or None,
-        warnings=list(step.warnings),
+        warnings=list(map(message_of, step.warnings)),
     )

@@ -8,6 +8,7 @@ import msgspec
 
 from actors.model.broadcast import BroadcastState, MemberState, NodeCounts, Strategy
 from jobd.api.base.stamp import Stamp
+from jobd.api.views.notice_views import NoticeView
 from jobd.api.views.page import Page
 
 
@@ -53,7 +54,7 @@ class BroadcastProgress(BroadcastView, frozen=True):
 class BroadcastDetail(BroadcastProgress, frozen=True):
     """A broadcast and its nodes. `conflicts` lists the paths where `merge` found differences.
 
-    `warnings` are those of its jobs, each with the nodes that had it.
+    `notices` are the warnings of its jobs. The older field `warnings` has only some of them.
     """
 
     result: Any
@@ -64,6 +65,7 @@ class BroadcastDetail(BroadcastProgress, frozen=True):
     missing: list[NodeResult]
     pending: list[NodeResult]
     warnings: list[str] = []
+    notices: list[NoticeView] = []
 
 
 class BroadcastPage(Page[BroadcastView], frozen=True):

@@ -15,6 +15,7 @@ from jobd.api.base.stamp import Stamp
 from jobd.api.views.fire_views import CronPreview
 from jobd.api.views.gpu_views import GpuUse
 from jobd.api.views.metric_views import JobProgress, MetricView
+from jobd.api.views.notice_views import NoticeView
 from jobd.api.views.page import Page
 
 Until = Literal["running", "terminal"]
@@ -63,8 +64,8 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     A job is `running` once it has been handed over to its `pool`. Until the pool has started it,
     `pool_wait` says what it is waiting for there. An `archived` job is only in the history, and
     can't be retried. A `held` job doesn't start until it is released. If you have changed a job's
-    timeout, `timeout` has the new value. `warning` says if interruptions have discarded its work,
-    if it doesn't use its GPU, or if it ran an unexpected image.
+    timeout, `timeout` has the new value. `notices` are all of its warnings, but a list leaves out
+    those of a fan-out's tasks. The older field `warning` has only some of them.
     `metrics` and, while the job runs, `progress` come from its log. A fan-out has no `metrics`,
     and its `progress` counts the finished tasks, once there are any.
 
@@ -110,6 +111,7 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     display_name: str = ""
     sentence: str = ""
     origin: OriginView | None = None
+    notices: list[NoticeView] = []
 
 
 class QueuedJob(JobView, frozen=True, kw_only=True):

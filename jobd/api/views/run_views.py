@@ -11,6 +11,7 @@ from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.fire_views import CronPreview
 from jobd.api.views.health_views import WorkHealth
+from jobd.api.views.notice_views import NoticeView
 from jobd.api.views.page import Page
 
 ShownState = Literal[
@@ -129,7 +130,8 @@ class RunDetail(RunView, frozen=True, kw_only=True):
 
     `checkpoints` lists the steps of a finished run that a rerun can resume. `outdated` is true if
     the pipeline has a newer definition than the run. `commits` has the commit of each Git URL#REF.
-    `warnings` are about its inputs and outputs, and each step has its own.
+    `notices` are the warnings of the run, of its steps, and of their jobs and sub-runs. The older
+    field `warnings` has only those about its inputs and outputs.
     """
 
     inputs: dict[str, Any]
@@ -141,6 +143,7 @@ class RunDetail(RunView, frozen=True, kw_only=True):
     outdated: bool = False
     commits: dict[str, str] = {}
     warnings: list[str] = []
+    notices: list[NoticeView] = []
 
 
 class PipelinePut(msgspec.Struct, frozen=True, kw_only=True):

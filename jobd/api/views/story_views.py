@@ -8,6 +8,7 @@ import msgspec
 
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.job_views import AttemptView
+from jobd.api.views.notice_views import NoticeView
 from jobd.api.views.run_views import StepView
 
 LinkKind = Literal[
@@ -86,3 +87,4 @@ class RunStory(msgspec.Struct, frozen=True, kw_only=True):
     trace_id: str
     chain: list[CauseLink]
     steps: list[StepOutcome]
+    notices: list[NoticeView] = []

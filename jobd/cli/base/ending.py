@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from actors.model.notice import Notice
 from jobd.cli.base.drawing.words import joined, mark, short
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import is_watched
@@ -32,7 +33,7 @@ class Ending(NamedTuple):
     log_line: str  # for a file or a pipe, where it is empty after a plain success
     facts: Sequence[str] = ()
     step: Advice | None = None
-    warnings: Sequence[str] = ()
+    warnings: Sequence[Notice] = ()
     excerpt: Sequence[str] = ()  # lines from a log that the reader hasn't seen
 
 

@@ -14,18 +14,18 @@ from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager
 from typing import Any, BinaryIO, Final
 
-from actors.core.text.unmatched import unmatched_in
 from actors.errors import JobdError
 from actors.limits import LOG_TAIL_LINES
 from jobd.cli.base import failure
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.output import note, warn
 from jobd.cli.base.progress import telling_why
 from jobd.cli.base.stdio import output_is_lost
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 from jobd.client.retry import outlasting
+from jobd.client.work_notices import shown_notices
 
 PAGE_LINES: Final = 500  # the most that a node gives at once
 WAIT_S: Final = 30  # of one long poll; the node's limit is above
@@ -123,10 +123,10 @@ def has_expired(client: Client, job_id: str, task: int, attempt: int | None) -> 
     return bool(page.get("expired"))
 
 
-def note_unmatched(ended: dict[str, Any]) -> None:
-    """Warn about the artifacts that a job didn't leave."""
-    for each in unmatched_in(ended.get("detail")):
-        note(f"jobctl: warning: {each}")
+def warn_about_job(job: dict[str, Any]) -> None:
+    """Print a job's notices."""
+    for notice in shown_notices(job):
+        warn(notice)
 
 
 def note_expired() -> None:

@@ -28,7 +28,7 @@ from jobd.cli.base.progress import why_lines
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch
-from jobd.cli.jobs.follow import ENDED, wait_for
+from jobd.cli.jobs.follow import ENDED, wait_for, warn_about_job
 from jobd.cli.jobs.job_batch import batch
 from jobd.cli.jobs.job_compare import compare
 from jobd.cli.jobs.job_create import create
@@ -52,6 +52,7 @@ from jobd.cli.jobs.left_files import note_left_files
 from jobd.cli.jobs.queue import hold, next_, release, update
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
+from jobd.client.work_notices import shown_notices
 
 
 def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
@@ -80,7 +81,9 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
         uses = session.client.call(Ops.get_usage(job["id"])).get("gpus", ())
         names["gpu"] = "; ".join(map(use_text, uses))
     names |= _image_rows(session, job)
-    apart = ("left_files", "file_warnings", "kept", "deleted")
+    if not shown_notices(job) and job.get("notices"):  # all of them are ignored
+        names["warning"] = ""
+    apart = ("notices", "left_files", "file_warnings", "kept", "deleted")
     shown = {key: each for key, each in job.items() if key not in apart}
     return shown | names | kept_rows(session, job) | {"output": shown_output(session.client, job)}
 
@@ -159,6 +162,8 @@ def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:
         body["home"] = session.client.call(Ops.explain_job(job_id))["home"]
     if form in ("table", "wide"):
         print_lines(lines(body))
+        if not is_screen(form):
+            warn_about_job(body)
         note_left_files(session.client, body)
     else:
         print_one(form, body, name=f"job/{job_id}")

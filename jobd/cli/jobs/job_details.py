@@ -25,8 +25,8 @@ from jobd.cli.jobs.follow import (
     follow_log,
     has_expired,
     note_expired,
-    note_unmatched,
     print_log,
+    warn_about_job,
     whole_lines,
 )
 from jobd.cli.jobs.job_ending import Stay, end_job
@@ -94,7 +94,7 @@ def logs(
         ]
         if any(expired):
             note_expired()
-        note_unmatched(job)
+        warn_about_job(job)
         return
     if tail and task is None and job["tasks"] > 1:
         raise Failure(
@@ -109,7 +109,7 @@ def logs(
     if is_watched():
         end_job(session.client, ended, Stay(has_shown_log=True))
     else:
-        note_unmatched(ended)
+        warn_about_job(ended)
 
 
 def logs_among(

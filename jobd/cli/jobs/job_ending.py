@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from actors.core.text.unmatched import unmatched_in
 from actors.errors import JobdError
+from actors.model.notice import Notice
 from jobd.cli.base import failure
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import joined, took
@@ -21,6 +21,7 @@ from jobd.cli.jobs.narrator import place_of, title_of
 from jobd.cli.jobs.typed_line import TypedLine
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
+from jobd.client.work_notices import shown_notices
 
 # With these reasons, the job's program never ran, so it is no news that it wrote nothing.
 _UNSTARTED: Final = ("image", "install", "login", "registry", "spawn")
@@ -111,17 +112,16 @@ def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice 
     yield arrival.step
 
 
-def _warnings(job: dict[str, Any], arrival: Arrival | None) -> list[str]:
-    warnings = [job["warning"]] if job.get("warning") else []
-    if job["reason"] in _UNSTARTED:
-        return warnings
-    warnings += job.get("file_warnings", ())
-    if arrival is None:
-        return warnings + unmatched_in(job["detail"])
-    if job["state"] == "succeeded" or arrival.fact:  # a failure explains that nothing arrived
-        warnings += [f"the job left no file that matches {path!r}" for path in arrival.unmatched]
-    elif arrival.error:
-        warnings.append(joined(arrival.error.message, arrival.error.remedy, by=". "))
+def _warnings(job: dict[str, Any], arrival: Arrival | None) -> list[Notice]:
+    warnings = shown_notices(job)
+    # After a success, the download's error ends the command.
+    if (
+        arrival
+        and arrival.error
+        and job["state"] != "succeeded"
+        and job["reason"] not in _UNSTARTED
+    ):
+        warnings.append(Notice("failed_download", arrival.error.message, arrival.error.remedy))
     return warnings
 
 

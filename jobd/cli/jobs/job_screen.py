@@ -38,6 +38,7 @@ from jobd.cli.base.screen_reads import if_available, last_lines, usable_id, usua
 from jobd.cli.base.session import Session
 from jobd.cli.jobs.job_keep import kept_facts
 from jobd.client.endpoints import Ops
+from jobd.client.work_notices import shown_notices
 
 _SHORT_CAUSE_CHARS: Final = 20  # such as an exit code, which joins the first line
 _SCRIPT_LINES: Final = 8
@@ -53,7 +54,7 @@ def job_screen(session: Session, job: _Job, texts: dict[str, Any]) -> list[str]:
     return sections(
         _heading(session, job, run, why),
         excerpt(last_lines(session.client, job) if shows_log else ()),
-        warnings([texts.get("warning"), job.get("copy_problem")]),
+        warnings(notice.line for notice in shown_notices(job)),
         facts(
             {
                 **_results(job, texts),
@@ -61,13 +62,18 @@ def job_screen(session: Session, job: _Job, texts: dict[str, Any]) -> list[str]:
                 **_history(job, run),
                 "Usual node": usual_node_of(session.client, job.get("definition")),
                 "Checkpoint": texts["checkpoints"],
-                "Copies": texts["copies"],
+                "Copies": texts["copies"] or _why_no_copy(job),
                 **kept_facts(session, job),
                 "Id": job["id"],
             }
         ),
         _next_step(session, job, run),
     )
+
+
+def _why_no_copy(job: _Job) -> str | None:
+    has_notice = any(notice["code"] == "uncopied_checkpoint" for notice in job.get("notices", ()))
+    return None if has_notice else job.get("copy_problem")
 
 
 def why_screen(session: Session, why: dict[str, Any]) -> list[str]:

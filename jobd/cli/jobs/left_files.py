@@ -70,9 +70,7 @@ def _time(stamp: str) -> str:
 
 
 def note_left_files(client: Client, job: dict[str, Any]) -> None:
-    """Print a job's warnings about files, and name the files that only its nodes have."""
-    for warning in job.get("file_warnings", ()):
-        warn(warning)
+    """Name the files that only a job's nodes have."""
     for left in job.get("left_files", ()):
         flags = _flags(job, left)
         note(

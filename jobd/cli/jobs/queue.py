@@ -19,6 +19,7 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.list_screen import queue_layout
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
+from jobd.client.work_notices import shown_notices
 
 _LOOK_S: Final = 0.5
 
@@ -61,8 +62,8 @@ def queue(session: Session, limit: int, form: str) -> None:
         layout=queue_layout(session),
     )
     for job in body["items"]:
-        if job["warning"]:
-            warn(f"job/{shown_id(job['id'])}: {job['warning']}")
+        for notice in shown_notices(job):
+            warn(notice._replace(text=f"job/{shown_id(job['id'])}: {notice.text}"))
     if body["total"] > len(body["items"]) and form in ("table", "wide"):
         note(f"jobctl: showing the first {len(body['items'])} of {body['total']} jobs")
 

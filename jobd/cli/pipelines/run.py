@@ -120,6 +120,7 @@ def show(session: Session, run_id: str, *, watching: bool, form: str) -> None:
         fields = {key: value for key, value in body.items() if key not in ("graph", "steps")}
         if form != "wide":  # they follow the steps
             fields.pop("warnings", None)
+            fields.pop("notices", None)
         if rerun := latest_rerun(session.client, body):
             fields["latest_rerun"] = f"{rerun['id']} ({rerun['state']})"
         steps = [*table_lines(_OF_STEPS, body["graph"]), *warning_lines(body)]

@@ -5,16 +5,15 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
-from actors.core.text.unmatched import unmatched_in
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import dim, joined, short, words
 from jobd.cli.base.ending import Advice, Ending, shown_id, write_ending
 from jobd.cli.base.failure import CANCELLED, FAILED, OUT_OF_TIME
 from jobd.cli.jobs.job_ending import duration_words, line_for, log_excerpt
-from jobd.cli.pipelines.run_graph import warnings_of
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
+from jobd.client.work_notices import shown_notices
 
 
 def end_run(client: Client, ended: dict[str, Any], noun: str = "run") -> int:
@@ -22,9 +21,9 @@ def end_run(client: Client, ended: dict[str, Any], noun: str = "run") -> int:
     state, id_ = ended["state"], ended["id"]
     title = f"{ended.get('pipeline') or ended['name']} ({short(id_)})"
     headline = joined(title, words(state), duration_words(ended), by=" ")
-    warnings = warnings_of(ended)
+    warnings = shown_notices(ended)
     if state in ("succeeded", "succeeded_with_warnings"):
-        write_ending(Ending(state, headline, "", warnings=warnings + unmatched_in(ended["detail"])))
+        write_ending(Ending(state, headline, "", warnings=warnings))
         return 0
     cause = ended["detail"] or ended["reason"]
     ending = Ending(

@@ -14,10 +14,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from actors.core.text.unmatched import unmatched_in
 from jobd.cli.base.drawing.display import coloured
 from jobd.cli.base.drawing.layout import Cell
 from jobd.cli.base.shown import one_line
+from jobd.client.work_notices import shown_notices
 
 _SIGNS: Final = {
     "succeeded": "✔",
@@ -133,24 +133,14 @@ def _label(step: dict[str, Any]) -> str:
         words.append(f"— {one_line(note)}")
     elif step["state"] in _EXPLAINED and (why := step["detail"] or step["reason"]):
         words.append(f"— {why}")
-    elif unmatched := unmatched_in(step["detail"]):
-        words.append(f"— {one_line('; '.join(unmatched))}")
     elif description := " ".join(step.get("description", "").split()):
         words.append(f"— {one_line(description)}")
     return " ".join(words)
 
 
-def warnings_of(run: dict[str, Any]) -> list[str]:
-    """Return the warnings of a run and of its steps. Older nodes send none."""
-    warnings = list(run.get("warnings", ()))
-    for step in run.get("graph", ()):
-        warnings += [f"step {step['name']}: {text}" for text in step.get("warnings", ())]
-    return warnings
-
-
 def warning_lines(run: dict[str, Any]) -> list[str]:
-    """Return a line for each warning of a run and of its steps."""
-    return [f"warning: {one_line(warning)}" for warning in warnings_of(run)]
+    """Return a line for each notice of a run, for a pipe."""
+    return [f"warning: {one_line(notice.line)}" for notice in shown_notices(run)]
 
 
 def gate_note(step: dict[str, Any]) -> str:

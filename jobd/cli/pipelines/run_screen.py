@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from actors.core.text.stored_notices import without_warnings
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import (
@@ -13,6 +14,7 @@ from jobd.cli.base.drawing.details import (
     prose,
     sections,
     summary,
+    warnings,
 )
 from jobd.cli.base.drawing.display import screen_width
 from jobd.cli.base.drawing.fitting import shortened
@@ -32,8 +34,9 @@ from jobd.cli.base.drawing.words import (
 from jobd.cli.base.job_text import other_date, starter_text
 from jobd.cli.base.output import age
 from jobd.cli.base.screen_reads import if_available, last_lines, usable_id, usual_node_of
-from jobd.cli.pipelines.run_graph import gate_note, graph_lines, warning_lines
+from jobd.cli.pipelines.run_graph import gate_note, graph_lines
 from jobd.client.endpoints import Ops
+from jobd.client.work_notices import shown_notices
 
 _Item = dict[str, Any]
 
@@ -52,8 +55,14 @@ def _step_state(step: _Item) -> str:
     return "needs_approval" if is_asking else step["state"]
 
 
+def _detail(work: _Item) -> str:
+    """Return the detail of a step or a run. The screen lists their notices by themselves."""
+    detail: str = work["detail"]
+    return without_warnings(detail) if work["state"].startswith("succeeded") else detail
+
+
 def _step_detail(step: _Item) -> str:
-    notes = [gate_note(step) or step["detail"] or step.get("waits_for")]
+    notes = [gate_note(step) or _detail(step) or step.get("waits_for")]
     items = step["items"]
     has_own_count = step["detail"] and step["state"] in ("succeeded", "failed")
     if items and not has_own_count:
@@ -115,7 +124,7 @@ def run_screen(client: Client, run: _Item) -> list[str]:
         _heading(run),
         _failed_log(client, run),
         list_lines(_STEPS, run["graph"]),
-        prose(warning_lines(run)),
+        warnings(notice.line for notice in shown_notices(run)),
         facts(
             {
                 "Date": other_date(run.get("date"), run["created_at"]),
@@ -142,12 +151,12 @@ def graph_screen(run: _Item) -> list[str]:
     """Return a run's summary and its graph."""
     rows = graph_lines(run["graph"], lambda step: mark(_step_state(step)))
     graph = [shortened(row, screen_width()) for row in rows]
-    return sections(_heading(run), graph, prose(warning_lines(run)))
+    return sections(_heading(run), graph, warnings(notice.line for notice in shown_notices(run)))
 
 
 def _heading(run: _Item) -> list[str]:
     gates = [joined(gate["step"], gate["description"], by=": ") for gate in run.get("gates", ())]
-    causes = [cause for cause in (run["detail"], *gates) if cause]
+    causes = [cause for cause in (_detail(run), *gates) if cause]
     first = summary(_run_state(run), run["pipeline"], f"({short(run['id'])}) {_standing(run)}")
     return [*first, *prose(f"  {cause}" for cause in causes)]
 

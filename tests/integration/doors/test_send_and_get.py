@@ -48,7 +48,7 @@ def test_results_of_a_failed_job_come_back_with_its_exit_code(laptop, tmp_path):
     assert (tmp_path / "seen.txt").read_text().split() == ["in.txt", "seen.txt"]
     assert (tmp_path / "in.txt").read_text() == "data"
     assert "left out (may contain credentials): .env" in ran.err
-    assert "the job left no file that matches '*.png'" in ran.err
+    assert "no artifact matches *.png" in ran.err
 
 
 def test_get_keeps_an_edit_that_was_made_while_the_job_ran(laptop, tmp_path):

@@ -21,7 +21,7 @@ from actors.core.cluster import node_state, session
 from actors.core.cluster.absence import is_waited_for
 from actors.core.files.kept import KeptFolder, job_folder
 from actors.core.job import folder_dates
-from actors.core.job.checkpoint_wait import checkpoint_warning
+from actors.core.job.checkpoint_wait import checkpoint_notices
 from actors.core.job.moves import arrive, awaited_by
 from actors.core.job.work import put
 from actors.core.retention.folder_limits import FolderAge, groups_of, surplus
@@ -149,7 +149,8 @@ class Training(Given):
         self.disks.add(node)
 
     def _check(self) -> None:
-        warning = checkpoint_warning(self.state, self.id, self.job(self.id))
+        notices = checkpoint_notices(self.state, self.id, self.job(self.id))
+        warning = "; ".join(notice.message for notice in notices)
         told = warning.partition(" started from ")[0]
         need(told == (f"attempt {self.fresh_n}" if self.fresh_n else ""), "warns", told)
         folder = KeptFolder(

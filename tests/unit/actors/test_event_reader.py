@@ -352,4 +352,4 @@ def test_a_step_says_that_its_event_may_be_gone(world: World, comes_again: bool)
     world.start()
     run.go_on()
     assert run.step("b").state == ("succeeded" if comes_again else "waiting")
-    assert "no longer kept" in run.step("b").warnings[0]
+    assert "no longer kept" in run.step("b").warnings[0].text

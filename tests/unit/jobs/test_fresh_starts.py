@@ -8,7 +8,7 @@ from actors.core.cluster import session
 from actors.core.files.holders import hold
 from actors.core.files.listing import Summary
 from actors.core.job import task_set
-from actors.core.job.checkpoint_wait import bound_to, checkpoint_warning
+from actors.core.job.checkpoint_wait import bound_to, checkpoint_notices
 from actors.core.job.copies import record_copy
 from actors.core.job.work import put
 from actors.core.scheduling.explain import explain
@@ -109,7 +109,8 @@ def moved(level, tasks):
 
 
 def warning_of(given, job_id):
-    return checkpoint_warning(given.state, job_id, given.job(job_id))
+    notices = checkpoint_notices(given.state, job_id, given.job(job_id))
+    return "; ".join(notice.message for notice in notices)
 
 
 @pytest.mark.parametrize(("tasks", "attempt"), [(1, "attempt 2"), (2, "attempt 2 of task 0")])

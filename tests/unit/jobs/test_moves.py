@@ -10,7 +10,7 @@ from actors.core.files.listing import Summary
 from actors.core.job import copies, moves
 from actors.core.job.artifact_records import delete_artifacts
 from actors.core.job.checkpoint import saved
-from actors.core.job.checkpoint_wait import checkpoint_warning
+from actors.core.job.checkpoint_wait import checkpoint_notices
 from actors.core.job.work import load
 from actors.core.retention.sole_copies import of_task
 from actors.core.scheduling.waiting import as_placed
@@ -88,7 +88,7 @@ def test_the_last_quiet_copy_stays_beside_a_partial_copy(level, kept):
         given.commit(copies.record_copy(given.state, attempt, copy, given.now))
     of_job = given.state, job_id, given.job(job_id)
     assert [(each.taken_ms, each.busy) for each in copies.copies_of(*of_job).kept] == kept
-    assert ("too old" in copies.copy_warning(*of_job)) == (level == 8)
+    assert ("too old" in str(copies.copy_notice(*of_job))) == (level == 8)
 
 
 def test_a_job_is_warned_while_its_copies_gain_nothing_because_of_a_busy_file():
@@ -101,7 +101,8 @@ def test_a_job_is_warned_while_its_copies_gain_nothing_because_of_a_busy_file():
         copy = copies.copy_of(f"{minute:064x}", minute * 60_000, stamps, busy)
         given.commit(hold(given.state, Summary(copy.set, 1, 1), NODE, given.now))
         given.commit(copies.record_copy(given.state, attempt, copy, given.now))
-        return copies.copy_warning(given.state, job_id, given.job(job_id))
+        notice = copies.copy_notice(given.state, job_id, given.job(job_id))
+        return notice.text if notice else ""
 
     assert not any(
         warning_after(minute, "" if minute < 9 else "big.bin") for minute in range(1, 14)
@@ -142,7 +143,8 @@ def test_a_failed_move_leaves_the_job_with_its_state_for_a_while():
     given = Drained()
     given.finish(given.claim_on("n1"), "preempted", "interrupted", cause="unmoved", detail="full")
     assert given.place() == NODE
-    assert checkpoint_warning(given.state, given.id, given.job(given.id)) == "full"
+    (notice,) = checkpoint_notices(given.state, given.id, given.job(given.id))
+    assert notice.text == "full"
     assert saved(given.state, given.id) == {NODE: (0,)}
     given.now += 300_000
     assert given.place() is None

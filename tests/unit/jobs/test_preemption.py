@@ -5,7 +5,7 @@ import pytest
 from actors.core import job
 from actors.core.cluster import session
 from actors.core.job import steering
-from actors.core.job.checkpoint_wait import unsaved_warning
+from actors.core.job.checkpoint_wait import unsaved_notice
 from actors.core.job.work import load_job
 from actors.core.scheduling.explain import explain
 from actors.core.scheduling.plan_inputs import askers_on, tenancy_of
@@ -214,7 +214,7 @@ def test_a_released_job_waits_for_its_busy_node_without_a_limit(node, was_away):
 def test_a_job_that_never_saves_says_so(node):
     job_id = node.submit(**SAVES)
     for has_saved in (False, False, True, False, None, False, False):
-        assert not unsaved_warning(node.given.job(job_id))
+        assert not unsaved_notice(node.given.job(job_id))
         node.end(job_id, "preempted", has_saved=has_saved)
     assert _why(node, job_id) == ["unsaved"]
 
@@ -225,7 +225,7 @@ def test_the_remedy_depends_on_whether_the_job_had_time_to_start(node, ran_ms, i
     for _ in range(3):
         node.given.now += ran_ms
         node.end(job_id, "preempted", has_saved=False)
-    assert ("polls a server" in unsaved_warning(node.given.job(job_id))) == is_brief
+    assert ("polls a server" in unsaved_notice(node.given.job(job_id)).remedy) == is_brief
 
 
 def test_a_wait_for_the_checkpoint_is_told_only_if_another_node_could_run_the_job(node):

@@ -86,7 +86,7 @@ def test_a_running_job_has_the_warning_until_it_uses_its_gpu():
     pc = Pc()
     pc.measure(LONG)
     assert "hasn't used it yet" in pc.warning()
-    assert list(notices_during(pc.state, pc.job, 0, 1)) == [f"warning: {pc.warning()}"]
+    assert list(notices_during(pc.state, pc.job, 0, 1)) == [f"warning: {pc.warning()} [unused_gpu]"]
     pc.restart()
     pc.measure(1, pc.own)
     pc.measure(LONG)

@@ -9,7 +9,7 @@ import pytest
 from actors.core.spec.job import job_warnings
 from actors.model import keys
 from actors.model.job import Output
-from tests.unit.pipelines.world import JOB, World, after
+from tests.unit.pipelines.world import JOB, World, after, messages
 
 SKIPPED = JOB | {"if": "false"}
 PATH = "/data/${steps.a.output.dir}"
@@ -50,19 +50,19 @@ def test_conditions(output: str, condition: str, state: str, expected: str) -> N
     step = after(output, **{"if": condition.replace("X", "steps.a.output")}).step("b")
     assert step.state == state
     assert len(step.warnings) == (1 if expected else 0)
-    assert expected.replace("X", "steps.a.output") in "".join(step.warnings)
+    assert expected.replace("X", "steps.a.output") in "".join(messages(step))
 
 
 def test_a_comparison_with_the_output_of_a_skipped_step() -> None:
     world = started({"a": SKIPPED, "b": JOB | {"if": "steps.a.output.ok == true"}})
-    assert "is missing, because a was skipped" in world.step("b").warnings[0]
+    assert "is missing, because a was skipped" in messages(world.step("b"))[0]
 
 
 def test_an_optional_input_may_be_a_flag_but_no_operand() -> None:
     jobs = {"a": JOB | {"if": "inputs.env"}, "b": JOB | {"if": "inputs.env == 'prod'"}}
     world = started(jobs, inputs={"type": "object", "properties": {"env": {"type": "string"}}})
     assert not world.step("a").warnings
-    assert "inputs.env is missing" in world.step("b").warnings[0]
+    assert "inputs.env is missing" in messages(world.step("b"))[0]
 
 
 @pytest.mark.parametrize(
@@ -76,7 +76,7 @@ def test_an_optional_input_may_be_a_flag_but_no_operand() -> None:
 )
 def test_a_missing_value_inside_text(use: dict[str, Any]) -> None:
     step = started({"a": SKIPPED, "b": JOB | use}).step("b")
-    assert (step.state, step.warnings) == ("running", (f'{GAP}"{PATH}"',))
+    assert (step.state, messages(step)) == ("running", (f'{GAP}"{PATH}"',))
 
 
 def test_a_missing_value_on_its_own_stays_silent() -> None:
@@ -91,14 +91,14 @@ def test_a_map_names_the_item_that_left_a_gap() -> None:
     world.go_on()
     assert (world.run.state, world.spec_of("b", 1).argv) == ("succeeded", ("true", "/data/"))
     assert not world.step("b", 2).warnings
-    (warning,) = world.step("b").warnings
+    (warning,) = messages(world.step("b"))
     assert warning == 'item 1: item is null, so it adds nothing to "/data/${item}"'
 
 
 def test_a_gap_in_the_outputs_of_a_run() -> None:
     run = started({"a": SKIPPED}, outputs={"path": PATH}).run
     assert (run.state, run.outputs) == ("succeeded", {"path": "/data/"})
-    assert run.warnings == (f'{GAP}"{PATH}"',)
+    assert messages(run) == (f'{GAP}"{PATH}"',)
 
 
 def test_a_cluster_with_old_nodes_stores_no_warnings() -> None:
@@ -125,7 +125,7 @@ def test_malformed_dates(name: str, value: str, count: int) -> None:
     schema, given = {"properties": {"days": {"items": {"format": name}}}}, {"days": [value]}
     world = started({"a": JOB}, inputs=schema)
     world.begin(given)
-    assert [text.partition(":")[0] for text in world.run.warnings] == ["inputs.days[0]"] * count
+    assert [text.partition(":")[0] for text in messages(world.run)] == ["inputs.days[0]"] * count
     assert len(list(job_warnings(JOB | {"input_schema": schema, "input": given}))) == count
 
 

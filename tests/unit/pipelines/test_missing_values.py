@@ -9,7 +9,7 @@ import pytest
 from actors.model.codec import decode, encode
 from actors.model.run import Step
 from tests.unit.pipelines.shop import Shop
-from tests.unit.pipelines.world import JOB, World, after
+from tests.unit.pipelines.world import JOB, World, after, messages
 
 
 @pytest.mark.parametrize(
@@ -33,7 +33,7 @@ def test_a_misspelled_field_warns_and_changes_no_state() -> None:
     step = world.step("b")
     assert (step.state, world.run.state) == ("skipped", "succeeded")
     assert step.detail == "if: steps.a.output.cuont > 0 (steps.a.output.cuont is missing)"
-    assert step.warnings == (
+    assert messages(step) == (
         "`>` can't compare steps.a.output.cuont (null) with 0, so it is false",
     )
 
@@ -56,9 +56,9 @@ def test_a_skipped_step_shows_the_values_that_it_saw() -> None:
     ],
 )
 def test_the_use_of_an_output_that_was_never_written_warns(use: dict[str, Any]) -> None:
-    (warning,) = after("", **use).step("b").warnings
+    (warning,) = messages(after("", **use).step("b"))
     assert warning.startswith("steps.a.output is empty, because a succeeded without writing")
-    assert warning not in after("null", **use).step("b").warnings
+    assert warning not in messages(after("null", **use).step("b"))
 
 
 @pytest.mark.parametrize(
@@ -82,8 +82,8 @@ def test_a_step_passes_on_the_warnings_of_its_sub_run() -> None:
     world.go_on()
     world.run_id = parent
     world.go_on()
-    assert world.step("sub").warnings[0].startswith("in its step x: `>` can't compare run.id")
-    assert "sub succeeded without writing an output" in world.step("b").warnings[0]
+    assert messages(world.step("sub"))[0].startswith("in its step x: `>` can't compare run.id")
+    assert "sub succeeded without writing an output" in messages(world.step("b"))[0]
 
 
 def test_a_map_passes_on_the_warnings_of_its_sub_runs(node) -> None:

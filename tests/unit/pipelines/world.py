@@ -7,6 +7,7 @@ from typing import Any
 from actors.core import dag
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.store.txn import Txn
+from actors.core.text.stored_notices import message_of
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.ids import make_id
@@ -101,3 +102,8 @@ def after(output: str, **step: Any) -> World:
     world.end_job("a", output=output)
     world.go_on()
     return world
+
+
+def messages(record):
+    """Return the warnings of a step or a run as the API's released fields have them."""
+    return tuple(map(message_of, record.warnings))

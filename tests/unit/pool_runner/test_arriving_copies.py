@@ -3,7 +3,7 @@
 import asyncio
 
 from actors.core.files.work_port import CopyReport
-from actors.core.job.copies import copy_warning
+from actors.core.job.copies import copy_notice
 from actors.errors import NotFound
 from actors.execution.folder_service.kept import Membership
 from actors.execution.state_copies import LiveState, StateCopies
@@ -44,7 +44,8 @@ def test_a_job_is_warned_if_each_copy_is_replaced_before_the_holder_has_stored_i
             for each in (state.follow_pool(0.03), state.record_notes())
         ]
         job = node.state.get(keys.job(job_id)).record
-        assert "raise `checkpoint.copy_every`" in until(
-            lambda: served.do(copy_warning, node.state, job_id, job), 20
+        assert (
+            "raise `checkpoint.copy_every`"
+            in until(lambda: served.do(copy_notice, node.state, job_id, job), 20).text
         )
         assert not any(task.done() for task in tasks)

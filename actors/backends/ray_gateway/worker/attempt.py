@@ -169,7 +169,7 @@ class Attempt:
             return
         self._channel.post("started")
         for warning in moved:
-            await self._wrote(STDERR, f"jobd: {warning}\n".encode())
+            await self._wrote(STDERR, f"jobd: {warning.message}\n".encode())
         helpers = [asyncio.create_task(self._enforce_limits())]
         if (state := self._home.state) is not None and state.every_s:
             helpers.append(asyncio.create_task(copy_regularly(state, state.every_s)))
@@ -182,7 +182,10 @@ class Attempt:
         if not self._cause and (damage := await self._home.dataset_damage()):
             end |= {"reason": "spawn", "obstacle": "files", "detail": damage}
         output_bytes = await self._send_output()
-        end |= {"artifacts_error": await self._send_artifacts(end), "warning": "; ".join(moved)}
+        end |= {
+            "artifacts_error": await self._send_artifacts(end),
+            "warning": moved[0].message if moved else "",
+        }
         try:
             if not (self._cause or end["artifacts_error"]):
                 await self._home.send_folder()

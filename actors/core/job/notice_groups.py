@@ -1,0 +1,55 @@
+"""Group the notices of many tasks, steps or nodes by their codes, and prepare them for a record."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+
+from actors import limits
+from actors.core.job.work import brief
+from actors.core.store.level import level_of
+from actors.core.store.view import View
+from actors.core.text.stored_notices import message_of
+from actors.model.notice import NOTICES_SCHEMA, Notice, NoticeGroup, StoredNotice
+
+
+def by_code(groups: Iterable[NoticeGroup]) -> list[NoticeGroup]:
+    """Merge the groups that have the same code, unless only one of them is ignored."""
+    merged: dict[tuple[str, bool], NoticeGroup] = {}
+    for group in groups:
+        key = group.first.code, group.is_ignored
+        if (earlier := merged.get(key)) is not None:
+            where = tuple(dict.fromkeys((*earlier.where, *group.where)))[: limits.NOTICE_PLACES]
+            merged[key] = earlier._replace(where=where, total=earlier.total + group.total)
+        else:
+            merged[key] = group
+    return list(merged.values())
+
+
+def within(place: str, groups: Iterable[NoticeGroup]) -> list[NoticeGroup]:
+    """Return the groups of a task, a step or a node as its job, run or broadcast lists them."""
+    return [group._replace(where=(place,), total=1) for group in by_code(groups)]
+
+
+def ignoring(codes: Collection[str], groups: Iterable[NoticeGroup]) -> list[NoticeGroup]:
+    """Mark the groups whose codes a spec ignores."""
+    return [
+        group._replace(is_ignored=True) if group.first.code in codes else group for group in groups
+    ]
+
+
+def listed(groups: Iterable[NoticeGroup]) -> list[NoticeGroup]:
+    """Return as many groups as a response holds. An ignored notice displaces no other."""
+    return sorted(groups, key=lambda group: group.is_ignored)[: limits.NOTICES]
+
+
+def storable(view: View, notices: Iterable[StoredNotice]) -> tuple[StoredNotice, ...]:
+    """Return notices in the form and the size that the cluster can store."""
+    if level_of(view) < NOTICES_SCHEMA:
+        return tuple(brief(message_of(notice)) for notice in notices)
+    return tuple(map(_shortened, notices))
+
+
+def _shortened(notice: StoredNotice) -> StoredNotice:
+    if isinstance(notice, str):
+        return brief(notice)
+    return Notice(notice.code, brief(notice.text), brief(notice.remedy))

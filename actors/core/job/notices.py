@@ -1,0 +1,128 @@
+"""List a job's notices from its stored records. Every client shows this one list."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from actors.core.job.checkpoint_wait import checkpoint_notices
+from actors.core.job.copies import copy_notice
+from actors.core.job.moves import where_earlier
+from actors.core.job.notice_groups import by_code, ignoring, listed, within
+from actors.core.job.output import output_notice
+from actors.core.job.unused_gpu import unused_gpu_notice
+from actors.core.store.view import View
+from actors.core.text.stored_notices import notices_in_detail, stored_notice
+from actors.core.text.unmatched import unmatched_note
+from actors.model import keys
+from actors.model.job import TERMINAL, Job, Task
+from actors.model.notice import Notice, NoticeGroup
+
+# The released fields of the API have these texts without a remedy, and keep their contents.
+_REMEDIES: Final = {
+    "fresh_start": "to lose less work, set `checkpoint.copy_every` or a longer `checkpoint.wait`",
+    "left_usual_node": "check its result, and set `placement.node` if it must stay on one machine",
+    "malformed_date": "correct the value",
+    "mismatched_types": "correct the condition, or the value that it reads",
+    "missed_event": "send a smaller event, or continue with `jobctl runs approve RUN STEP`",
+    "missing_value": "give it a value, or correct its name",
+    "other": "see the job's log",
+    "skipped_links": "copy the files instead of linking to them",
+    "stranded_artifacts": "`jobctl job files ID --folder --attempt N` lists an attempt's files",
+    "uncopied_checkpoint": "until that changes, losing its node would lose its latest saves",
+    "unmatched_artifacts": "check where the job writes, relative to its working directory",
+    "unmoved_checkpoint": "`jobctl job why ID` shows what the job waits for",
+    "unreplaced_files": "to use your version, start a new job instead",
+    "unwritten_artifacts": "check where the job writes, relative to its working directory",
+}
+
+
+def job_notices(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> list[NoticeGroup]:
+    """Return a job's notices. `reads_tasks` adds those of a fan-out, which is slow for a list."""
+    own = list(_of_job(view, job_id, job, reads_tasks=reads_tasks))
+    if job.tasks == 1:
+        own = _with_others(own, _of_attempts(job))
+    groups = [NoticeGroup(with_remedy(notice)) for notice in own]
+    if job.tasks > 1 and reads_tasks:
+        groups += by_code(_of_tasks(view, job_id))
+    if groups and (spec := view.get(keys.spec(job_id))):
+        groups = ignoring(spec.record.ignore, groups)
+    return listed(groups)
+
+
+def record_notices(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> list[Notice]:
+    """Return the notices that the API's released field `warning` has too."""
+    reads_outputs = job.state in TERMINAL and (reads_tasks or job.tasks == 1)
+    notices = (
+        output_notice(view, job_id, job) if reads_outputs else None,
+        unused_gpu_notice(view, job_id, job),
+        Notice("left_usual_node", job.move_warning) if job.move_warning else None,
+        *checkpoint_notices(view, job_id, job),
+        copy_notice(view, job_id, job),
+        _image_notice(job),
+    )
+    return [notice for notice in notices if notice]
+
+
+def with_remedy(notice: Notice) -> Notice:
+    """Give a notice the usual remedy of its code, unless it has its own."""
+    return notice._replace(remedy=notice.remedy or _REMEDIES.get(notice.code, ""))
+
+
+def _of_job(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> Iterator[Notice]:
+    for notice in record_notices(view, job_id, job, reads_tasks=reads_tasks):
+        if notice.code == "fresh_start" and (earlier := where_earlier(view, job_id, job)):
+            yield notice._replace(text=f"{notice.text}; {earlier}")
+        else:
+            yield notice
+    is_readable = job.state == "succeeded" and (reads_tasks or job.tasks == 1)
+    if is_readable and (patterns := _unmatched(view, job_id, job)):
+        yield Notice("unmatched_artifacts", unmatched_note(patterns))
+
+
+def _unmatched(view: View, job_id: str, job: Job) -> list[str]:
+    """Return the patterns that no task has matched. Often only one task writes the result."""
+    patterns: list[str] | None = None
+    for task in range(job.tasks):
+        if (entry := view.get(keys.artifacts(job_id, task))) is None:
+            continue
+        unmatched = entry.record.unmatched
+        patterns = [pattern for pattern in patterns or unmatched if pattern in unmatched]
+        if not patterns:
+            break
+    return patterns or []
+
+
+def _of_tasks(view: View, job_id: str) -> Iterator[NoticeGroup]:
+    for key, entry in view.scan(keys.tasks_of(job_id)):
+        notices = filter(None, (_image_notice(entry.record), *_of_attempts(entry.record)))
+        # The fan-out as a whole has this notice, if no task has matched a pattern.
+        if groups := [
+            NoticeGroup(with_remedy(notice))
+            for notice in notices
+            if notice.code != "unmatched_artifacts"
+        ]:
+            yield from within(f"task {int(keys.last(key))}", groups)
+
+
+def _of_attempts(record: Job | Task) -> list[Notice]:
+    """Return the notices that the attempts of a task have left in its record."""
+    notices = list(record.last[-1].notices) if record.last else []
+    if record.left:
+        notices = _with_others(notices, list(map(stored_notice, record.left.warnings)))
+    if record.state != "succeeded":  # its failure explains why it has written nothing
+        return [notice for notice in notices if notice.code != "unwritten_artifacts"]
+    if not record.detail:
+        return notices
+    return _with_others(notices, list(notices_in_detail(record.detail)))
+
+
+def _image_notice(record: Job | Task) -> Notice | None:
+    image = record.last[-1].image if record.last else None
+    return stored_notice(image.warning) if image and image.warning else None
+
+
+def _with_others(notices: list[Notice], others: list[Notice]) -> list[Notice]:
+    """Add the notices with new codes. A released field may repeat what a record says."""
+    codes = {notice.code for notice in notices}
+    return [*notices, *(notice for notice in others if notice.code not in codes)]

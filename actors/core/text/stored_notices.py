@@ -1,0 +1,68 @@
+"""Read the warnings that releases before 0.8.0 have stored as sentences, without a code.
+
+No other module may parse JobD's own warnings. A new kind of notice needs no entry here.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from actors.core.text.unmatched import UNMATCHED
+from actors.model.notice import Notice, StoredNotice
+
+_CODES_BY_WORDS: Final = {
+    "temporary working directory was deleted": "discarded_files",
+    "wrote none of its artifacts": "unwritten_artifacts",
+    "the resume kept the job's own": "unreplaced_files",
+    "which didn't end cleanly": "stranded_artifacts",
+    "may have written further artifacts": "stranded_artifacts",
+    "so its virtual environment": "moved_environment",
+    "tagged after the job was submitted": "moved_tag",
+    "the registry has a newer": "outdated_image",
+    "only the last line of $JOBD_OUTPUT": "truncated_output",
+    "succeeded without writing an output": "empty_output",
+    "so it adds nothing to": "missing_value",
+    "so it counts as null": "missing_value",
+    "` can't compare ": "mismatched_types",
+    "but is passed on as it is": "malformed_date",
+    "may have missed its own": "missed_event",
+    "it skipped ": "missed_event",
+    "the function returned before these children": "abandoned_children",
+    "got different contents of the dataset": "mixed_datasets",
+    UNMATCHED: "unmatched_artifacts",
+    "symbolic links were not uploaded": "skipped_links",
+}
+_BEFORE_WARNING: Final = "; warning: "
+
+
+def stored_notice(stored: StoredNotice) -> Notice:
+    """Return a notice that was stored in either form. Its message stays the same."""
+    if not isinstance(stored, str):
+        return stored
+    text, _, remedy = stored.partition("; ")
+    return Notice(_code_of(stored) or "other", text, remedy)
+
+
+def message_of(stored: StoredNotice) -> str:
+    """Return a stored notice as the released fields of the API have it."""
+    return stored if isinstance(stored, str) else stored.message
+
+
+def notices_in_detail(detail: str) -> list[Notice]:
+    """Return the warnings in the `detail` of a job, a step or a run that has succeeded."""
+    return [stored_notice(part) for part in _parts(detail) if _code_of(part)]
+
+
+def without_warnings(detail: str) -> str:
+    """Return the rest of such a `detail`, for a screen that lists the notices by themselves."""
+    return "; ".join(part for part in _parts(detail) if not _code_of(part))
+
+
+def _parts(detail: str) -> list[str]:
+    """Split a detail into its notes. Only a warning with a remedy contains a semicolon."""
+    notes, *warnings = f"; {detail}".split(_BEFORE_WARNING)
+    return [*notes.split("; ")[1:], *warnings]
+
+
+def _code_of(sentence: str) -> str:
+    return next((code for words, code in _CODES_BY_WORDS.items() if words in sentence), "")

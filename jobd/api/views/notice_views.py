@@ -1,0 +1,32 @@
+"""The form of a warning in the API's responses."""
+
+from __future__ import annotations
+
+import msgspec
+
+from actors.model.notice import Notice, NoticeGroup
+
+
+class NoticeView(msgspec.Struct, frozen=True):
+    """A warning, with a stable `code`. It is `ignored` if its spec lists that code in `ignore`.
+
+    `where` names the first tasks, steps or nodes with this code, and `count` is the number of all
+    of them. The text is that of the first.
+    """
+
+    code: str
+    text: str
+    remedy: str = ""
+    ignored: bool = False
+    where: list[str] = []
+    count: int = 1
+
+    @classmethod
+    def of(cls, group: NoticeGroup) -> NoticeView:
+        """Return a group of notices as the API shows it."""
+        return cls(*group.first, group.is_ignored, list(group.where), group.total)
+
+    @property
+    def notice(self) -> Notice:
+        """The warning itself."""
+        return Notice(self.code, self.text, self.remedy)

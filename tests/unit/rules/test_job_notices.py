@@ -1,0 +1,381 @@
+"""Rule 1: each warning about a job reaches you from every kind of work, in every client."""
+
+from __future__ import annotations
+
+import ast
+from pathlib import Path
+
+import pytest
+
+from actors import limits
+from actors.core.dag.wait import skip_lost_events
+from actors.core.files.kept import WrittenFile
+from actors.core.job import Ending, leftovers
+from actors.core.job.artifacts import Collected, with_artifacts
+from actors.core.job.copies import record_copy
+from actors.core.job.unused_gpu import record_unused_gpu
+from actors.core.notice_codes import CODES, SECTIONS, jobs
+from actors.core.store.txn import Txn
+from actors.errors import NodeUnreachable
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.file_set import FileSet
+from actors.model.job import FreshStart, Output
+from actors.model.job_files import ArtifactRecord
+from actors.model.leftovers import Leftovers
+from actors.model.notice import NOTICES_SCHEMA, Notice
+from actors.model.used_image import UsedImage
+from tests.docs.pages import ROOT
+from tests.unit.cli.jobs import worker
+from tests.unit.pipelines.over_http import evict_keys, evicted
+from tests.unit.rules.work import (
+    JOB,
+    KINDS,
+    change,
+    in_python,
+    on_terminal,
+    open_tasks,
+    set_level,
+    settle,
+    start_pipeline,
+)
+
+SET = "5e" * 32
+SUCCESS = Ending("succeeded", "exit", 0)
+
+
+def ends(**fields):
+    return lambda node, attempt: node.end(attempt, Ending("succeeded", "exit", 0, **fields))
+
+
+def leaves(notice):
+    return ends(left=Leftovers(warnings=(notice,)))
+
+
+def collects(**fields):
+    return lambda node, attempt: node.end(attempt, with_artifacts(SUCCESS, Collected(**fields)))
+
+
+def has_record(**fields):
+    def play(node, attempt):
+        change(node, keys.job(keys.attempt_parts(attempt)[0]), **fields)
+        node.end(attempt, SUCCESS)
+
+    return play
+
+
+def idles_on_its_gpu(node, attempt):
+    if txn := record_unused_gpu(node.state, attempt, limits.GPU_UNUSED_S, node.clock.time_ms):
+        node.commit(txn)
+    node.end(attempt, SUCCESS)
+
+
+def _model():
+    tally = leftovers.Tally()
+    tally.count([WrittenFile("model.pt", 1, 1)])
+    return tally
+
+
+# Each row ends an attempt as its slot would. The sentences are those that 0.7.0 stores.
+FINISHED = {
+    "abandoned_children": ends(
+        detail="warning: the function returned before these children had finished, so they were "
+        "cancelled: mail; call result() or cancel() on each call"
+    ),
+    "discarded_files": leaves(leftovers.discarded_notice(_model())),
+    "fresh_start": has_record(fresh_start=FreshStart(0, 2, "cloud", "pc", False)),
+    "left_usual_node": has_record(move_warning="the job names /srv, but ran on node cloud"),
+    "mixed_datasets": ends(
+        detail="warning: its children got different contents of the dataset corpus; to prevent "
+        "that, list the dataset in the function's own `files`"
+    ),
+    "moved_environment": leaves(
+        "the job's folder has a new path, so its virtual environment '.venv' may fail, or silently "
+        "use the machine's Python; delete it at the start of the job, or use --project instead"
+    ),
+    "moved_tag": ends(
+        used_image=UsedImage(
+            "sha256:1",
+            warning="the image mine was built, pulled or tagged after the job was submitted, so "
+            "it may have other code; a job keeps its code if you use `build` or a digest",
+        )
+    ),
+    "other": leaves("a sentence that no table knows"),
+    "outdated_image": ends(
+        used_image=UsedImage(
+            "sha256:1",
+            warning="the registry has a newer mine than the copy that this job uses; to get it, "
+            "set `pull: always`, or add `--pull always` to `jobctl run`",
+        )
+    ),
+    "skipped_links": collects(links=("latest",)),
+    "stranded_artifacts": leaves(leftovers.stranded_notice("j", 1, ["model.pt"])),
+    "truncated_output": ends(output=Output(b"2", 1, ignores_json=True)),
+    "unmatched_artifacts": collects(
+        artifacts=ArtifactRecord(set=SET, files=0, size_bytes=0, unmatched=("out",))
+    ),
+    "unreplaced_files": leaves(leftovers.unreplaced_notice(["model.pt"])),
+    "unused_gpu": idles_on_its_gpu,
+    "unwritten_artifacts": leaves(leftovers.UNWRITTEN),
+}
+
+
+def is_interrupted_unsaved(node, attempt):
+    change(node, keys.job(keys.attempt_parts(attempt)[0]), unsaved=3)
+
+
+def cannot_move(node, attempt):
+    node.end(
+        attempt, Ending("preempted", "interrupted", detail="its disk is full", cause="unmoved")
+    )
+
+
+def cannot_copy(node, attempt):
+    node.commit(record_copy(node.state, attempt, "no other node has room", node.clock.time_ms))
+
+
+# Only a job with one task has these, and only until it has finished.
+UNFINISHED = {
+    "uncopied_checkpoint": cannot_copy,
+    "unmoved_checkpoint": cannot_move,
+    "unsaved_interruptions": is_interrupted_unsaved,
+}
+# The keys of a step `a`, and further keys of its pipeline. The step `quiet` writes no output.
+OF_STEPS = {
+    "empty_output": ({"needs": ["quiet"], "args": ["-${steps.quiet.output}"]}, {}),
+    "malformed_date": (
+        {},
+        {"inputs": {"properties": {"day": {"format": "date", "default": "1.2."}}}},
+    ),
+    "mismatched_types": (
+        {"if": "inputs.n == 1"},
+        {"inputs": {"properties": {"n": {"default": "1"}}}},
+    ),
+    "missing_value": ({"args": ["-${inputs.n}"]}, {"inputs": {"properties": {"n": {}}}}),
+}
+OWN_TESTS = ("failed_download", "missed_event")
+
+
+def cases(rows, kinds):
+    """Return all pairs. The quick stage has each row and each kind once."""
+    return [
+        pytest.param(code, kind, marks=() if n % len(kinds) == k else pytest.mark.slow)
+        for n, code in enumerate(rows)
+        for k, kind in enumerate(kinds)
+    ]
+
+
+def finish(served, play=lambda node, attempt: node.end(attempt, SUCCESS)):
+    def run_all(node):
+        while tasks := open_tasks(node):
+            for task in tasks:
+                play(node, node.start(*task))
+
+    served.do(run_all, served.node)
+
+
+def listed(served, work, **options):
+    return served.api("GET", work.path, **options).json["notices"]
+
+
+def shown_by_clients(served, jobctl, work, *, is_finished=True):
+    reference = f"{work.kind}/{work.id}"
+    shown = {}
+    for verb in ("get", "wait") if is_finished else ("get",):
+        shown[f"{verb} in a pipe"] = jobctl(verb, reference, code=0).both
+        shown[f"{verb} on a terminal"] = on_terminal(jobctl, verb, reference)
+    if is_finished:
+        shown["Python"] = " ".join(record.getMessage() for record in in_python(served, work))
+    return shown
+
+
+def check_shown(served, jobctl, work, code, **options):
+    (notice,) = [notice for notice in listed(served, work) if notice["code"] == code]
+    assert notice["remedy"] and not notice["ignored"]
+    for client, text in shown_by_clients(served, jobctl, work, **options).items():
+        assert text.count(f"[{code}]") == 1, (client, text)
+        assert notice["text"].split()[-1] in text and notice["remedy"].split()[-1] in text
+    return notice
+
+
+def check_silenced(served, jobctl, work, code, **options):
+    notices = listed(served, work)
+    assert [(notice["code"], notice["ignored"]) for notice in notices] == [(code, True)]
+    for client, text in shown_by_clients(served, jobctl, work, **options).items():
+        assert f"[{code}]" not in text, (client, text)
+        # A pipe gets the released field `detail`, and a screen says why a job waits.
+        if client != "get in a pipe" and code != "unmoved_checkpoint":
+            assert notices[0]["text"].split(": ")[-1] not in text, (client, text)
+
+
+@pytest.fixture(autouse=True)
+def upgraded(served):
+    set_level(served, SCHEMA)
+    stored = keys.file_set(SET), encode(FileSet(0, 0, ("n2",)))
+    served.do(served.node.commit, Txn((), (stored,)))
+
+
+def test_every_code_has_a_row():
+    assert jobs.CODES.keys() <= {*FINISHED, *UNFINISHED, *OF_STEPS, *OWN_TESTS}
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_an_ordinary_success_has_no_warning(served, jobctl, kind):
+    work = KINDS[kind](served, JOB)
+    finish(served)
+    assert listed(served, work) == []
+    shown = shown_by_clients(served, jobctl, work)
+    assert not any("warning" in text or "!" in text for text in shown.values()), shown
+
+
+@pytest.mark.parametrize(("code", "kind"), cases(FINISHED, list(KINDS)))
+def test_a_notice_reaches_every_client(served, jobctl, code, kind):
+    work = KINDS[kind](served, JOB)
+    finish(served, FINISHED[code])
+    notice = check_shown(served, jobctl, work, code)
+    assert len(listed(served, work)) == 1
+    if kind != "task":  # some notices concern a fan-out as a whole
+        assert notice["where"][:1] == ([work.where] if work.where else [])
+        assert notice["count"] == (2 if kind == "item" else 1)
+
+
+@pytest.mark.parametrize(("code", "kind"), cases(FINISHED, list(reversed(KINDS))))
+def test_ignore_silences_a_notice(served, jobctl, code, kind):
+    work = KINDS[kind](served, JOB | {"ignore": [code]})
+    finish(served, FINISHED[code])
+    check_silenced(served, jobctl, work, code)
+
+
+@pytest.mark.parametrize("is_ignored", [False, True])
+@pytest.mark.parametrize(("code", "kind"), cases(UNFINISHED, ["job", "step", "item", "sub-run"]))
+def test_a_notice_of_unfinished_work(served, jobctl, code, kind, is_ignored):
+    work = KINDS[kind](served, JOB | {"checkpoint": {}, "ignore": [code] if is_ignored else []})
+    node = served.node
+    served.do(lambda: UNFINISHED[code](node, node.start(*open_tasks(node)[0])))
+    (check_silenced if is_ignored else check_shown)(served, jobctl, work, code, is_finished=False)
+
+
+@pytest.mark.parametrize("is_ignored", [False, True])
+@pytest.mark.parametrize("code", OF_STEPS)
+def test_a_notice_about_a_runs_values(served, jobctl, code, is_ignored):
+    step, keys_of_pipeline = OF_STEPS[code]
+    steps = {"quiet": JOB, "a": JOB | step}
+    work = start_pipeline(served, steps, ignore=[code] if is_ignored else [], **keys_of_pipeline)
+    finish(served)
+    (check_silenced if is_ignored else check_shown)(served, jobctl, work, code)
+
+
+@pytest.mark.parametrize(("code", "kind"), cases(FINISHED, ["job", "item"]))
+def test_a_cluster_with_an_older_node_has_the_same_codes_and_released_fields(served, code, kind):
+    def fields(schema):
+        set_level(served, schema)
+        work = KINDS[kind](served, JOB)
+        finish(served, FINISHED[code])
+        body = served.api("GET", work.path).json
+        steps = [step["warnings"] for step in body.get("graph", ())]
+        return [body.get(field) for field in ("notices", "warning", "file_warnings")], steps
+
+    assert fields(NOTICES_SCHEMA - 1) == fields(SCHEMA)
+
+
+def test_a_pipelines_ignore_covers_its_jobs_and_a_steps_only_its_own(served):
+    for on_step, of_pipeline, expected in (
+        (["unused_gpu"], [], [(False, ["step b"]), (True, ["step a"])]),
+        ([], ["unused_gpu"], [(True, ["step a", "step b"])]),
+    ):
+        work = start_pipeline(
+            served, {"a": JOB | {"ignore": on_step}, "b": JOB}, ignore=of_pipeline
+        )
+        finish(served, idles_on_its_gpu)
+        assert [(notice["ignored"], notice["where"]) for notice in listed(served, work)] == expected
+
+
+def test_a_waiting_step_that_has_missed_events(served, jobctl):
+    work = start_pipeline(served, {"a": JOB | {"trigger": {"event": "data:ready"}}})
+    node = served.node
+    served.do(settle, node)
+    skip = skip_lost_events(node.state, keys.wait(work.id, "a"), (node.state.revision + 9, 0), 1)
+    served.do(node.commit, skip)
+    check_shown(served, jobctl, work, "missed_event", is_finished=False)
+
+
+def test_a_download_that_fails_after_a_failed_job(served, jobctl, tmp_path, monkeypatch):
+    def write(*_, **__):  # the in-memory node has no other node that could be away
+        raise NodeUnreachable("node pc doesn't answer")
+
+    monkeypatch.setattr("jobd.client.job_download.JobDownload.write", write)
+    monkeypatch.chdir(tmp_path)
+    with worker(served, lambda job_id: served.do(served.node.run, job_id, code=3)):
+        assert "[failed_download]" in jobctl("run", "--get", "out", "--", "false", code=3).err
+
+
+def test_a_failure_does_not_warn_that_it_wrote_no_artifacts(served):
+    work = KINDS["job"](served, JOB)
+    crash = Ending("failed", "exit", 1, left=Leftovers(warnings=(leftovers.UNWRITTEN,)))
+    finish(served, lambda node, attempt: node.end(attempt, crash))
+    assert listed(served, work) == []
+
+
+def test_one_task_may_write_the_artifacts_of_a_fan_out(served):
+    def play(node, attempt):
+        is_first = keys.attempt_parts(attempt)[1] == 0
+        record = ArtifactRecord(
+            set=SET, files=0, size_bytes=0, unmatched=() if is_first else ("out",)
+        )
+        collects(artifacts=record)(node, attempt)
+
+    work = KINDS["task"](served, JOB)
+    finish(served, play)
+    assert listed(served, work) == []
+
+
+def test_the_list_is_bounded(served, jobctl):
+    codes = sorted(CODES)[: limits.NOTICES + 1]
+    many = tuple(Notice(code, "text", "remedy") for code in codes)
+    items = {"map": {"over": list(range(limits.NOTICE_PLACES + 2))}, "ignore": codes[:1]}
+    work = start_pipeline(served, {"a": JOB | items})
+    finish(served, ends(left=Leftovers(warnings=many)))
+    notices = listed(served, work)
+    assert [notice["code"] for notice in notices] == codes[1:]
+    assert {(len(notice["where"]), notice["count"]) for notice in notices} == {(3, 5)}
+    line = "step a/0: text (likewise step a/1, step a/2, 2 more); remedy"
+    assert jobctl("wait", f"run/{work.id}", code=0).err.count(line) == limits.NOTICES
+
+
+def test_a_run_keeps_its_notices_without_its_jobs_and_in_the_history(served):
+    work = KINDS["item"](served, JOB)
+    finish(served, FINISHED["discarded_files"])
+    before = listed(served, work)
+    for key, _ in list(served.node.state.scan(keys.JOBS)):
+        evict_keys(served, keys.last(key), [key])
+    evicted(served, work.id)
+    assert listed(served, work) == before != []
+
+
+def test_a_narrow_token_gets_only_the_notices_of_work_that_it_can_read(served):
+    others = KINDS["sub-run"](served, JOB)
+    token = served.api("POST", "/tokens", {"name": "shop", "only": ["pipeline/work"]}).json["token"]
+    run_id = served.api("POST", "/pipelines/work/trigger", {}, token=token).json["run_id"]
+    finish(served, FINISHED["discarded_files"])
+    served.do(settle, served.node)
+    assert served.api("GET", others.path, token=token).status == 404
+    own = served.api("GET", f"/runs/{run_id}", token=token).json
+    inner = served.api("GET", f"/runs/{own['graph'][0]['run']}", token=token).json
+    job = served.api("GET", f"/jobs/{inner['graph'][0]['job']}", token=token).json
+    (notice,) = own["notices"]
+    assert f"{notice['text']}; {notice['remedy']}" == f"in its step b: {job['file_warnings'][0]}"
+
+
+def _literal_codes(path: Path):
+    text = path.read_text()
+    for node in ast.walk(ast.parse(text)) if "Notice(" in text else ():
+        is_notice = isinstance(node, ast.Call) and getattr(node.func, "id", "") == "Notice"
+        if is_notice and node.args and isinstance(node.args[0], ast.Constant):
+            yield node.args[0].value
+
+
+@pytest.mark.slow
+def test_the_page_explains_each_code_once():
+    sources = [path for package in ("actors", "jobd") for path in (ROOT / package).rglob("*.py")]
+    assert {code for path in sources for code in _literal_codes(path)} - CODES <= {""}
+    assert len(CODES) == sum(map(len, SECTIONS.values()))
