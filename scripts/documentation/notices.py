@@ -12,17 +12,17 @@ stable, so a program can test for it, but the wording may change.
 
 | client | where you find warnings |
 |---|---|
-| `jobctl` | on standard error, with the code in brackets; `get` repeats those of a job, a run or a broadcast |
-| Python | in the logger `jobd.client`, whose records have the attribute `notice`, and in a result's `notices` |
+| `jobctl` | on standard error, with the code in brackets, and again in `jobctl get` |
+| Python | in the logger `jobd.client`, whose records have the attribute `notice` |
 | HTTP | in `notices`; a spec's `warnings` have the same fields, and also a position |
 | the UI | at the top of the work's page |
 
 A run or a broadcast has the warnings of its jobs. It lists each code once, with the text of the
 first job, and names the steps or nodes that had it. A fan-out does the same for its tasks.
 
-Once you have considered a warning, silence it with `ignore: [CODE]` in a job, a step or a pipeline,
-or with `--set 'ignore=[CODE]'`. That changes neither the work nor its cache key. The API still lists
-the warning, as `ignored`, and the fields of earlier releases, such as `warning`, keep their text.
+Once you have considered a warning, silence it with `ignore: [CODE]` in a job, a step or a
+pipeline, or with `--set 'ignore=[CODE]'`. That changes neither the work nor its cache key. The API
+still lists the warning, as `ignored`, and older fields such as `warning` keep their text.
 """
 
 

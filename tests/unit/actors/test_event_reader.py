@@ -30,6 +30,7 @@ from actors.store.event_bus import EventsCame, FollowEvents
 from actors.store.image_writer import ReadEvents
 from actors.store.replica import Nudge, SubmitTxn, Subscribe
 from tests.unit.pipelines.world import World as RunWorld
+from tests.unit.pipelines.world import messages
 
 ME, OTHER = "n1", "n2"
 
@@ -352,4 +353,4 @@ def test_a_step_says_that_its_event_may_be_gone(world: World, comes_again: bool)
     world.start()
     run.go_on()
     assert run.step("b").state == ("succeeded" if comes_again else "waiting")
-    assert "no longer kept" in run.step("b").warnings[0].text
+    assert "no longer kept" in messages(run.step("b"))[0]
