@@ -46,6 +46,7 @@ from actors.core.job.cache import refreshing
 from actors.core.job.checkpoint import CHECKPOINT_GONE
 from actors.core.job.resume import with_updates
 from actors.core.job.work import brief
+from actors.core.python.own_keys import NO_GROUP, is_group_input
 from actors.core.records.content import value_of
 from actors.core.spec.job import job_from_mapping
 from actors.core.spec.problems import shown
@@ -389,6 +390,8 @@ def _read(mapping: dict[str, Any], now_ms: int) -> JobSpec:
 def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step:
     run, now_ms = draft.run, draft.now_ms
     spec = _read(mapping, now_ms)
+    if is_group_input(spec.type, spec.backend, spec.input):  # its labels may come from an input too
+        raise _Unstartable("spec", NO_GROUP)
     if run.no_cache or _is_repeated(run, name):
         spec = refreshing(spec)
     if resumes:

@@ -29,6 +29,7 @@ from actors.core.dag.path import text_of_path
 from actors.core.dag.run_datasets import keep_datasets
 from actors.core.dag.states import first_run
 from actors.core.job.run_date import DATE_SCHEMA, date_of, inherited_date
+from actors.core.python.own_keys import hidden_from_schema
 from actors.core.records import buckets
 from actors.core.spec.date_formats import date_warnings
 from actors.core.spec.json_schema import value_problems
@@ -186,6 +187,8 @@ def inputs_of(spec: PipelineSpec, given: Any) -> dict[str, Any] | NotBegun:
     values = defaults_of(spec) | given
     if wrong := not_carried(values):
         return NotBegun("inputs", wrong)
+    if schema and (hidden := hidden_from_schema(given, defaults_of(spec))):
+        return NotBegun("inputs", hidden)
     found = value_problems(schema, values, _PROBLEMS)
     if found:
         said = "; ".join([f"{format_path(path)}: {message}" for path, message in found])

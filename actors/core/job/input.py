@@ -8,6 +8,7 @@ import msgspec
 
 from actors import limits
 from actors.core.job.modules import with_module
+from actors.core.python.own_keys import NO_GROUP, is_group_input
 from actors.core.records import content
 from actors.core.spec.json_schema import value_problems
 from actors.core.spec.problems import Problems, TooManyProblemsError
@@ -22,6 +23,8 @@ from actors.model.spec import JobSpec
 def with_input(template: JobSpec, given: Any) -> JobSpec:
     """Fill in a template's keys from an input, or from its own if None. Raises InvalidInput."""
     value = template.input if given is None else given
+    if is_group_input(template.type, template.backend, given):
+        raise InvalidInput(NO_GROUP)
     if given is not None and template.input_schema is not None:
         found = value_problems(template.input_schema, given)
         if found:

@@ -11,7 +11,7 @@ remaining items in other jobs. A failed item has the value null. With `raises` i
 instead, so that the job's `retry` applies.
 `first` is the index of the first item in the whole map. The summary becomes the job's `detail`.
 
-No parameter can be named `jobd.items`, so no ordinary call has this input.
+A node accepts this input only from a spec with the label of a `map` (`own_keys.py`).
 """
 
 from __future__ import annotations

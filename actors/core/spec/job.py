@@ -22,6 +22,7 @@ from typing import Any, Final
 
 import msgspec
 
+from actors.core.python.own_keys import NO_GROUP, has_map_label, is_group_input
 from actors.core.spec.cache import cache_warnings, check_cache
 from actors.core.spec.concurrency import check_rates
 from actors.core.spec.date_formats import date_warnings
@@ -150,6 +151,8 @@ def with_other_input(spec: JobSpec, text: bytes) -> JobSpec | None:
         return None
     if problems or (spec.input_schema is not None and value_problems(spec.input_schema, value)):
         return None
+    if is_group_input(spec.type, spec.backend, value) and not has_map_label(spec.labels):
+        return None
     return msgspec.structs.replace(spec, input=value)
 
 
@@ -272,6 +275,7 @@ def _read_values(
     awaits_input = is_template or values.get("trigger", _AT_ONCE).is_given_input
     if not awaits_input:  # or else each input is checked when it comes
         _check_input(obj, values, problems)
+        _check_group(obj, values, problems)
     check_rates(values, problems)
     if problems.clean("input"):
         _leave_keys(values) if awaits_input else _take_keys(values, problems)
@@ -355,6 +359,12 @@ def _check_input(obj: Values, values: Values, problems: Problems) -> None:
             problems.add(("input",), "input is missing, but input_schema requires it")
             return
         _add_found(value_problems(values["input_schema"], obj["input"]), "input", problems)
+
+
+def _check_group(obj: Values, values: Values, problems: Problems) -> None:
+    is_group = is_group_input(values.get("type", ""), obj, obj.get("input"))
+    if is_group and not has_map_label(values.get("labels") or {}):
+        problems.add(("input",), NO_GROUP)
 
 
 def _add_found(found: list[tuple[Path, str]], key: str, problems: Problems) -> None:

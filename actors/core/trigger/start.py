@@ -23,6 +23,7 @@ from actors.core.job import KeyUse, accept, cancel
 from actors.core.job.end_causes import sentence
 from actors.core.job.input import with_input
 from actors.core.job.rates import lack_of_permits
+from actors.core.python.own_keys import hidden_from_schema
 from actors.core.records.content import lack_of_space
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, at
@@ -94,6 +95,9 @@ def start(
     if (template := view.get(key)) is None:
         return Refused("no_template", f"there is no {key}")
     overridden = _with_record(view, override(template.record), cause, given_input)
+    is_checked = overridden.type == "python" and overridden.input_schema is not None
+    if is_checked and (hidden := hidden_from_schema(given_input, overridden.input)):
+        return Refused("input", hidden)
     try:
         spec = with_input(overridden, given_input)
     except InvalidInput as error:

@@ -49,7 +49,8 @@ _KEYS = {"reuse": True, "setup": "main:setup"}
 
 
 def _group(*items):
-    return {groups.ITEMS: items, groups.SECONDS: 60, groups.RAISES: False}
+    group = {groups.ITEMS: items, groups.SECONDS: 60, groups.RAISES: False}
+    return {"input": group, "labels": {"map": "0" * 26}}
 
 
 @pytest.mark.parametrize("function", ["run", "run_async"])
@@ -73,7 +74,7 @@ def test_an_exception_retires_a_worker_without_waiting_for_its_threads(node):
 
 
 def test_a_failed_item_ends_its_group(node):
-    output = output_of(node, _CODE, input=_group("", "KeyError", ""), **_KEYS)
+    output = output_of(node, _CODE, **_group("", "KeyError", ""), **_KEYS)
     assert output[groups.SUMMARY] == "1 of 2 items failed: 1; 1 item was left to other jobs"
     assert output_of(node, _CODE, **_KEYS)[0] != output[groups.VALUES][0][0]
 
@@ -84,7 +85,7 @@ def test_around_cleans_up_and_keeps_the_worker(node, function, around):
     keys = _KEYS | {"function": function, "around": around}
     clean = [output_of(node, _CODE, **keys)[0], "guest"]
     assert run_code(node, _CODE, input={"error": "KeyError"}, **keys)["detail"] == "KeyError"
-    output = output_of(node, _CODE, input=_group("", "KeyError", ""), **keys)
+    output = output_of(node, _CODE, **_group("", "KeyError", ""), **keys)
     assert output[groups.VALUES] == [clean, None, clean]
     assert output_of(node, _CODE, **keys | {"reuse": False})[1:] == ["guest"]
 

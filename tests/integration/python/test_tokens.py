@@ -135,7 +135,9 @@ def test_the_token_is_masked_in_errors(node):
     code = "import os\ndef main(*_): raise ValueError(os.environ['JOBD_TOKEN'])"
     group = {groups.ITEMS: [1], groups.SECONDS: 60, groups.RAISES: False}
     single = node.submit(type="python", code=code, function="main")
-    mapped = node.submit(type="python", code=code, function="main", input=group)
+    mapped = node.submit(
+        type="python", code=code, function="main", input=group, labels={"map": "0" * 26}
+    )
     assert node.ended(single)["detail"].endswith("_***")
     assert node.ended(mapped)["state"] == "succeeded"
     assert "_***" in str(node.call("GET", f"/jobs/{mapped}/output"))
