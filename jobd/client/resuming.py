@@ -4,12 +4,19 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from actors.core.files.listing import read_page, read_root
 from actors.core.python.local_projects import BUILD_FILES
-from actors.core.python.variables import LOCAL_PROJECTS, OUTER_PROJECTS, PROJECT, PROJECT_CHOICES
+from actors.core.python.variables import (
+    LOCAL_PROJECTS,
+    OUTER_PROJECTS,
+    PROJECT,
+    PROJECT_CHOICES,
+    PROJECT_PYTHON,
+)
 from actors.errors import InvalidInput
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow
@@ -79,13 +86,26 @@ def with_changes(old: dict[str, Any], keys: Mapping[str, Any]) -> dict[str, Any]
     if project := resent_project(old, keys):
         from jobd.files.project import code_folder
 
-        old, keys = _without_project(old), {**keys, "project": project}
+        old, keys = _without_project(old, project), {**keys, "project": project}
         code = code_folder(Path(project)) if keys.get("type", old["type"]) == "python" else project
         old["files"] = with_fresh_copies(old.get("files", []), code)
     spec = changed(old, keys)
     if sent_paths(old) and spec.get("files"):  # only `with_sent` reads the names
         spec["files"] = [_without_name(each) for each in spec["files"]]
     return spec
+
+
+def with_project_again(printed: dict[str, Any], project: StrPath) -> dict[str, Any]:
+    """Return a spec from `get --spec` in which a project replaces the stored copies of its files.
+
+    Unlike a resume, the new job also takes the project's current version of Python.
+    """
+    if printed["type"] == "python" and printed.get("code"):  # the node adds those needs again
+        printed = _without_script_needs(printed)
+    spec = with_changes(printed, {"project": project})
+    if not _has_project(printed):
+        return spec
+    return changed(spec, {"environment": {PROJECT_PYTHON: None}})
 
 
 def _without_name(entry: Any) -> Any:
@@ -120,14 +140,15 @@ def _without_script_needs(spec: dict[str, Any]) -> dict[str, Any]:
 
 
 def _has_project(spec: dict[str, Any]) -> bool:
-    return not {PROJECT, LOCAL_PROJECTS}.isdisjoint(spec.get("environment", ()))
+    return not {PROJECT, LOCAL_PROJECTS}.isdisjoint(spec.get("environment") or ())
 
 
 def _project_entries(spec: dict[str, Any]) -> list[dict[str, Any]]:
     """Return the entries of `files` for which `project` stood (`jobd/files/project.py`)."""
     from jobd.files.project import LOCK_LABEL
 
-    variables, files = spec["environment"], spec.get("files", ())
+    variables = spec["environment"]
+    files = [each for each in spec.get("files", ()) if isinstance(each, dict) and "set" in each]
     at_top = [each for each in files if "target" not in each and each.get("source")]
     lock = [each for each in at_top if each["source"] == LOCK_LABEL]
     if LOCAL_PROJECTS in variables:
@@ -138,16 +159,19 @@ def _project_entries(spec: dict[str, Any]) -> list[dict[str, Any]]:
     return [*code, *lock]
 
 
-def _without_project(spec: dict[str, Any]) -> dict[str, Any]:
+def _without_project(spec: dict[str, Any], project: StrPath) -> dict[str, Any]:
     """Remove the pins and the code for which `project` stood."""
+    from jobd.files.project import packages_of
     from jobd.files.project_marks import own_values
 
     if not _has_project(spec):
         return dict(spec)
     entries = _project_entries(spec)
     chosen: dict[str, list[str]] = {}
-    for option in spec["environment"].get(PROJECT_CHOICES, "").split():
+    options = tuple(spec["environment"].get(PROJECT_CHOICES, "").split())
+    for option in options:
         kind, _, name = option.removeprefix("--").partition("=")
         chosen.setdefault(f"{kind}s", []).append(name)
     files = [each for each in spec.get("files", ()) if each not in entries]
-    return spec | chosen | own_values(spec) | {"files": files}
+    current = partial(packages_of, absolute(project), options, is_command=spec["type"] == "command")
+    return spec | chosen | own_values(spec, current) | {"files": files}

@@ -111,7 +111,7 @@ def with_project(
     folder = (start / os.path.expanduser(written)).resolve()  # noqa: PTH111 - never raises
     has_chosen = job.get("extras") is not None
     choices = take_choices(job)
-    packages = _packages_of(folder, choices, is_command=is_command)
+    packages = packages_of(folder, choices, is_command=is_command)
     if not packages.is_locked and _CHOSEN_INDEX.isdisjoint(_variables_of(job)):
         warn_of_foreign_indexes(folder, packages)
     tables = tables_of(folder)
@@ -250,7 +250,8 @@ def with_defaults(job: dict[str, Any], keys: dict[str, Any]) -> dict[str, Any]:
     return merged
 
 
-def _packages_of(folder: Path, choices: tuple[str, ...], *, is_command: bool) -> Packages:
+def packages_of(folder: Path, choices: tuple[str, ...], *, is_command: bool) -> Packages:
+    """Return a project's packages, with the extras and groups among the `choices`."""
     if not folder.is_dir():
         raise InvalidInput(f"the project {folder} is not a folder", remedy="Use `.` for this one.")
     is_listed = (folder / _REQUIREMENTS).is_file()

@@ -7,17 +7,24 @@ from __future__ import annotations
 
 import logging
 import zlib
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final
 
+from actors.core.python.distributions import name_of
 from actors.core.python.variables import (
+    CONSTRAINTS,
     FROM_PROJECT,
     INSTALLER_FILES,
+    LOCAL_PROJECTS,
     PROJECT,
     PROJECT_CHOICES,
     PROJECT_PYTHON,
+    WITH_CLIENT,
 )
+from jobd.files.listed_packages import Packages
 
+_INTERNAL: Final = {LOCAL_PROJECTS, PROJECT, PROJECT_CHOICES, WITH_CLIENT, *INSTALLER_FILES}
 _log: Final = logging.getLogger("jobd.client")
 
 
@@ -35,10 +42,13 @@ def marks_of(own: dict[str, Any], derived: dict[str, Any]) -> str:
     return " ".join(marks)
 
 
-def own_values(spec: dict[str, Any]) -> dict[str, Any]:
-    """Return the keys that a stored spec shares with its project, without the project's values."""
+def own_values(spec: dict[str, Any], current: Callable[[], Packages]) -> dict[str, Any]:
+    """Return the keys that a stored spec shares with its project, without the project's values.
+
+    `current` reads the packages that the project has now.
+    """
     variables, listed = dict(spec["environment"]), spec.get("dependencies", ())
-    marks = set(variables.pop(FROM_PROJECT, "").split()) or _guessed_marks(spec)
+    marks = set(variables.pop(FROM_PROJECT, "").split()) or _guessed_marks(spec, current())
     variables.setdefault(PROJECT_PYTHON, "")  # even without a version, the job keeps its Python
     dependencies = [requirement for requirement in listed if _mark(requirement) not in marks]
     environment = {name: text for name, text in variables.items() if _mark(name, text) not in marks}
@@ -48,15 +58,23 @@ def own_values(spec: dict[str, Any]) -> dict[str, Any]:
     return {"dependencies": dependencies, "environment": environment, "python": python}
 
 
-def _guessed_marks(spec: dict[str, Any]) -> set[str]:
-    """Clients up to 0.4.0 wrote no marks."""
-    if pins := [each for each in spec.get("dependencies", ()) if "==" in each]:
+def _guessed_marks(spec: dict[str, Any], current: Packages) -> set[str]:
+    """Only jobs with a checkpoint have marks, and clients up to 0.4.0 wrote none."""
+    listed, variables = spec.get("dependencies", ()), spec["environment"]
+    known = set(map(name_of, current.requirements))
+    replaced = [each for each in listed if name_of(each) in known]
+    if pins := [each for each in listed if "==" in each and each not in replaced]:
         _log.warning(
             "the project's packages replace all pinned dependencies of the old job; if you had "
             "added pins of your own, set `dependencies` again"
         )
-    names = {PROJECT, PROJECT_CHOICES, *INSTALLER_FILES} & spec["environment"].keys()
-    return {*map(_mark, pins), *(_mark(name, spec["environment"][name]) for name in names)}
+    marks = {_mark(requirement) for requirement in (*replaced, *pins)}
+    marks |= {_mark(name, variables[name]) for name in _INTERNAL & variables.keys()}
+    derived = current.indexes.variables() | {"UV_CONSTRAINT": INSTALLER_FILES[CONSTRAINTS]}
+    marks |= {_mark(name, text) for name, text in derived.items()}
+    if variables.get(PROJECT_PYTHON):  # a job with a `python` of its own lacks this variable
+        marks.add(_mark(spec.get("python")))
+    return marks
 
 
 def _mark(*parts: object) -> str:

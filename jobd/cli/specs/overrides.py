@@ -14,6 +14,8 @@ from actors.errors import InvalidSpec, TooLarge
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.specs.documents import Document, relative_paths
 from jobd.cli.specs.settings import with_settings
+from jobd.client.resuming import with_project_again
+from jobd.client.sent_again import sent_paths
 from jobd.client.spec_changes import changed
 
 
@@ -31,8 +33,16 @@ def overridden(document: Document, keys: dict[str, Any], settings: Sequence[str]
         return document
     given = with_settings(keys, settings) | {"type": spec.get("type")}
     _check_paths(Path(document.file), given)
+    if isinstance(given.get("project"), str) and _has_stored_files(spec):
+        spec = with_project_again(spec, given["project"])
     spec = with_settings(changed(spec, keys), settings)
     return Document(document.file, 0, json.dumps(spec).encode())
+
+
+def _has_stored_files(spec: dict[str, Any]) -> bool:
+    """The node reports a malformed spec."""
+    is_sound = isinstance(spec.get("files"), list) and isinstance(spec.get("environment", {}), dict)
+    return is_sound and "type" in spec and bool(sent_paths(spec))
 
 
 def _check_paths(file: Path, keys: dict[str, Any]) -> None:

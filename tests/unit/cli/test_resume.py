@@ -82,10 +82,36 @@ def test_a_new_project_replaces_only_the_values_of_the_old_project(run):
 @pytest.mark.slow
 def test_a_project_without_marks_loses_its_pins_with_a_warning(run, caplog):
     Path("requirements.txt").write_text("idna==2")
-    run("--name j --checkpoint -e JOBD_PROJECT=== --set 'dependencies=[idna==1]' -t python t.py")
+    run("--name j --checkpoint -e JOBD_PROJECT=== --set 'dependencies=[own==1]' -t python t.py")
     spec, _ = run("--resume j --project .")
     assert spec["backend"]["dependencies"] == ["six==1", "idna==2"]
     assert "pins of your own" in caplog.text
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("first", "meant"),
+    [
+        ("--project . make", None),
+        ("--project . -t python t.py", None),
+        ("--project . --resumable -e A=1 make", None),
+        ("--project . --set dependencies=[own] -e UV_INDEX=https://own.example make", None),
+        ("--send . make", "--project . make"),
+    ],
+)
+def test_a_project_replaces_its_copy_in_a_printed_spec(run, jobctl, caplog, first, meant):
+    Path(".jobdignore").write_text("j.yaml")
+    Path("requirements.txt").write_text("--extra-index-url https://a.example\nidna<2\nrich==1")
+    Path(".python-version").write_text("3.11")
+    run(f"--name j {first}")
+    Path("j.yaml").write_text(jobctl("get", "j", "--spec", code=0).text)
+    Path("module.py").write_text("edited = True")
+    Path("requirements.txt").write_text("--extra-index-url https://a.example\nidna>=2\nrich==2")
+    Path(".python-version").write_text("3.12")
+    spec, expected = run("-f j.yaml --project .")[0], run(f"--name j {meant or first}")[0]
+    assert _sets(spec) == _sets(expected)
+    assert (spec["backend"], spec["environment"]) == (expected["backend"], expected["environment"])
+    assert "pins of your own" not in caplog.text
 
 
 @pytest.mark.slow
