@@ -143,6 +143,16 @@ app = jobd.App("prices", deployed=True)
 def price() -> int:
     return PRICE
 """
+_MAPPING: Final = """
+import jobd
+
+@jobd.job
+def square(n: int) -> int:
+    return n * n
+
+if __name__ == "__main__":
+    print(list(square.map([7])))
+"""
 _SENDING: Final = "type: command, shell: sh run.sh, files: [run.sh]"
 _SPECS: Final = {
     "run.sh": "echo 5 > $JOBD_OUTPUT",
@@ -159,6 +169,7 @@ CACHED: Final = {
     "artifacts": ["sorted"],
     "cache": "7d",
 }
+DOCKERFILE: Final = "FROM busybox:test\nCMD echo built\n"
 WEIGHTS: Final = bytes(range(251)) * 10_000  # several chunks, which compress well in the archive
 _ORDERS: Final = [
     {"partition": 0, "key": "anna", "data": {"id": 1669859068457630241}, "headers": {"a": "b"}},
@@ -226,6 +237,9 @@ def _questions(ids: dict[str, str]) -> list[str]:
         *(f"/jobs/{ids['for_good']}{part}" for part in ("", "/files")),
         "/apps/prices",
         f"/runs/{ids['unpaid']}",
+        *(f"/schedules/{name}" for name in ("backup", "resting")),
+        *(f"/triggers/{name}" for name in ("tally", "image", "broken")),
+        *(f"/jobs/{ids['group']}{part}" for part in ("", "/output")),
     ]
 
 
@@ -436,6 +450,35 @@ def _fill_saved_work(node: NodeProcess, programs: Path) -> dict[str, str]:
     return {"for_good": for_good, "unpaid": unpaid}
 
 
+def _last_result(node: NodeProcess, path: str) -> str | None:
+    return (node.call("GET", path)["health"] or {}).get("last_result")
+
+
+def _fill_definitions(node: NodeProcess, programs: Path) -> dict[str, str]:
+    """Store a usual node, a pause, a failure, a volume, a build, a `job/NAME` token and a map."""
+    call, laptop, never = node.call, node.data.with_name("laptop"), {"cron": "0 0 29 2 *"}
+    call("POST", "/jobs", _command("backup", cmd="true", cwd="/tmp", trigger=never))
+    succeeded(node, call("POST", "/schedules/backup/fire", {})["id"])
+    call("POST", "/jobs", _command("resting", cmd="true", trigger=never))
+    call("POST", "/schedules/resting/pause")
+    call("POST", "/jobs", _command("broken", cmd="false", trigger="manual"))
+    node.ended(call("POST", "/triggers/broken/fire", {})["id"])
+    until(lambda: _last_result(node, "/triggers/broken") == "failed")
+    counting = {"shell": "echo >> state/lines; wc -l < state/lines > $JOBD_OUTPUT"}
+    call("POST", "/jobs", _command("tally", trigger="manual", volumes=["tally:state"], **counting))
+    succeeded(node, call("POST", "/triggers/tally/fire", {})["id"])
+    until(lambda: _last_result(node, "/triggers/tally") and _last_result(node, "/schedules/backup"))
+    token = call("POST", "/tokens", {"name": "counter", "only": ["job/tally"]})["token"]
+    (laptop / "image").mkdir()
+    (laptop / "image/Dockerfile").write_text(DOCKERFILE)
+    saving = ("job", "create", "image", "--set", "trigger=manual", "--build", "image")
+    _run_client(node, programs / "jobctl", *saving)
+    (laptop / "squares.py").write_text(_MAPPING)
+    _run_client(node, programs / "python", "squares.py")
+    (group,) = call("GET", "/jobs?name=square")["items"]
+    return {"token": token, "group": group["id"]}
+
+
 def main(name: str) -> None:
     """Write the archive of a release."""
     with tempfile.TemporaryDirectory() as place:
@@ -448,6 +491,7 @@ def main(name: str) -> None:
             with receiving() as receiver:
                 ids = fill(node, programs, receiver.url, holder="data", sleep="4m")
                 ids |= _fill_newer_kinds(node, programs) | _fill_saved_work(node, programs)
+                ids |= _fill_definitions(node, programs)
             answers = {path: node.call("GET", path) for path in _questions(ids)}
             go = Path(place) / "go"
             wait = f"until test -e {go}; do sleep 0.1; done; echo end"

@@ -13,6 +13,7 @@ import pytest
 
 from actors.core.security.invite_text import parse_person_invite
 from jobd.dev.free_port import free_port
+from jobd.files.spec_values import read_spec_values
 from tests.environments.upgrade.releases import COMMITS, unpack
 from tests.integration.access.conftest import public_url
 from tests.integration.access.https import fetch
@@ -20,7 +21,7 @@ from tests.integration.hooks.receiver import receiving
 from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
-from tests.integration.storage.released_data import ALLOWED, CACHED, RELEASED, WEIGHTS
+from tests.integration.storage.released_data import ALLOWED, CACHED, DOCKERFILE, RELEASED, WEIGHTS
 from tests.support.jobctl import Jobctl
 
 VERSIONS = [*reversed(COMMITS), "format_2"]
@@ -305,6 +306,43 @@ def test_its_waiting_step_gets_its_event(opened):
     opened.node.call("POST", "/events", {"type": "invoice:paid"})
     run = opened.node.call("GET", f"/runs/{opened.ids['unpaid']}?wait=60s")
     assert run["state"] == "succeeded"
+
+
+@since("0.7.0")
+def test_its_narrow_token_starts_the_saved_job_whose_volume_has_lasted(opened):
+    as_service = {"Authorization": f"Bearer {opened.ids['token']}"}
+    job = opened.node.call("POST", "/triggers/tally/fire", {}, as_service)["id"]
+    assert opened.node.call("GET", f"/jobs/{succeeded(opened.node, job)}/output") == 2
+
+
+@since("0.7.0")
+def test_its_schedules_keep_their_usual_node_and_their_pause(opened):
+    node = opened.node
+    succeeded(node, node.call("POST", "/schedules/backup/fire", {})["id"])
+    assert node.call("GET", "/schedules/backup")["health"]["usual_node"] == "data"
+    assert node.call("GET", "/schedules/resting")["paused"]
+    assert Jobctl(node.data)("resume", "resting").code == 0
+    assert not node.call("GET", "/schedules/resting")["paused"]
+
+
+@since("0.7.0")
+def test_its_saved_build_still_has_its_folder(opened):
+    node = opened.node
+    build = read_spec_values(Jobctl(node.data)("get", "image", "--spec").out)["build"]
+    job = succeeded(node, node.submit(shell="cat Dockerfile", files=[{"set": build["set"]}]))
+    assert "".join(record["text"] for record in node.logs(job)) == DOCKERFILE
+
+
+@since("0.7.0")
+def test_a_job_of_its_map_runs_again_as_a_group(opened):
+    node = opened.node
+    again = node.call("POST", f"/jobs/{opened.ids['group']}/retry", {})["id"]
+    assert node.call("GET", f"/jobs/{succeeded(node, again)}/output")["values"] == [49]
+
+
+@since("0.7.0")
+def test_its_failure_still_needs_attention(opened):
+    assert "broken" in [item["name"] for item in opened.node.call("GET", "/attention")["items"]]
 
 
 @since("0.4.0")
