@@ -48,7 +48,8 @@ def test_every_node_answers_and_a_broadcast_outlives_its_coordinator(tmp_path: P
         jobctl = Jobctl(os.environ | {"JOBD_DATA": str(door.data)}, tmp_path)
         for words in (("run", "--name", "two", "--wait", "seq 2 >$JOBD_OUTPUT"), ("get", "two")):
             said = jobctl("broadcast", *words, code=0).err
-            assert said.count("on n1, n2, n3: the output is only the last line") == 1
+            assert said.count("node n1: the output is only the last line") == 1
+            assert "(likewise node n2, node n3)" in said
 
         spec = {
             "name": "held",

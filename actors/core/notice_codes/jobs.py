@@ -53,9 +53,7 @@ CODES: Final[dict[str, str]] = {
     "uncopied_checkpoint": (
         "The job has `checkpoint.copy_every`, but its latest saves have no copy on another node."
     ),
-    "unmatched_artifacts": (
-        "The job succeeded, but a path of `artifacts` or `--get` matched no file."
-    ),
+    "unmatched_artifacts": ("A path of `artifacts` or `--get` matched no file."),
     "unmoved_checkpoint": (
         "The job's checkpoint can't move to another node, so the job waits for the node that has "
         "it."

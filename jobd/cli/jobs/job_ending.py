@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
+from actors.core.text.unmatched import unmatched_note
 from actors.errors import JobdError
 from actors.model.notice import Notice
 from jobd.cli.base import failure
@@ -114,15 +115,25 @@ def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice 
 
 def _warnings(job: dict[str, Any], arrival: Arrival | None) -> list[Notice]:
     warnings = shown_notices(job)
-    # After a success, the download's error ends the command.
-    if (
-        arrival
-        and arrival.error
-        and job["state"] != "succeeded"
-        and job["reason"] not in _UNSTARTED
-    ):
-        warnings.append(Notice("failed_download", arrival.error.message, arrival.error.remedy))
+    if arrival is None or job["reason"] in _UNSTARTED:
+        return warnings
+    notice = _download_notice(job, arrival, {warning.code for warning in warnings})
+    if notice and notice.code not in job.get("spec", {}).get("ignore", ()):
+        warnings.append(notice)
     return warnings
+
+
+def _download_notice(job: dict[str, Any], arrival: Arrival, listed: set[str]) -> Notice | None:
+    """Return the notice about the paths of `--get`, unless the node has `listed` its cause."""
+    has_succeeded = job["state"] == "succeeded"
+    if arrival.error and not has_succeeded:  # after a success, that error ends the command
+        return Notice("failed_download", arrival.error.message, arrival.error.remedy)
+    if not arrival.unmatched or listed & {"unmatched_artifacts", "unwritten_artifacts"}:
+        return None
+    if not (has_succeeded or arrival.fact):  # the failure explains that nothing has arrived
+        return None
+    remedy = "check where the job writes, relative to its working directory"
+    return Notice("unmatched_artifacts", unmatched_note(arrival.unmatched), remedy)
 
 
 def _log_line(job: dict[str, Any], *, is_evident: bool) -> str:

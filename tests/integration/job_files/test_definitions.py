@@ -120,7 +120,7 @@ def test_jobctl_shows_that_an_artifact_is_missing(node):
     run(node, "typo", jobs={"a": command("true", artifacts=["x"])})
     jobctl, note = Jobctl(node.data), "no artifact matches x"
     waited = jobctl("pipeline", "trigger", "typo", "--wait")
-    assert (waited.code, f"warning: a: {note}" in waited.err) == (0, True)
-    assert f"step a succeeded ({note})" in jobctl("why", "run", "typo").text
-    assert f"a succeeded — {note}" in jobctl("runs", "graph", "typo").text
+    assert (waited.code, f"warning: step a: {note}" in waited.err) == (0, True)
+    assert f"warning: step a: {note}" in jobctl("why", "run", "typo").text
+    assert f"warning: step a: {note}" in jobctl("runs", "graph", "typo").text
     assert f"warning: {note}" in jobctl("logs", "typo/a").err

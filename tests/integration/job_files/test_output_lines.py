@@ -27,8 +27,7 @@ def test_a_run_warns_for_tasks_items_and_cached_results(node, jobctl):
     node.call("PUT", "/pipelines/paged", {"name": "paged", "jobs": jobs})
     for flag in ("--wait", "--follow"):
         messages = jobctl("pipeline", "trigger", "paged", flag, code=0).err
-        for place in ("step a:", "step b: in task 0,", "step c: item 0:"):
-            assert f"{place} {WARNING}" in messages
+        assert f"step a: {WARNING}" in messages and "(likewise step b, step c/0)" in messages
     assert "cached" in jobctl("runs", "get", "paged", code=0).text
 
 

@@ -181,7 +181,9 @@ def test_a_command_finds_my_output_folder_and_may_create_its_own_twice(jobctl, t
     (tmp_path / "mine").mkdir()
     for _ in range(2):
         jobctl("run", "--get=mine/", "--get=its/", "mkdir its && touch mine/w its/w", code=0)
-    assert "no file that matches 'mine/'" in jobctl("run", "--get=mine/", "true", code=0).err
+    assert "[unwritten_artifacts]" in jobctl("run", "--get=mine/", "true", code=0).err
+    partly = jobctl("run", "--get=mine/", "--get=w", "touch w", code=0)
+    assert "no artifact matches mine/" in partly.err
 
 
 def test_the_previous_model_does_not_pass_for_that_of_a_failure(jobctl):
