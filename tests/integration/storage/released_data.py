@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -170,6 +171,7 @@ CACHED: Final = {
     "cache": "7d",
 }
 DOCKERFILE: Final = "FROM busybox:test\nCMD echo built\n"
+VOLUME: Final = ".cache/jobd-volume-tally"  # in the home of the node's user, so no archive has it
 WEIGHTS: Final = bytes(range(251)) * 10_000  # several chunks, which compress well in the archive
 _ORDERS: Final = [
     {"partition": 0, "key": "anna", "data": {"id": 1669859068457630241}, "headers": {"a": "b"}},
@@ -468,6 +470,7 @@ def _fill_definitions(node: NodeProcess, programs: Path) -> dict[str, str]:
     call("POST", "/jobs", _command("tally", trigger="manual", volumes=["tally:state"], **counting))
     succeeded(node, call("POST", "/triggers/tally/fire", {})["id"])
     until(lambda: _last_result(node, "/triggers/tally") and _last_result(node, "/schedules/backup"))
+    shutil.rmtree(Path.home() / VOLUME)
     token = call("POST", "/tokens", {"name": "counter", "only": ["job/tally"]})["token"]
     (laptop / "image").mkdir()
     (laptop / "image/Dockerfile").write_text(DOCKERFILE)

@@ -21,7 +21,14 @@ from tests.integration.hooks.receiver import receiving
 from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
-from tests.integration.storage.released_data import ALLOWED, CACHED, DOCKERFILE, RELEASED, WEIGHTS
+from tests.integration.storage.released_data import (
+    ALLOWED,
+    CACHED,
+    DOCKERFILE,
+    RELEASED,
+    VOLUME,
+    WEIGHTS,
+)
 from tests.support.jobctl import Jobctl
 
 VERSIONS = [*reversed(COMMITS), "format_2"]
@@ -309,20 +316,13 @@ def test_its_waiting_step_gets_its_event(opened):
 
 
 @since("0.7.0")
-def test_its_narrow_token_starts_the_saved_job_whose_volume_has_lasted(opened):
-    as_service = {"Authorization": f"Bearer {opened.ids['token']}"}
-    job = opened.node.call("POST", "/triggers/tally/fire", {}, as_service)["id"]
-    assert opened.node.call("GET", f"/jobs/{succeeded(opened.node, job)}/output") == 2
-
-
-@since("0.7.0")
 def test_its_schedules_keep_their_usual_node_and_their_pause(opened):
     node = opened.node
     succeeded(node, node.call("POST", "/schedules/backup/fire", {})["id"])
     assert node.call("GET", "/schedules/backup")["health"]["usual_node"] == "data"
-    assert node.call("GET", "/schedules/resting")["paused"]
+    assert node.call("GET", "/schedules/resting")["state"] == "paused"
     assert Jobctl(node.data)("resume", "resting").code == 0
-    assert not node.call("GET", "/schedules/resting")["paused"]
+    assert node.call("GET", "/schedules/resting")["state"] != "paused"
 
 
 @since("0.7.0")
@@ -343,6 +343,18 @@ def test_a_job_of_its_map_runs_again_as_a_group(opened):
 @since("0.7.0")
 def test_its_failure_still_needs_attention(opened):
     assert "broken" in [item["name"] for item in opened.node.call("GET", "/attention")["items"]]
+
+
+@since("0.7.0")
+def test_its_narrow_token_starts_the_saved_job_that_finds_its_volume(opened, tmp_path):
+    node, volume = opened.node, tmp_path / VOLUME
+    volume.mkdir(parents=True)
+    (volume / "lines").write_text("\n")
+    node.stop()
+    node.environment["HOME"] = str(tmp_path)
+    as_service = {"Authorization": f"Bearer {opened.ids['token']}"}
+    job = node.start().call("POST", "/triggers/tally/fire", {}, as_service)["id"]
+    assert node.call("GET", f"/jobs/{succeeded(node, job)}/output") == 2
 
 
 @since("0.4.0")
