@@ -13,6 +13,7 @@ from unittest import mock
 import pytest
 
 from actors.backends.javascript.stack import engine_stack_bytes
+from jobd.notices import log_notice, reporting_to
 from jobd.system.user_folders import cache_folder
 from tests.support.forking import commands
 from tests.unit.limits.lowering import lowered
@@ -96,6 +97,13 @@ def separate_cache(request, restored_environment, own_cache):
     """Keep the clients' notes about sent and received files from displacing your own."""
     if request.path.relative_to(Path(__file__).parent).parts[0] not in _INSTALLING:
         os.environ["XDG_CACHE_HOME"] = str(own_cache)
+
+
+@pytest.fixture(autouse=True)
+def fresh_notices():
+    """Let each test see the notices that the library logs only once."""
+    with reporting_to(log_notice):
+        yield
 
 
 @pytest.fixture(autouse=True)

@@ -60,11 +60,14 @@ def cli(
 
     To see the options and examples of a command, use `jobctl help COMMAND`.
     """
+    from jobd.cli.base.output import warn
     from jobd.cli.base.session import Session
     from jobd.cli.base.suggestions import suggest_options
     from jobd.discovery.choice import Given
+    from jobd.notices import reporting_to
 
     suggest_options(url=url, data=data, context=context)  # a token is never printed
+    ctx.with_resource(reporting_to(warn))
     ctx.obj = Session(Given(url, token, data, context))
 
 

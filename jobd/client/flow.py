@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, TypeAlias, T
 from actors.errors import AskTimeout
 from actors.model.notice import Notice
 from jobd.client.operation import Operation
+from jobd.notices import report
 
 if TYPE_CHECKING:
     from jobd.api.views.page import Page
@@ -74,12 +75,10 @@ def log_warning(text: str) -> None:
     logging.getLogger("jobd.client").warning("%s", text)
 
 
-def log_notice(notice: Notice, about: str = "") -> None:
-    """Warn a user of the library. The log record has the attribute `notice`."""
-    import logging
-
-    line = f"{about}: {notice.line}" if about else notice.line
-    logging.getLogger("jobd.client").warning("%s", line, extra={"notice": notice})
+def missing_history(noun: str) -> Notice:
+    """Say what a partial page lacks."""
+    text = f"the history is not responding, so finished {noun}s may have been overlooked"
+    return Notice("history_unavailable", text, "try again later")
 
 
 def pages(listed: Operation[Any], page: type[Page[T]], *, limit: int | None = None) -> Items[T]:
@@ -89,8 +88,7 @@ def pages(listed: Operation[Any], page: type[Page[T]], *, limit: int | None = No
         size = _PAGE if left is None else min(left, _PAGE)
         found: Page[T] = yield listed.with_query(cursor=cursor, limit=size).into(page)
         if getattr(found, "partial", False):
-            name = listed.request.operation
-            log_warning(f"{name}: the history is not responding, so items may be missing or late")
+            report(missing_history("item"))
         yield found.items
         cursor = found.next_cursor
         if cursor is None:

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from actors.errors import Forbidden, InvalidInput, NotFound
+from actors.model.notice import Notice
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
 from jobd.client.operation import Operation, as_it_is, body_of, json_body
@@ -18,6 +19,7 @@ from jobd.files.outcomes import Downloaded
 from jobd.files.received import Received
 from jobd.files.sent_sets import Sent
 from jobd.files.transfer import Progress
+from jobd.notices import ignoring, mention
 
 _MERGES: Final = 3  # tries, if local files change while they are being downloaded
 
@@ -29,6 +31,17 @@ class TaskFiles(NamedTuple):
     set: str
     skipped: list[str]
     read_chunks: ReadChunks
+
+
+def incomplete_download(text: str, remedy: str) -> Notice:
+    """Say that a job may have other or newer files than those that have arrived."""
+    return Notice("incomplete_download", text, remedy)
+
+
+def skipped_file(text: str) -> Notice:
+    """Say that one of a job's paths can't be downloaded."""
+    remedy = "if you need it, have the job write a readable file there"
+    return Notice("file_not_downloaded", text, remedy)
 
 
 def open_folder(
@@ -79,7 +92,7 @@ class JobDownload:
     """
 
     call: Call
-    warn: Callable[[str], None]
+    warn: Callable[[Notice], None]
     job_id: str
     paths: Sequence[str]
     task: int | None = None
@@ -95,6 +108,17 @@ class JobDownload:
     ) -> Downloaded:
         """Write the files, or resume writing them. Raises NotFound, Conflict, ReadOnly."""
         job, is_cut_off = self._job()
+        with ignoring(job and job["spec"]):
+            return self._write(job, is_cut_off, folder, before, overwrite)
+
+    def _write(
+        self,
+        job: dict[str, Any] | None,
+        is_cut_off: bool,
+        folder: Path,
+        before: Before | None,
+        overwrite: bool,
+    ) -> Downloaded:
         if self.live:
             sets = [self.live]
         elif self.checkpoint:
@@ -128,7 +152,7 @@ class JobDownload:
                 done.append(write_replanning(planned, again, tries, self.warn, self.progress))
                 self.written += planned.paths
                 for skipped in files.skipped:
-                    self.warn(f"the node could not keep {skipped}")
+                    self.warn(skipped_file(f"the node could not keep {skipped}"))
         unmatched = [path for path in self.paths if all(path in task.unmatched for task in done)]
         return Downloaded(
             sum(task.files for task in done),
@@ -146,7 +170,10 @@ class JobDownload:
             kind = "artifacts"
         for deletion in job.get("deleted", ()):
             if deletion["kind"] == kind:
-                self.warn(f"the files of some tasks were {deletion['detail']}")
+                text = f"the files of some tasks were {deletion['detail']}"
+                self.warn(
+                    Notice("task_files_deleted", text, "run those tasks again if you need them")
+                )
 
     def _job(self) -> tuple[dict[str, Any] | None, bool]:
         """Return the job, and whether the node has lost contact with a majority of the voters."""
@@ -185,7 +212,8 @@ class JobDownload:
         """Return the artifacts of each task. Uncollected files replace an earlier attempt's."""
         listed = Ops.list_results(self.job_id, limit=500)
         if is_cut_off:
-            self.warn("the node has no contact with a majority, and may lack the latest artifacts")
+            text = "the node has no contact with a majority, and may lack the latest artifacts"
+            self.warn(incomplete_download(text, "download them again when the cluster is back"))
         else:
             listed = listed.with_query(consistency="linearizable")
         sets = {}
@@ -204,11 +232,13 @@ class JobDownload:
             try:
                 yield self._open(folder["task"], folder["attempt"], artifacts=True)
             except Forbidden:
-                self.warn(f"{whose} weren't collected, so they need the scope run")
+                text = f"{whose} weren't collected, so they need the scope run"
+                self.warn(incomplete_download(text, "use a token with that scope"))
             else:
-                self.warn(f"{whose} weren't collected, so they come from the job's node")
+                mention(f"{whose} weren't collected, so they come from the job's node")
                 if folder["was_lost"]:
-                    self.warn(f"{whose} may be incomplete, because their attempt was lost")
+                    text = f"{whose} may be incomplete, because their attempt was lost"
+                    self.warn(incomplete_download(text, "check them before you use them"))
 
     def _kept(self) -> list[TaskFiles]:
         folders = self._folders() if self.task is None else []
@@ -230,7 +260,8 @@ class JobDownload:
         except (Forbidden, InvalidInput, NotFound):  # a narrow token, an older node, or no record
             return []
         for node in page["unreachable"]:
-            self.warn(f"node {node} is unreachable, and may keep files of the job")
+            text = f"node {node} is unreachable, and may keep files of the job"
+            self.warn(incomplete_download(text, "download them again when it is back"))
         return list(page["items"])
 
     def _open(self, task: int, attempt: int | None, **query: Any) -> TaskFiles:

@@ -16,12 +16,13 @@ from jobd.api.views.file_views import (
     ResultView,
 )
 from jobd.client.endpoints import Ops
-from jobd.client.flow import Call, Flow, Items, Work, log_warning, pages
+from jobd.client.flow import Call, Flow, Items, Work, pages
 from jobd.client.jobs import JobLike, id_of
 from jobd.client.operation import Operation
 from jobd.client.sent_files import sent_values
 from jobd.client.verb import Verbs, listing, verb
 from jobd.files.outcomes import Downloaded
+from jobd.notices import report
 
 C = TypeVar("C")
 
@@ -117,7 +118,7 @@ class FileVerbs(Verbs[C]):
 
             files = JobDownload(
                 call,
-                log_warning,
+                report,
                 id_of(job),
                 paths,
                 task,

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from functools import cache, lru_cache, partial
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -14,43 +13,36 @@ from actors.core.files.patterns import Patterns
 from actors.errors import Conflict, Forbidden, InvalidInput, NotFound
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import Call
-from jobd.client.ignored_lock import ignored_lock_warning
+from jobd.client.ignored_lock import warn_of_ignored_lock
 from jobd.client.operation import body_of
 from jobd.client.work_notices import shown_notices
 from jobd.files.env_files import with_env_files
-from jobd.files.ignore import IGNORED
 from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Pushed
 from jobd.files.outputs import EarlierJobs
-from jobd.files.sent_scripts import script_warnings
+from jobd.files.sent_scripts import warn_of_scripts
 from jobd.files.sources import Source, prepare, with_sets
 from jobd.files.transfer import Progress
 from jobd.files.upload import upload
+from jobd.notices import ignoring, mention, report_once
 
-_log: Final = logging.getLogger("jobd.client")
 _ABOUT_ARTIFACTS: Final = ("discarded_files", "stranded_artifacts", "unwritten_artifacts")
-_warn_once: Final = lru_cache(maxsize=256)(_log.warning)
 
 
 def with_uploaded_sets(
     values: Any, start: Path, uploads: bool, call: Call, resumed: str = ""
 ) -> Any:
     """Return the values of a spec with file sets, which are only computed unless `uploads`."""
-    values = with_env_files(values, start, _warn_once)
-    sent = with_sets(
-        values,
-        start,
-        partial(_send, call, uploads),
-        earlier_jobs(call, resumed, _warn_once),
-    )
-    for advice in script_warnings(values, start, "mapping"):
-        _warn_once(advice)
-    if uploads and (warning := ignored_lock_warning(sent, call)):
-        _warn_once(warning)
+    with ignoring(values):
+        values = with_env_files(values, start, report_once)
+        sent = with_sets(values, start, partial(_send, call, uploads), earlier_jobs(call, resumed))
+        warn_of_scripts(values, start, "mapping")
+        if uploads:
+            warn_of_ignored_lock(sent, call)
     return sent
 
 
-def earlier_jobs(call: Call, resumed: str, warn: Callable[[str], object]) -> EarlierJobs:
+def earlier_jobs(call: Call, resumed: str) -> EarlierJobs:
     """Look up the jobs whose artifacts a spec uses, and pass on the warnings about their files."""
 
     @cache
@@ -61,7 +53,7 @@ def earlier_jobs(call: Call, resumed: str, warn: Callable[[str], object]) -> Ear
             return _top_artifacts(call, job_id)
         for notice in shown_notices(job):
             if notice.code in _ABOUT_ARTIFACTS:
-                warn(f"job {job_id}: {notice.line}")
+                report_once(notice._replace(text=f"job {job_id}: {notice.text}"))
         paths = artifact_paths(job["spec"])
         if job["tasks"] > 1:  # each task has a numbered folder
             paths += [f"[0-9]*/{path}" for path in paths]
@@ -113,13 +105,12 @@ def pull_dataset(
 
 def _send(call: Call, uploads: bool, source: Source) -> str:
     prepared = prepare(source)
-    for reason, paths in prepared.left_out.items():
-        say = _log.info if reason == IGNORED else _warn_once
-        say("left out of %s (%s): %s", source.written, reason, ", ".join(paths[:20]))
+    for omission in prepared.omissions():
+        mention(f"{source.written}: {omission}")
     if uploads:
         upload(SetUploads(call), prepared)
-    for warning in prepared.warnings:
-        _warn_once("%s", warning)
+    for notice in prepared.notices:
+        report_once(notice)
     return prepared.packed.summary.digest
 
 

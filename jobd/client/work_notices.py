@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from actors.model.notice import Notice
-from jobd.client.flow import log_notice
+from jobd.notices import log_notice
 
 _FIELDS: Final = ("state", "detail", "notices", "warning", "warnings", "file_warnings", "graph")
 

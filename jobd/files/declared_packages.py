@@ -11,11 +11,12 @@ from typing import Any
 
 from actors.core.python.distributions import OWN_DISTRIBUTIONS, name_of
 from actors.core.python.install_settings import InstallSettings
+from actors.model.notice import Notice
 from jobd.files.listed_packages import Packages, extras_of, packages_in
 from jobd.files.package_sources import Sources
 from jobd.files.project_files import project_name, read_text, table_of, tables_of
-from jobd.files.project_warnings import warn_once
 from jobd.files.uv_settings import listed_settings
+from jobd.notices import report_once
 
 _Extras = Mapping[Path, Sequence[str]]  # of each local project
 
@@ -107,7 +108,9 @@ def _local_projects(named: _Extras, table: dict[str, Any], listed: set[str]) -> 
             if other is None:
                 continue
             if name in listed and other not in projects:
-                warn_once(f"the job gets {name} as requirements.txt lists it, not from {other}")
+                text = f"the job gets {name} as requirements.txt lists it, not from {other}"
+                remedy = "to send that folder, list its path instead"
+                report_once(Notice("local_source_not_followed", text, remedy))
                 continue
             extras = list(dict.fromkeys((*projects.get(other, ()), *extras_of(requirement))))
             if extras != projects.get(other):
@@ -123,8 +126,10 @@ def _required(folder: Path, extras: Sequence[str]) -> Iterator[str]:
     optional = {name_of(extra): requirements for extra, requirements in written.items()}
     for extra in extras:
         if extra not in optional and not file_to_build(folder):
-            warn_once(
+            text = (
                 f"the job doesn't get the extra {extra} of {folder}, because no pyproject.toml "
-                "lists its packages; add them to requirements.txt"
+                "lists its packages"
             )
+            remedy = "add them to requirements.txt"
+            report_once(Notice("dependency_not_installed", text, remedy))
         yield from optional.get(extra, ())

@@ -16,6 +16,7 @@ from actors.core.files.patterns import Patterns
 from actors.errors import Corrupt
 from actors.folders.resuming import Present
 from actors.folders.unpacking import ChangedMeanwhile, check_windows_names, unpack
+from actors.model.notice import Notice
 from jobd.files.merge import Before, Merge
 from jobd.files.outcomes import Downloaded
 from jobd.files.received import Received
@@ -23,6 +24,7 @@ from jobd.files.sent_sets import Sent
 from jobd.files.set_aside import setting_aside
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting, overlapped
+from jobd.notices import mention
 
 ReadChunks = Callable[[Sequence[str]], bytes]  # returns a bundle; safe to call from any thread
 Piece = tuple[str, int]  # the digest and the size of a chunk
@@ -71,21 +73,20 @@ class Download:
         merge = Merge(entries, self._present, sent, received, inside, before, overwrite)
         self._entries = sorted(merge.entries, key=lambda entry: entry.path)
         self.paths = [entry.path for entry in self._entries]
-        self._unseen = merge.unseen
-        self.warnings = list(merge.warnings())
+        self._unseen, self._kept = merge.unseen, merge.kept
+        self.notices = list(merge.notices())
         if cut_off := Links(wanted).dangling().keys() - Links(listing).dangling().keys():
-            self.warnings.append(
-                f"these links lead to artifacts that you didn't ask for: {some_of(cut_off)}"
-            )
+            text = f"these links lead to artifacts that you didn't ask for: {some_of(cut_off)}"
+            self.notices.append(Notice("link_target_not_downloaded", text, "download those too"))
 
     def write(self, progress: Progress | None = None) -> Downloaded:
-        """Write the files, which may add to `warnings`. Raises as `unpack` does."""
+        """Write the files, which may add to `notices`. Raises as `unpack` does."""
         entries, present = self._entries, self._present
         missing = [piece for entry in entries for piece in present.missing_pieces(entry)]
         total = sum(size_bytes for _, size_bytes in missing)
         chunks = fetch_chunks(self._read_chunks, missing)
         skipped: list[str] = []
-        with setting_aside(self._received, self._unseen, self.warnings.append):
+        with setting_aside(self._received, self._unseen, self.notices.append):
             unpack(
                 entries,
                 present.directory,
@@ -96,10 +97,11 @@ class Download:
                 skip_link=skipped.append,
             )
         if skipped:
-            self.warnings.append(
-                f"left out symbolic links that can't be created here: {some_of(skipped)}. They "
-                "need a file system that has links, and Developer Mode on Windows"
-            )
+            text = f"left out symbolic links that can't be created here: {some_of(skipped)}"
+            remedy = "They need a file system that has links, and Developer Mode on Windows"
+            self.notices.append(Notice("link_not_created", text, remedy))
+        if self._kept:
+            mention(f"kept your changes to files that the job didn't change: {some_of(self._kept)}")
         return Downloaded(
             files=sum(entry.kind != "directory" for entry in entries) - len(skipped),
             size_bytes=sum(entry.size_bytes for entry in entries),
@@ -112,14 +114,14 @@ def write_replanning(
     planned: Download,
     plan_again: Callable[[], Download],
     tries: int,
-    warn: Callable[[str], object],
+    warn: Callable[[Notice], object],
     progress: Progress | None = None,
 ) -> Downloaded:
-    """Write a download and pass on its warnings. If a local file changes, plan it again."""
+    """Write a download and pass on its notices. If a local file changes, plan it again."""
 
     def pass_on() -> None:
-        while planned.warnings:
-            warn(planned.warnings.pop(0))
+        while planned.notices:
+            warn(planned.notices.pop(0))
 
     pass_on()
     try:

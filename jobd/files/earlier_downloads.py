@@ -29,10 +29,21 @@ def earlier_downloads(folder: Path, artifacts: Sequence[str], place: str = "") -
 
 def named_folders(folder: Path, artifacts: Sequence[str], place: str = "") -> list[str]:
     """Return the subfolders that `artifacts` name or lead through, up to their first wildcard."""
+    paths = _fixed_paths(artifacts, place)
+    return [path for path in paths if os.path.isdir(folder / path)]  # noqa: PTH112 - never raises
+
+
+def named_results(folder: Path, artifacts: Sequence[str], place: str = "") -> list[str]:
+    """Return the files and subfolders that `artifacts` name as a whole."""
+    patterns = Patterns(artifacts)
+    paths = (path for path in _fixed_paths(artifacts, place) if os.path.lexists(folder / path))
+    return [path for path in paths if patterns.covers(posixpath.join(place, path))]
+
+
+def _fixed_paths(artifacts: Sequence[str], place: str) -> Iterator[str]:
     prefix = f"{place}/" if place else ""
     in_job = (path for path in Patterns(artifacts).fixed_paths() if path.startswith(prefix))
-    paths = (path.removeprefix(prefix) for path in in_job)
-    return [path for path in paths if os.path.isdir(folder / path)]  # noqa: PTH112 - never raises
+    return (path.removeprefix(prefix) for path in in_job)
 
 
 def _receipts(folder: Path, subfolders: Sequence[str]) -> Iterator[tuple[str, Received, str]]:

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from actors.errors import InvalidInput
 from actors.limits import SPEC_FILE_BYTES
+from actors.model.notice import Notice
 from jobd.files.local_paths import env_files_of, map_jobs
 from jobd.files.sizes import some_of
 
@@ -64,18 +65,19 @@ def _text(file: Path) -> str:
 
 
 def plain_variables(
-    paths: Iterable[str], start: Path, warn: Callable[[str], object]
+    paths: Iterable[str], start: Path, warn: Callable[[Notice], object]
 ) -> dict[str, str]:
     """Return the variables of several files, and warn about credentials. Raises InvalidInput."""
     variables: dict[str, str] = {}
     for path in paths:
         found = read_env_file(start / os.path.expanduser(path))  # noqa: PTH111 - Path's may raise
         if names := [name for name, value in found.items() if _is_credential(name, value)]:
-            warn(
-                f"anyone who can read the job can read {some_of(names)} from {path}; move only "
-                "such credentials to a file of their own, and store it with "
+            text = f"anyone who can read the job can read {some_of(names)} from {path}"
+            remedy = (
+                "move only such credentials to a file of their own, and store it with "
                 "`jobctl secret put --env-file FILE --prefix PROJECT`"
             )
+            warn(Notice("credentials_in_env_file", text, remedy))
         variables |= found
     return variables
 
@@ -84,7 +86,7 @@ def _is_credential(name: str, value: str) -> bool:
     return bool(value and (_CREDENTIAL.search(name) or _URL_WITH_PASSWORD.match(value)))
 
 
-def with_env_files(spec: Any, start: Path, warn: Callable[[str], object]) -> Any:
+def with_env_files(spec: Any, start: Path, warn: Callable[[Notice], object]) -> Any:
     """Return a spec with the variables of its env files in `environment`. Raises InvalidInput."""
     is_pipeline = isinstance(spec, dict) and isinstance(spec.get("jobs"), dict)
 

@@ -24,6 +24,7 @@ from itertools import accumulate
 from pathlib import Path, PurePath
 from typing import Final, Literal, NamedTuple
 
+from actors.model.notice import Notice
 from jobd.files.ignore_files import IgnoreFile, excludes, read_ignore_file
 from jobd.files.repository import Repository, is_repository, read_repository
 
@@ -74,8 +75,7 @@ class IgnoreRules:
     """
 
     def __init__(self, folder: Path, above: Above = "all") -> None:
-        self.warnings: list[str] = []
-        self.override_warning = ""  # says that the folder itself is ignored
+        self.notices: list[Notice] = []
         self._top = next(filter(is_repository, (folder, *folder.parents)), folder)
         self._names = folder.relative_to(self._top).parts
         self._rules: dict[str, _Rules] = {}
@@ -144,13 +144,9 @@ class IgnoreRules:
             rules = rules._replace(of_jobd=of_jobd)
         if above != "all":
             rules = _without_outer_patterns(rules, spelled, above)
-            self.override_warning = (
-                f"the files in {folder}/ are ignored, but sent because you named it"
-            )
         elif rules.is_ignored and not self._is_tracked(rules, folder, True):
             of_git = [file.without_exclusions_of(spelled) for file in rules.of_git]
             rules = rules._replace(of_git=of_git, is_ignored=False, is_overridden=True)
-            self.override_warning = f"Git ignores {folder}/, but it is sent because you named it"
         self._rules[folder] = rules
 
     def _rules_in(self, folder: str) -> _Rules:
@@ -168,7 +164,7 @@ class IgnoreRules:
             repository = read_repository(place, "" if folder else "/".join(self._names))
             rules = rules._replace(repository=repository, start=start)
             files += repository.exclude_files
-            self.warnings += filter(None, [repository.warning])
+            self.notices += repository.notices
         folds = rules.repository is not None and rules.repository.ignores_case
         of_git = [
             own for file in files for own in read_ignore_file(file, start, ignores_case=folds)
@@ -182,6 +178,11 @@ def holds_credentials(top: Path, path: str, is_folder: bool) -> bool:
     if _CREDENTIALS.fullmatch(path.rpartition("/")[2]):
         return True
     return is_folder and os.path.lexists(top / path / "admin.token")  # a node's data directory
+
+
+def is_never_needed(path: str) -> bool:
+    """Return whether nobody expects a path in a job, as with `.git` or `__pycache__`."""
+    return bool(_NEVER_NEEDED.fullmatch(PurePath(path).name))
 
 
 def private_part(path: str) -> str:

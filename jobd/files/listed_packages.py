@@ -6,7 +6,6 @@ that a job can replace. All functions raise InvalidInput.
 
 from __future__ import annotations
 
-import logging
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
@@ -16,10 +15,11 @@ from urllib.parse import unquote, urlsplit
 from actors.core.python.distributions import OWN_DISTRIBUTIONS, name_of
 from actors.core.python.install_settings import InstallSettings
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 from jobd.files.package_indexes import Indexes
 from jobd.files.project_files import project_name, read_text
+from jobd.notices import report_once
 
-_log: Final = logging.getLogger("jobd.client")
 _CONSTRAINT: Final = ("-c", "--constraint")
 _FOLDER_OPTIONS: Final = ("", "-e", "--editable")
 _NAMED_FILE: Final = re.compile(r"([\w.-]+)\s*(\[[^\]]*\])?\s*@\s*(file:[^\s;]+)")
@@ -160,11 +160,9 @@ def _as_folder(requirement: str, file: Path) -> str:
     name, extras, url = found.groups("")
     if Path(path := _path_in(urlsplit(url).path)).is_dir():
         return f"file:{urlsplit(url).path}{extras}"
-    _log.warning(
-        "%s takes %s from %s, which is no folder here, so it isn't sent. Unless your nodes have "
-        "that path, list the package by its name and version.",
-        *(file.name, name, path),
-    )
+    text = f"{file.name} takes {name} from {path}, which is no folder here, so it isn't sent"
+    remedy = "Unless your nodes have that path, list the package by its name and version"
+    report_once(Notice("local_source_not_followed", text, remedy))
     return requirement
 
 

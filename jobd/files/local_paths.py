@@ -8,6 +8,7 @@ from typing import Any
 
 from actors.core.text.artifact_paths import as_collected
 from jobd.files.large_script import large_modules
+from jobd.notices import ignoring
 
 _Change = Callable[[str, str | None], object]  # receives a source and its target
 
@@ -107,13 +108,17 @@ def map_sources(spec: Any, change: _Change) -> Any:
 def map_jobs(spec: Any, change: Callable[[dict[str, Any]], Any]) -> Any:
     """Return a job, a pipeline, a batch of jobs or a hook with itself and each job changed.
 
-    Anything malformed stays as it is, for the node to refuse.
+    Anything malformed stays as it is, for the node to refuse. The notices that `change` reports
+    are about that job, so its `ignore` applies.
     """
     if not isinstance(spec, dict):
         return spec
 
     def each(job: Any) -> Any:
-        return change(job) if isinstance(job, dict) else job
+        if not isinstance(job, dict):
+            return job
+        with ignoring(spec), ignoring(job):
+            return change(job)
 
     changed = dict(each(spec))
     for key in ("jobs", "finally"):
@@ -124,7 +129,7 @@ def map_jobs(spec: Any, change: Callable[[dict[str, Any]], Any]) -> Any:
     if "job" in spec:
         changed["job"] = each(spec["job"])
     if isinstance(script := spec.get("js"), dict) and "type" not in script:  # a hook implies it
-        changed["js"] = change(script | {"type": "js"})
+        changed["js"] = each(script | {"type": "js"})
         del changed["js"]["type"]
     return changed
 

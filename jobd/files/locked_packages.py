@@ -6,7 +6,6 @@ All functions raise InvalidInput.
 from __future__ import annotations
 
 import json
-import logging
 import re
 import shutil
 import subprocess
@@ -22,12 +21,13 @@ from actors.core.python.install_settings import InstallSettings
 from actors.core.python.pylock import without_hashes
 from actors.errors import InvalidInput
 from actors.folders.uv_program import find_uv
+from actors.model.notice import Notice
 from jobd.files.listed_packages import Packages, packages_in
 from jobd.files.package_indexes import locked_indexes
 from jobd.files.project_files import read_text, read_toml
 from jobd.files.uv_settings import locked_settings
+from jobd.notices import report_once
 
-_log: Final = logging.getLogger("jobd.client")
 _EXPORT: Final = (
     *("export", "--no-python-downloads", "--no-header", "--color=never"),
     *(f"--prune={name}" for name in OWN_DISTRIBUTIONS),
@@ -92,11 +92,9 @@ def _pylock(lock: Path, owner: Path, options: tuple[str, ...]) -> str:
         try:
             pylock = _export(lock, copy, "--frozen", "--offline", "--format=pylock.toml", *options)
         except InvalidInput as error:
-            _log.warning(
-                "the job gets the locked versions, but maybe other builds or further packages. "
-                "Upgrade uv, because the addresses in %s",
-                error.message,
-            )
+            text = "the job gets the locked versions, but maybe other builds or further packages"
+            remedy = f"Upgrade uv, because the addresses in {error.message}"
+            report_once(Notice("builds_not_locked", text, remedy))
             return ""
     # The job's `python` decides, which may be another version or leave the patch release open.
     pylock = re.sub(r"(?m)^requires-python = .*\n", "", pylock)

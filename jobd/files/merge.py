@@ -37,6 +37,7 @@ from actors.folders.collecting import matching_files
 from actors.folders.packing import is_folder
 from actors.folders.resuming import Present, Version, has_contents, status_of, version_of
 from actors.folders.unpacking import in_the_way
+from actors.model.notice import Notice
 from jobd.files.ignore import private_part
 from jobd.files.received import Received
 from jobd.files.sent_sets import Sent, Tree
@@ -88,6 +89,7 @@ class Merge:
     ) -> None:
         self.entries: list[FileEntry] = []
         self.unseen: dict[str, Version] = {}  # the files to set aside
+        self.kept: list[str] = []  # the user's changes to files that the job left as they were
         self._present = present
         self._sent = sent
         self._received = received
@@ -96,7 +98,6 @@ class Merge:
         self._known = self._originals if inside or before is None else sent.everything
         self._before = before
         self._overwrite = overwrite
-        self._kept: list[str] = []
         self._moved: dict[str, str] = {}
         self._other_names: set[str] = set()
         self._refused: list[str] = []
@@ -110,10 +111,8 @@ class Merge:
                 "nothing was written"
             )
 
-    def warnings(self) -> Iterator[str]:
+    def notices(self) -> Iterator[Notice]:
         """Describe the files that aren't written under their own names."""
-        if self._kept:
-            yield f"kept your changes to files that the job didn't change: {some_of(self._kept)}"
         for path, other in self._moved.items():
             if self._before is None:
                 cause = f"JobD can't tell whether the job changed {path}, so yours stays and"
@@ -121,7 +120,8 @@ class Merge:
                 cause = f"your {path} wasn't sent to the job, so it stays and"
             else:
                 cause = f"both you and the job changed {path}, so"
-            yield f"{cause} the job's version is in {other}"
+            text = f"{cause} the job's version is in {other}"
+            yield Notice("download_conflict", text, "compare the two, and keep one")
 
     def _add(self, entry: FileEntry) -> None:
         path, state = entry.path, self._present.look(entry)
@@ -133,7 +133,7 @@ class Merge:
         elif self._known.has(entry) and (state != "missing" or was_deleted):
             is_file = entry.kind != "directory" and state != "blocked"
             if is_file and not self._is_behind_its_link(entry):
-                self._kept.append(path)
+                self.kept.append(path)
         elif state == "blocked":
             self._add_blocked(entry)
         elif state == "missing":
@@ -163,7 +163,7 @@ class Merge:
     def _add_over_edit(self, entry: FileEntry) -> None:
         in_job = replace(entry, path=entry.path.removeprefix(f"{self._inside}/"))
         if self._sent.everything.has(in_job):
-            self._kept.append(entry.path)
+            self.kept.append(entry.path)
         elif self._sent.everything.may_have(in_job):
             self._add_beside(entry, entry.path)
         else:

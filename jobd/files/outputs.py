@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import os
+import posixpath
 import stat
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path, PurePosixPath
 from typing import Any, Final, NamedTuple
 
 from actors.core.files.patterns import Patterns
 from actors.folders.packing import Found, is_folder
-from jobd.files.earlier_downloads import earlier_downloads, named_folders
-from jobd.files.ignore import JOBDIGNORE, private_part
+from jobd.files.earlier_downloads import earlier_downloads, named_folders, named_results
+from jobd.files.ignore import private_part
 from jobd.files.local_paths import artifact_paths, jobs_in
 from jobd.files.received import Received, with_jobs
 from jobd.files.selection import Selection
+from jobd.notices import mention
 
 _SUPERSEDED: Final = "earlier downloads, in place of which the job gets artifacts"
 # It dates from 2000, so that `make` doesn't take the empty folder for an up-to-date target.
@@ -34,31 +36,33 @@ class Outputs(NamedTuple):
     """The parts of a local folder that are at the paths of artifacts."""
 
     folders: tuple[str, ...] = ()  # they exist in the job, even if they are ignored
-    downloads: tuple[tuple[str, str], ...] = ()  # with their jobs; sending them gets a warning
+    downloads: tuple[tuple[str, str], ...] = ()  # with their jobs; sending them is mentioned
     superseded: tuple[str, ...] = ()  # downloads that would mix with another job's artifacts
+    results: tuple[str, ...] = ()  # the existing paths that the artifacts name
+
+    def is_result(self, path: str) -> bool:
+        """Return whether a job's changes to a local file are among its artifacts."""
+        return path in dict(self.downloads) or any(
+            map(PurePosixPath(path).is_relative_to, self.results)
+        )
 
 
 def outputs_in(folder: Path, place: str, spec: dict[str, Any], earlier: EarlierJobs) -> Outputs:
     """Return the outputs in a folder that a job, or each step of a pipeline, gets at `place`."""
     jobs = jobs_in(spec)
     artifacts = [path for job in jobs for path in artifact_paths(job)]
-    folders = _free_folders(named_folders(folder, artifacts, place), place, jobs)
-    if any(job.get("cache") for job in jobs):  # the first download must not change the cache key
-        folders = _made_by_user(folder, folders)
+    folders = _output_folders(folder, place, jobs)
     downloads = earlier_downloads(folder, artifacts, place)
     if earlier.resumed:  # only the results of later jobs are new to it, and ids sort by time
         downloads = {path: job for path, job in downloads.items() if job > earlier.resumed}
     superseded = earlier_downloads(folder, _incoming_artifacts(spec, earlier), place)
-    return Outputs(folders, tuple(downloads.items()), tuple(superseded))
+    results = named_results(folder, artifacts, place)
+    return Outputs(folders, tuple(downloads.items()), tuple(superseded), tuple(results))
 
 
 def folders_for(job: dict[str, Any], start: Path) -> tuple[str, ...]:
-    """Return the folders for the artifacts of a job that isn't sent the folder around them.
-
-    If an earlier job has created a folder, the same command would fail at its `mkdir`.
-    """
-    folders = _free_folders(named_folders(start, artifact_paths(job)), "", [job])
-    return _made_by_user(start, folders)
+    """Return the folders for the artifacts of a job that isn't sent the folder around them."""
+    return _output_folders(start, "", [job])
 
 
 def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Selection:
@@ -75,10 +79,7 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
         if is_in_real_folder:
             found.setdefault(path, Found(str(folder / path), path, _EMPTY_FOLDER))
     if sent := {path: job for path, job in outputs.downloads if path in found}:
-        selection.warnings.append(
-            f"the job starts with an earlier download among its own artifacts: {with_jobs(sent)}. "
-            f"To start afresh, leave such files out, for example with .gitignore or {JOBDIGNORE}"
-        )
+        mention(f"the job starts with an earlier download of {with_jobs(sent)}")
     return selection._replace(found=list(found.values()))
 
 
@@ -99,11 +100,39 @@ def _folders_of(paths: Iterable[str]) -> set[str]:
     return {str(folder) for path in paths for folder in PurePosixPath(path).parents[:-1]}
 
 
-def _made_by_user(top: Path, folders: tuple[str, ...]) -> tuple[str, ...]:
-    if not folders:
+def _output_folders(top: Path, place: str, jobs: list[dict[str, Any]]) -> tuple[str, ...]:
+    """Return the folders for artifacts that the user has made, each after its parent.
+
+    A job that has created a folder will do so again, and may take an empty one for its results.
+    """
+    artifacts = [path for job in jobs for path in artifact_paths(job)]
+    if not (named := named_folders(top, artifacts, place)):
         return ()
-    received = Received(top)
-    return tuple(path for path in folders if not received.has_folder(path))
+    received, patterns = Received(top), Patterns(artifacts)
+    folders = [path for path in named if not received.has_folder(path)]
+    for path in folders:  # the list grows
+        if patterns.covers(posixpath.join(place, path)):
+            folders += [inner for inner in _prepared_in(path, received) if inner not in named]
+    return _free_folders(folders, place, jobs)
+
+
+def _prepared_in(folder: str, received: Received) -> Iterator[str]:
+    """Yield the subfolders that the user has made for a job's files.
+
+    One with other local files, such as `checkpoint-500`, would mislead a job if it were empty.
+    """
+    for name in _contents(received.folder / folder)[0]:
+        path = f"{folder}/{name}"
+        files = (f"{path}/{file}" for file in _contents(received.folder / path)[1])
+        if not received.has_folder(path) and all(file in received for file in files):
+            yield path
+
+
+def _contents(folder: Path) -> tuple[list[str], list[str]]:
+    """Return the names of a folder's real subfolders, and those of its files that aren't hidden."""
+    _, folders, files = next(os.walk(folder), ("", [], []))
+    real = sorted(name for name in folders if not (folder / name).is_symlink())
+    return real, [name for name in files if not name.startswith(".")]
 
 
 def _free_folders(folders: list[str], place: str, jobs: list[dict[str, Any]]) -> tuple[str, ...]:

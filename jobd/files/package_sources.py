@@ -8,6 +8,7 @@ from typing import Any
 
 from actors.core.python.distributions import name_of
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 from jobd.files.project_files import (
     project_name,
     table_of,
@@ -15,8 +16,8 @@ from jobd.files.project_files import (
     workspace_members,
     workspace_root,
 )
-from jobd.files.project_warnings import warn_once
 from jobd.files.uv_settings import check_sendable, without_credentials
+from jobd.notices import report_once
 
 _Table = dict[str, Any]
 
@@ -64,7 +65,9 @@ class Sources:
                 remedy=f"Correct [tool.uv.sources] in {self._owners[name] / 'pyproject.toml'}.",
             )
         if any("marker" in source for source in sources):
-            warn_once(f"without a uv.lock, the job gets {name} from {paths[0]} on every platform")
+            text = f"without a uv.lock, the job gets {name} from {paths[0]} on every platform"
+            remedy = "run `uv lock`"
+            report_once(Notice("local_source_not_followed", text, remedy))
         return paths[0]
 
     def remote(self, name: str) -> list[_Table]:

@@ -29,6 +29,7 @@ from actors.core.python.variables import (
     SETTINGS,
 )
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 from jobd.files.cache_files import cache_of, save
 from jobd.files.command_project import command_keys, without_copy
 from jobd.files.declared_packages import file_to_build, listed_packages, with_own_packages
@@ -36,7 +37,8 @@ from jobd.files.listed_packages import Packages
 from jobd.files.project_files import tables_of, workspace_root
 from jobd.files.project_marks import marks_of
 from jobd.files.project_python import python_of
-from jobd.files.project_warnings import warn_of_foreign_indexes, warn_of_own_index, warn_once
+from jobd.files.project_warnings import warn_of_foreign_indexes, warn_of_own_index
+from jobd.notices import mention, report_once
 
 _PYPROJECT: Final = "pyproject.toml"
 _REQUIREMENTS: Final = "requirements.txt"
@@ -118,10 +120,9 @@ def with_project(
     conflicts = tables.get("tool", {}).get("uv", {}).get("conflicts", ())
     variants = sorted({each["extra"] for among in conflicts for each in among if "extra" in each})
     if variants and not has_chosen:
-        warn_once(
-            f"the job gets none of the project's extras {', '.join(variants)}. Choose with "
-            "`extras` or --extra, or set `extras` to []."
-        )
+        text = f"the job gets none of the project's extras {', '.join(variants)}"
+        remedy = "Choose with `extras` or --extra, or set `extras` to []"
+        report_once(Notice("extras_not_chosen", text, remedy))
     if is_command:
         job = without_copy(job, start, folder)
         files, variables = command_keys(packages, folder, written)
@@ -163,10 +164,12 @@ def _with_imported_module(job: dict[str, Any], start: Path, folder: Path) -> dic
     """Return a Python job in which src/shop/a.py is the module shop.a."""
     module, code = (start / str(job.get("module"))).resolve(), code_folder(folder)
     if code != folder and not job.get("function"):
-        warn_once(
-            "a Python job gets only the contents of src/, as its working directory. To keep the "
-            "project's layout, run a command instead: `jobctl run --project . -- python SCRIPT`."
+        text = "a Python job gets only the contents of src/, as its working directory"
+        remedy = (
+            "To keep the project's layout, run a command instead: "
+            "`jobctl run --project . -- python SCRIPT`"
         )
+        report_once(Notice("only_src_sent", text, remedy))
     if module.is_relative_to(code) and not start.resolve().is_relative_to(code):
         return job | {"module": module.relative_to(code).as_posix()}
     return job
@@ -176,10 +179,12 @@ def _python_keys(packages: Packages, folder: Path) -> tuple[list[dict[str, str]]
     """Return the entries of `files` and the variables for a Python job's project."""
     for each in () if packages.is_locked else packages.folders:
         if file := file_to_build(each):
-            warn_once(
-                f"a Python job may lack dependencies of {each / file}, because its project isn't "
-                f"built. Add them to {_REQUIREMENTS}, or run `uv lock`."
+            text = (
+                f"a Python job may lack dependencies of {each / file}, because its project "
+                "isn't built"
             )
+            remedy = f"Add them to {_REQUIREMENTS}, or run `uv lock`"
+            report_once(Notice("dependency_not_installed", text, remedy))
     about = tables_of(folder).get("project", {})
     folders = dict.fromkeys(map(code_folder, (*packages.folders, folder)))
     files = [{"source": str(each), "target": "."} for each in folders]
@@ -198,20 +203,23 @@ def with_script_lock(job: dict[str, Any], script: Path) -> dict[str, Any]:
     ):
         return job
     if job.get("dependencies") or job.get("project"):
-        _warn_of_unlocked(f"the job has other dependencies, which may conflict with {lock}.")
+        cause = f"the job has other dependencies, which may conflict with {lock}"
+        _warn_of_unlocked(cause, "Declare them in the script, and run `uv lock --script`")
         return job
     from jobd.files.locked_packages import locked_packages
 
     try:
         packages = locked_packages(lock, script)
     except InvalidInput as error:
-        _warn_of_unlocked(f"{error.message}. {error.remedy}")
+        _warn_of_unlocked(error.message, error.remedy or "Run `uv lock --script` again")
         return job
     keys: dict[str, Any] = {"dependencies": list(packages.requirements)}
     try:
         keys |= _script_keys(packages, job) if packages.requirements else {}
     except InvalidInput as error:
-        warn_once(f"the job gets the versions in {lock}, but maybe other builds: {error.message}")
+        text = f"the job gets the versions in {lock}, but maybe other builds: {error.message}"
+        remedy = "change that if the job needs exactly the locked files"
+        report_once(Notice("builds_not_locked", text, remedy))
     return with_defaults(job, keys)
 
 
@@ -229,8 +237,9 @@ def _script_keys(packages: Packages, job: dict[str, Any]) -> dict[str, Any]:
     return {"files": files, "environment": variables}
 
 
-def _warn_of_unlocked(cause: str) -> None:
-    warn_once(f"the script's locked versions are not used, because {cause}")
+def _warn_of_unlocked(cause: str, remedy: str) -> None:
+    text = f"the script's locked versions are not used, because {cause}"
+    report_once(Notice("lock_not_used", text, remedy))
 
 
 def with_defaults(job: dict[str, Any], keys: dict[str, Any]) -> dict[str, Any]:
@@ -276,9 +285,9 @@ def packages_of(folder: Path, choices: tuple[str, ...], *, is_command: bool) -> 
     elif not is_listed and (
         other := next(filter(Path.is_file, map(folder.joinpath, _OTHER_LOCKS)), None)
     ):
-        warn_once(
-            f"the job doesn't get the versions in {other.name}; export them to {_REQUIREMENTS}"
-        )
+        text = f"the job doesn't get the versions in {other.name}"
+        remedy = f"export them to {_REQUIREMENTS}"
+        report_once(Notice("lock_not_used", text, remedy))
     if is_listed and not (is_command or extras):
         return listed_packages(folder / _REQUIREMENTS)
     if not is_command and not is_listed and file_to_build(folder):
@@ -303,7 +312,9 @@ def _check_no_other_list(folder: Path, *, is_command: bool) -> None:
             raise InvalidInput(problem, remedy=f'{remedy}, or see "{recipe}" in the manual.')
     if not is_command:
         raise InvalidInput(problem, remedy=f"{remedy}, or run `uv lock`.")
-    warn_once(f"{problem}, so the job gets only Python. {remedy}.")
+    mention(
+        f"the project has no {_REQUIREMENTS} or other list of packages, so the job gets only Python"
+    )
 
 
 def _keys_of(

@@ -28,7 +28,7 @@ def with_linked_files(folder: Path, selection: Selection) -> Selection:
             yield next(walk(target, found.path))
             if target.is_dir():
                 inner, prefix = select_folder(target), f"{found.path}/"
-                selection.warnings.extend(inner.warnings)
+                selection.notices.extend(inner.notices)
                 for reason, paths in inner.left_out.items():
                     selection.left_out.setdefault(reason, []).extend(prefix + p for p in paths)
                 moved = (each._replace(path=prefix + each.path) for each in inner.found)

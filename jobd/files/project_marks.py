@@ -5,7 +5,6 @@ A variable lists their checksums, because a second copy of the pins might not fi
 
 from __future__ import annotations
 
-import logging
 import zlib
 from collections.abc import Callable
 from contextlib import suppress
@@ -22,10 +21,11 @@ from actors.core.python.variables import (
     PROJECT_PYTHON,
     WITH_CLIENT,
 )
+from actors.model.notice import Notice
 from jobd.files.listed_packages import Packages
+from jobd.notices import report_once
 
 _INTERNAL: Final = {LOCAL_PROJECTS, PROJECT, PROJECT_CHOICES, WITH_CLIENT, *INSTALLER_FILES}
-_log: Final = logging.getLogger("jobd.client")
 
 
 def marks_of(own: dict[str, Any], derived: dict[str, Any]) -> str:
@@ -64,10 +64,9 @@ def _guessed_marks(spec: dict[str, Any], current: Packages) -> set[str]:
     known = set(map(name_of, current.requirements))
     replaced = [each for each in listed if name_of(each) in known]
     if pins := [each for each in listed if "==" in each and each not in replaced]:
-        _log.warning(
-            "the project's packages replace all pinned dependencies of the old job; if you had "
-            "added pins of your own, set `dependencies` again"
-        )
+        text = "the project's packages replace all pinned dependencies of the old job"
+        remedy = "if you had added pins of your own, set `dependencies` again"
+        report_once(Notice("pins_replaced", text, remedy))
     marks = {_mark(requirement) for requirement in (*replaced, *pins)}
     marks |= {_mark(name, variables[name]) for name in _INTERNAL & variables.keys()}
     derived = current.indexes.variables() | {"UV_CONSTRAINT": INSTALLER_FILES[CONSTRAINTS]}

@@ -7,8 +7,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from actors.model.notice import Notice
 from jobd.files.project_files import read_text, table_of, workspace_root
-from jobd.files.project_warnings import warn_once
+from jobd.notices import report_once
 
 _PIN: Final = re.compile(r"(?:c?python[-@]?|==)?(3\.\d+(?:\.\d+)?)(.*)")
 _HARMLESS_ENDING: Final = re.compile(r"|\.\*|-(linux|macos|windows)-.*|/envs/.*")
@@ -33,10 +34,9 @@ def python_of(folder: Path, resumed: str | None) -> ProjectPython:
     supported = table_of(folder, "project").get("requires-python")
     if resumed is not None and resumed != local:
         if local:
-            warn_once(
-                f"your project uses Python {local}, but a resumed job keeps its Python. To change "
-                f"that, put {local} in {folder / '.python-version'}."
-            )
+            text = f"your project uses Python {local}, but a resumed job keeps its Python"
+            remedy = f"To change that, put {local} in {folder / '.python-version'}"
+            report_once(Notice("resume_keeps_python", text, remedy))
         return ProjectPython(supported, resumed)
     return ProjectPython(_minor(pinned) or supported, local)
 
@@ -52,10 +52,14 @@ def _pinned(folder: Path) -> str:
     for request in re.sub(r"#.*", "", read_text(file)).split():
         found = _PIN.fullmatch(request)
         if found is None:
-            warn_once(f"the job doesn't follow {request} in {file}. Use a version such as 3.12.")
+            text = f"the job doesn't follow {request} in {file}"
+            remedy = "Use a version such as 3.12"
+            report_once(Notice("python_version_not_followed", text, remedy))
             continue
         if not _HARMLESS_ENDING.fullmatch(found[2]):
-            warn_once(f"the job gets a standard Python {found[1]}, not {request} as in {file}.")
+            text = f"the job gets a standard Python {found[1]}, not {request} as in {file}"
+            remedy = "Use a container for another build"
+            report_once(Notice("python_version_not_followed", text, remedy))
         return found[1]
     return ""
 

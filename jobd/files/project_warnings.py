@@ -2,45 +2,36 @@
 
 from __future__ import annotations
 
-import logging
-from functools import lru_cache
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from actors.core.python.variables import HASHES
+from actors.model.notice import Notice
 from jobd.files.listed_packages import Packages
 from jobd.files.project_files import table_of, tables_in
-
-_log: Final = logging.getLogger("jobd.client")
-
-
-@lru_cache(maxsize=16)
-def warn_once(message: str) -> None:
-    """Log a warning, but not again for each job of a pipeline or a map."""
-    _log.warning("%s", message)
+from jobd.notices import report_once
 
 
 def warn_of_own_index(packages: Packages, variables: dict[str, Any]) -> None:
     """Name the surprising effects of the indexes in a job's variables."""
     if packages.is_locked:
         if variables.get("UV_INDEX") and variables.get(HASHES) != "":
-            warn_once(
-                "the job gets the builds in the lock file, even if UV_INDEX has others. To change "
-                "them, declare the index in your project, and run `uv lock`."
-            )
+            text = "the job gets the builds in the lock file, even if UV_INDEX has others"
+            remedy = "To change them, declare the index in your project, and run `uv lock`"
+            report_once(Notice("index_not_used", text, remedy))
         return
     if packages.indexes.extra and "UV_INDEX" not in variables:
-        warn_once(
-            "the job's own indexes replace --extra-index-url in requirements.txt. To keep that "
-            "index, set it as UV_INDEX."
-        )
+        text = "the job's own indexes replace --extra-index-url in requirements.txt"
+        remedy = "To keep that index, set it as UV_INDEX"
+        report_once(Notice("index_not_used", text, remedy))
     has_strategy = "UV_INDEX_STRATEGY" in variables or "index-strategy" in packages.settings.uv
     if variables.get("UV_INDEX") and not has_strategy:
-        warn_once(
-            "each package on UV_INDEX hides its newer versions on the default index. Set "
-            "UV_INDEX_STRATEGY to unsafe-best-match to get the newest, or to first-index to accept "
-            "that. For PyTorch, set UV_TORCH_BACKEND instead, for example to cu126."
+        text = "each package on UV_INDEX hides its newer versions on the default index"
+        remedy = (
+            "Set UV_INDEX_STRATEGY to unsafe-best-match to get the newest, or to first-index to "
+            "accept that. For PyTorch, set UV_TORCH_BACKEND instead, for example to cu126"
         )
+        report_once(Notice("index_hides_versions", text, remedy))
 
 
 def warn_of_foreign_indexes(folder: Path, packages: Packages) -> None:
@@ -51,7 +42,9 @@ def warn_of_foreign_indexes(folder: Path, packages: Packages) -> None:
     for tool in "poetry", "pdm":
         for source in tables_in(table_of(folder, "tool", tool).get("source")):
             if "url" in source and str(source["url"]).rstrip("/") not in known:
-                warn_once(
+                text = (
                     f"the job doesn't use the index {source.get('name')} in [tool.{tool}], so it "
-                    "may get other builds. Declare it in [[tool.uv.index]], or in requirements.txt."
+                    "may get other builds"
                 )
+                remedy = "Declare it in [[tool.uv.index]], or in requirements.txt"
+                report_once(Notice("index_not_used", text, remedy))

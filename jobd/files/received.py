@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import stat
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -48,6 +49,9 @@ class Received:
         """Yield the paths, oldest first. Their files may have changed since."""
         return iter(self._receipts)
 
+    def __contains__(self, path: str) -> bool:
+        return path in self._receipts
+
     def add(self, path: str, job_id: str = "") -> None:
         """Note a file that has just been written, or a folder that has just been created."""
         self.forget(path)
@@ -70,9 +74,9 @@ class Received:
         return self._receipts[path].job_id if self.has(path, version_of(status)) else None
 
     def has_folder(self, path: str) -> bool:
-        """Return whether a download has created a folder, which still holds a downloaded file."""
-        inside = (inner for inner in self if inner.startswith(f"{path}/"))
-        return path in self._receipts and any(self.job_of(inner) is not None for inner in inside)
+        """Return whether a download has created a folder, and not the user after deleting it."""
+        inside = (self.folder / inner for inner in self if inner.startswith(f"{path}/"))
+        return path in self._receipts and any(map(os.path.lexists, inside))
 
 
 def with_jobs(jobs: Mapping[str, str]) -> str:

@@ -9,13 +9,14 @@ from __future__ import annotations
 
 import os
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 from jobd.system.client_extras import require_package
 
 if TYPE_CHECKING:
@@ -29,15 +30,19 @@ _CORE: Final = (b"core",)
 class Repository:
     """The tracked paths of a repository, and its ignore files other than `.gitignore`.
 
-    `exclude_files` has the strongest file first. `warning` is empty if Git itself has answered.
+    `exclude_files` has the strongest file first.
     """
 
     def __init__(
-        self, tracked: Iterable[bytes], exclude_files: list[Path], ignores_case: bool, warning: str
+        self,
+        tracked: Iterable[bytes],
+        exclude_files: list[Path],
+        ignores_case: bool,
+        notices: Sequence[Notice] = (),
     ) -> None:
         self.exclude_files = exclude_files
         self.ignores_case = ignores_case
-        self.warning = warning
+        self.notices = notices
         self._files = {self._key(os.fsdecode(path)) for path in tracked}
         self._folders: set[str] = set()
         for path in self._files:
@@ -114,7 +119,7 @@ def _ask_git(top: Path, folder: str) -> Repository:
     ]
     ignores_case = git("config", "--bool", "--default", "false", "core.ignoreCase") == b"true"
     files = [top / os.fsdecode(each) for each in excludes]
-    return Repository(tracked.split(b"\0"), files, ignores_case, "")
+    return Repository(tracked.split(b"\0"), files, ignores_case)
 
 
 def _default_excludes() -> str:
@@ -136,17 +141,21 @@ def _read_files(top: Path, cause: str) -> Repository:
         except KeyError:
             return default
 
-    warning = f"JobD read the Git repository {top} by itself ({cause})"
+    notices = []
     try:
         (own / "HEAD").stat()
         digests = get_object_format(setting((b"extensions",), b"objectFormat", "sha1"))
         tracked = list(Index(own / "index", object_format=digests))
     except Exception:  # dulwich has no common class for the errors of a damaged or newer index
         tracked = []
-        warning += "; its index can't be read, so an ignored file is left out even if it is tracked"
+        text = (
+            f"Git can't be used in {top} ({cause}), and JobD can't read its index, so an ignored "
+            "file is left out even if it is tracked"
+        )
+        notices.append(Notice("unreadable_git_index", text, "make `git status` work there"))
     mine = os.path.expanduser(setting(_CORE, b"excludesFile", _default_excludes()))  # noqa: PTH111
     ignores_case = bool(config.get_boolean(_CORE, b"ignoreCase"))
-    return Repository(tracked, [common / "info/exclude", top / mine], ignores_case, warning)
+    return Repository(tracked, [common / "info/exclude", top / mine], ignores_case, notices)
 
 
 def remotes_of(top: Path) -> list[str]:

@@ -7,7 +7,7 @@ import os
 import re
 from collections import Counter
 from collections.abc import Container
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import Final, NamedTuple
 
 from actors import limits
@@ -15,6 +15,7 @@ from actors.core.files.listing import check_size
 from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import Found, is_folder, walk
+from actors.model.notice import Notice
 from jobd.files.ignore import ENVIRONMENT, GITIGNORE, IGNORED, JOBDIGNORE, Above, IgnoreRules
 
 _NAMED: Final = 3  # of the largest folders, in an error
@@ -26,19 +27,23 @@ _MODULE: Final = re.compile(r"\w+\.py")
 
 
 class Selection(NamedTuple):
-    """The files of one source, the paths that were left out, by reason, and warnings."""
+    """The files of one source, the paths that were left out, by reason, and notices."""
 
     found: list[Found]
     left_out: dict[str, list[str]]
-    warnings: list[str]
+    notices: list[Notice]
 
     def besides(self, sent: Container[str]) -> Selection:
         """Stop reporting paths as left out that are `sent` separately."""
         left_out = {}
         for reason, paths in self.left_out.items():
-            if missing := [path for path in paths if path.removesuffix("/") not in sent]:
+            if missing := [path for path in paths if not _is_within(path, sent)]:
                 left_out[reason] = missing
         return self._replace(left_out=left_out)
+
+
+def _is_within(path: str, tops: Container[str]) -> bool:
+    return any(str(top) in tops for top in (PurePosixPath(path), *PurePosixPath(path).parents))
 
 
 def select_folder(folder: Path, *, is_addition: bool = False) -> Selection:
@@ -101,11 +106,11 @@ def select_modules(package: Path) -> Selection:
 
 def _select_named(folder: Path, is_addition: bool) -> Selection:
     """Select a folder, which the rules above it must not leave empty. Raises InvalidInput."""
-    usual = _select(folder, "all", is_addition)
+    usual = _select(folder, "all")
     if IGNORED not in usual.left_out:
         return usual
     if is_addition:
-        whole = _select(folder, "none", is_addition)
+        whole = _select(folder, "none")
         if len(whole.found) > len(usual.found) and ENVIRONMENT not in whole.left_out:
             return whole
     if _has_more_than(_PLACEHOLDER_OR_README, usual):
@@ -116,14 +121,14 @@ def _select_named(folder: Path, is_addition: bool) -> Selection:
         return usual
     if _has_more_than(_PLACEHOLDER, whole := _select(folder, "none")):
         return whole
-    usual.warnings.append(
-        f"the contents of {folder} are ignored. To send its files, add the line `!*` to "
-        f"{folder / JOBDIGNORE}"
+    remedy = f"To send its files, add the line `!*` to {folder / JOBDIGNORE}"
+    usual.notices.append(
+        Notice("all_files_ignored", f"the contents of {folder} are ignored", remedy)
     )
     return usual
 
 
-def _select(folder: Path, above: Above, is_addition: bool = False) -> Selection:
+def _select(folder: Path, above: Above) -> Selection:
     rules = IgnoreRules(folder, above)
     left_out: dict[str, list[str]] = {}
 
@@ -136,9 +141,7 @@ def _select(folder: Path, above: Above, is_addition: bool = False) -> Selection:
         return not reason
 
     found = list(itertools.islice(walk(folder, keep=keep), limits.FILE_SET_ENTRIES + 1))
-    if rules.override_warning and not is_addition:  # an addition is named because it is ignored
-        rules.warnings.append(rules.override_warning)
-    return Selection(found, left_out, rules.warnings)
+    return Selection(found, left_out, rules.notices)
 
 
 def _has_more_than(names: re.Pattern[str], selection: Selection) -> bool:

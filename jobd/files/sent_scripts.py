@@ -13,9 +13,11 @@ from typing import Any, Final
 
 from actors.core.text.placement_advice import Syntax, placement_advice
 from actors.folders.first_line import SHELL_SUFFIXES, interpreter_line
+from actors.model.notice import Notice
 from actors.model.unpinned import Unpinned
 from jobd.files.local_paths import has_project, jobs_in
 from jobd.files.sources import located
+from jobd.notices import ignoring, report_once
 
 _SAVING_TRIGGERS: Final = ("cron", "every", "every_secs", "every_ms", "event", "webhook")
 _WORD: Final = re.compile(r"[\w./+-]+")
@@ -23,8 +25,8 @@ _SHELL: Final = re.compile(rb"\b(?:ba|da|k|z)?sh\b")
 _READ_CHARS: Final = 64 * 1024
 
 
-def script_warnings(spec: Any, start: Path, syntax: Syntax) -> Iterator[str]:
-    """Yield at most one warning about a spec whose local paths exist, and begin at `start`."""
+def warn_of_scripts(spec: Any, start: Path, syntax: Syntax) -> None:
+    """Warn at most once about a spec whose local paths exist, and begin at `start`."""
     if not (kind := _saved_kind(spec)):
         return
     from actors.core.spec.machine_signs import is_unplaced_job, sign_in  # slow to import
@@ -38,7 +40,10 @@ def script_warnings(spec: Any, start: Path, syntax: Syntax) -> Iterator[str]:
                     f"{name} names {sign}, but a sent script doesn't keep its job on one machine, "
                     "so the job can run on any node that your cluster has or gets"
                 )
-                yield placement_advice(Unpinned(problem, kind, "NAME", is_example=False), syntax)
+                unpinned = Unpinned(problem, kind, "NAME", is_example=False)
+                remedy = placement_advice(unpinned, syntax).removeprefix(f"{problem}. ")
+                with ignoring(spec), ignoring(job):
+                    report_once(Notice("machine_in_script", problem, remedy))
                 return
 
 

@@ -13,14 +13,16 @@ from pathlib import Path, PurePosixPath
 from actors import limits
 from actors.errors import Conflict
 from actors.folders.resuming import Version, status_of, version_of
+from actors.model.notice import Notice
 from jobd.files.ignore import REPLACED
-from jobd.files.received import Received, with_jobs
+from jobd.files.received import Received
 from jobd.files.sizes import some_of
+from jobd.notices import mention
 
 
 @contextmanager
 def setting_aside(
-    received: Received, versions: Mapping[str, Version], warn: Callable[[str], None]
+    received: Received, versions: Mapping[str, Version], warn: Callable[[Notice], None]
 ) -> Iterator[None]:
     """Keep these files if the block replaces them, even if it then fails. Raises Conflict."""
     if not versions:
@@ -39,13 +41,11 @@ def setting_aside(
         own = [path for path in kept if path not in downloads]
         earlier = {path: downloads[path] for path in kept if path in downloads}
         if own:
-            warn(f"the job's files replace {some_of(own)}; your version is now in {place}")
+            text = f"the job's files replace {some_of(own)}; your version is now in {place}"
+            warn(Notice("own_file_replaced", text, "copy it back if you need it"))
         if earlier:  # only downloads are rotated, because the user's own work has no other copy
             _rotate(received, place, earlier)
-            warn(
-                f"the job's files replace {with_jobs(earlier)}; the old version is now in {place} "
-                f"(the last {limits.REPLACED_DOWNLOADS} versions are kept)"
-            )
+            mention(f"the previous download of {some_of(earlier)} is now in {place}")
 
 
 def _copy(folder: Path, paths: Collection[str]) -> str:

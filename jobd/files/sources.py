@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path, PurePath
@@ -24,9 +24,10 @@ from actors.folders.first_line import SHELL_SUFFIXES, has_windows_line_ending
 from actors.folders.packing import Found, Packed, link_of, pack, walk
 from actors.folders.script_modules import read_modules
 from actors.model.build import DOCKERFILE, DOCKERIGNORE
+from actors.model.notice import Notice
 from jobd.files.build_context import BuildChoices, select_context
 from jobd.files.digest_cache import DigestFile
-from jobd.files.ignore import JOBDIGNORE
+from jobd.files.ignore import JOBDIGNORE, is_never_needed
 from jobd.files.large_script import with_modules_sent
 from jobd.files.local_paths import (
     artifact_paths,
@@ -45,6 +46,7 @@ from jobd.files.selection import Selection, select_folder, select_modules
 from jobd.files.sent_sets import remember
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting
+from jobd.notices import ignored_by
 
 _NO_JOBS: Final = EarlierJobs()
 _SQLITE: Final = b"SQLite format 3\0"
@@ -68,13 +70,19 @@ class Source(NamedTuple):
 
 
 class Prepared(NamedTuple):
-    """A source as a file set, with the paths that were left out, by reason, and warnings."""
+    """A source as a file set, with the paths that were left out, by reason, and notices."""
 
     source: Source
     packed: Packed
     left_out: dict[str, list[str]]
-    warnings: list[str]
+    notices: list[Notice]
     times: bytes = b""  # encoded
+
+    def omissions(self) -> Iterator[str]:
+        """Name the paths that were left out, except for those that nobody expects in a job."""
+        for reason, paths in sorted(self.left_out.items()):
+            if notable := [path for path in paths if not is_never_needed(path)]:
+                yield f"left out ({reason}): {some_of(notable)}"
 
 
 def with_sets(
@@ -96,7 +104,7 @@ def with_sets(
     spec = map_jobs(spec, lambda job: _with_module(job, start, has_shared_files))
     map_sources(spec, lambda written, target: _locate(written, target, start))
     spec = _with_contexts(spec, start, send)
-    digests: dict[Source, str] = {}
+    digests: dict[tuple[Source, frozenset[str]], str] = {}
 
     def replace(job: dict[str, Any], written: str, target: str | None) -> dict[str, str]:
         source, folder = _locate(written, target, start)
@@ -109,7 +117,8 @@ def with_sets(
             additions=_additions(job, source.path, folder, start),
             outputs=_outputs(job, source, folder, earlier),
         )
-        if (key := source._replace(written="")) not in digests:
+        # A step that ignores a notice must not hide it from another step with the same files.
+        if (key := (source._replace(written=""), ignored_by(job))) not in digests:
             digests[key] = send(source)
         return {"set": digests[key], "source": written} | ({"target": folder} if folder else {})
 
@@ -140,7 +149,7 @@ def _outputs(job: dict[str, Any], source: Source, place: str, earlier: EarlierJo
         return Outputs()
     if not source.name:
         return outputs_in(source.path, place, job, earlier)
-    # A file that the user has named is always sent, so it only gets the warning.
+    # A file that the user has named is always sent, so it is only mentioned.
     downloads = dict(outputs_in(source.path.parent, place, job, earlier).downloads)
     if source.name != source.path.name or source.name not in downloads:
         return Outputs()
@@ -279,8 +288,8 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
         remember(packed, source.path.parent if source.name else source.path)
     for skipped in packed.skipped:
         selection.left_out.setdefault("not a regular file", []).append(skipped.path)
-    selection.warnings.extend(_warnings(source, selection, packed, ignore_file))
-    prepared = Prepared(source, packed, selection.left_out, selection.warnings)
+    selection.notices.extend(_notices(source, selection, packed, ignore_file))
+    prepared = Prepared(source, packed, selection.left_out, selection.notices)
     if source.is_temporary or source.is_own_package:
         return prepared
     times = {each.path: each.stat.st_mtime_ns for each in selection.found}
@@ -300,29 +309,29 @@ def _select(source: Source) -> Selection:
     return with_linked_files(source.path, selection)
 
 
-def _warnings(source: Source, selection: Selection, packed: Packed, ignore_file: str) -> list[str]:
+def _notices(
+    source: Source, selection: Selection, packed: Packed, ignore_file: str
+) -> Iterator[Notice]:
     """Warn of the files that won't work in a job as they do here."""
-    warnings = []
     if dangling := Links(packed.entries).dangling():
-        warnings.append(f"the targets of these links aren't sent: {some_of(dangling)}")
+        text = f"the targets of these links aren't sent: {some_of(dangling)}"
+        remedy = f"send the targets too, or leave the links out with {ignore_file}"
+        yield Notice("link_target_not_sent", text, remedy)
     executable = {entry.path for entry in packed.entries if entry.is_executable}
     executable |= {entry.path for entry in packed.entries if entry.path.endswith(SHELL_SUFFIXES)}
     programs = (file for file in selection.found if file.path in executable)
-    scripts = [file.path for file in programs if has_windows_line_ending(Path(file.source))]
-    if scripts:
-        warnings.append(
-            "Linux can't execute scripts with Windows line endings (CR LF), so save these with LF: "
-            + some_of(scripts)
-        )
+    if scripts := [file.path for file in programs if has_windows_line_ending(Path(file.source))]:
+        text = "Linux can't execute scripts with Windows line endings (CR LF)"
+        yield Notice("windows_line_endings", text, f"save these with LF: {some_of(scripts)}")
     if source.name:  # a database that is sent by its name is meant to be a copy
-        return warnings
-    databases = [file.path for file in selection.found if _is_sqlite(file)]
-    if databases:
-        warnings.append(
-            f"jobs get a copy of the database {some_of(databases)}, so their writes won't reach "
-            f"yours; use a database server, or leave the file out with {ignore_file}"
+        return
+    databases = (file.path for file in selection.found if _is_sqlite(file))
+    if copies := [path for path in databases if not source.outputs.is_result(path)]:
+        text = (
+            f"jobs get a copy of the database {some_of(copies)}, so their writes won't reach yours"
         )
-    return warnings
+        remedy = f"use a database server, or leave the file out with {ignore_file}"
+        yield Notice("database_copied", text, remedy)
 
 
 def _check_links(found: list[Found], ignore_file: str) -> None:

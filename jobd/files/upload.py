@@ -10,6 +10,7 @@ from actors.core.files.bundle import Chunk, batches, bundle
 from actors.core.files.listing import digest_of
 from actors.errors import Unavailable
 from actors.folders.packing import FileChanged, Packed
+from actors.model.notice import Notice
 from jobd.files.digest_cache import DigestFile
 from jobd.files.sources import Prepared
 from jobd.files.transfer import Progress, in_any_order
@@ -56,14 +57,17 @@ def upload(port: UploadPort, prepared: Prepared, progress: Progress | None = Non
 
 
 def _send_times(port: UploadPort, prepared: Prepared, stored: str | None) -> None:
-    """Send a set's times unless the cluster has them, or add a warning if it can't take them."""
+    """Send a set's times unless the cluster has them, or add a notice if it can't take them."""
     if stored is not None:
         if stored != digest_of(prepared.times):
             port.put_times(prepared.packed.summary.digest, prepared.times)
     elif any(each.path.lower().endswith("makefile") for each in prepared.packed.entries):
-        prepared.warnings.append(
+        text = (
             "the files lose their times, so `make` may miss a change; the cluster has older nodes "
             "or has reached FILE_TIMES, or your token has no scopes"
+        )
+        prepared.notices.append(
+            Notice("file_times_lost", text, "use `make -B` to build everything")
         )
 
 

@@ -15,8 +15,9 @@ from typing import Any, Final
 from actors.core.python.install_settings import INDEX_SETTINGS
 from actors.core.supervisor.build_variables import is_credential
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 from jobd.files.project_files import read_toml, table_of, workspace_root
-from jobd.files.project_warnings import warn_once
+from jobd.notices import report_once
 
 _BUILDING: Final = frozenset(
     (
@@ -73,8 +74,6 @@ def _nearest_table(root: Path) -> dict[str, Any]:
         with suppress(InvalidInput):  # uv skips a broken file too
             table = table_of(folder, "tool", "uv")
         if (file := folder / "uv.toml").is_file():
-            if hidden := sorted(table.keys() & _FOLLOWED):
-                warn_once(f"{file} hides these settings in [tool.uv]: {', '.join(hidden)}")
             return read_toml(file)
         if table:
             return table
@@ -83,7 +82,9 @@ def _nearest_table(root: Path) -> dict[str, Any]:
 
 def _warn_of_unfollowed(keys: Iterable[str]) -> None:
     if named := sorted(key for key in keys if not _UNRELATED.fullmatch(key)):
-        warn_once(f"nodes don't follow these settings of uv: {', '.join(named)}")
+        text = f"nodes don't follow these settings of uv: {', '.join(named)}"
+        remedy = "if the job depends on them, build an image with its packages"
+        report_once(Notice("uv_setting_not_followed", text, remedy))
 
 
 def _reachable(table: dict[str, Any]) -> dict[str, Any]:
@@ -103,16 +104,18 @@ def _reachable(table: dict[str, Any]) -> dict[str, Any]:
 
 
 def check_sendable(index: object) -> bool:
-    """Return whether an index, which is a URL or a table, can be sent. If not, log a warning."""
+    """Return whether an index, which is a URL or a table, can be sent. If not, warn."""
     url = str(index.get("url") if isinstance(index, dict) else index)
     address, has_query, _ = _LOGIN.sub(r"\1\2", url).partition("?")
     if re.match(r"https?://", address) and not has_query:
         return True
     cause = "its URL may contain a token" if has_query else "it is a local folder"
-    warn_once(
-        f"nodes don't use the project's index {address}, because {cause}. To name an index that "
-        "they can read, set UV_INDEX or UV_FIND_LINKS in the job's `environment`."
+    text = f"nodes don't use the project's index {address}, because {cause}"
+    remedy = (
+        "To name an index that they can read, set UV_INDEX or UV_FIND_LINKS in the job's "
+        "`environment`"
     )
+    report_once(Notice("index_not_used", text, remedy))
     return False
 
 
@@ -120,7 +123,9 @@ def without_credentials(table: dict[str, Any]) -> dict[str, Any]:
     """Return a TOML table as JSON values, without passwords and the logins in URLs."""
     private = [name for name, value in table.items() if _is_private(name, value)]
     for name in private:
-        warn_once(f"builds don't get {name} from uv's settings; use `execution.inherit_env`")
+        text = f"builds don't get {name} from uv's settings"
+        remedy = "use `execution.inherit_env`"
+        report_once(Notice("credentials_not_sent", text, remedy))
     return {key: _plain(value) for key, value in table.items() if key not in private}
 
 
@@ -141,12 +146,16 @@ def _plain(value: object) -> object:
 
 def _with_public_urls(text: str) -> str:
     if login := _LOGIN.search(text):
-        warn_once(
-            f"nodes don't use the login for {login[2]} in uv's settings. For the index NAME, give "
-            "the job UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD as secrets."
+        text = f"nodes don't use the login for {login[2]} in uv's settings"
+        remedy = (
+            "For the index NAME, give the job UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD "
+            "as secrets"
         )
+        report_once(Notice("credentials_not_sent", text, remedy))
         text = _LOGIN.sub(r"\1\2", text)
     if query := _QUERY.search(text):
-        warn_once(f"nodes get {query[1]} without its query, which may contain a token")
+        text = f"nodes get {query[1]} without its query, which may contain a token"
+        remedy = "use a URL that needs no query"
+        report_once(Notice("credentials_not_sent", text, remedy))
         text = _QUERY.sub(r"\1", text)
     return text

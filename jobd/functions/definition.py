@@ -38,6 +38,7 @@ from jobd.functions.signature import Signature, naming_arguments
 from jobd.functions.snapshots import validity, with_app_version, with_one_version
 from jobd.functions.source import source_of
 from jobd.functions.spec_keys import name_for
+from jobd.notices import ignoring, report_once
 
 if TYPE_CHECKING:
     from jobd.client import AsyncClient
@@ -81,7 +82,8 @@ class Definition:
         self._is_detached = any(map(keys.get, _DETACHING)) if detached is None else bool(detached)
         source = source_of(function, loaded)
         self.code, self.root = source.code, source.root
-        keys = with_env_file(keys, source.root, _warn_once)
+        with ignoring(keys):
+            keys = with_env_file(keys, source.root, report_once)
         self.options: dict[str, Any] = with_absolute_paths(keys, source.root)
         spec = {
             "name": name_for(function),
@@ -93,7 +95,8 @@ class Definition:
             **self.options,
         }
         self._file = source.root / source.path
-        spec = with_script_lock(with_own_code(spec, source), self._file)
+        with ignoring(keys):
+            spec = with_script_lock(with_own_code(spec, source), self._file)
         self._keys = without_large_code(spec, self._file)
         is_file = "code" not in self._keys and isinstance(self._keys["files"], list)
         self._tries_large_code = is_file and len(self.code) <= CODE_BYTES and "trigger" not in keys
@@ -116,7 +119,8 @@ class Definition:
         own = {"input": keys.pop("input")} if "input" in keys else {}
         valid, (asked, sent) = validity(self._app, client), self._last_prepared
         if asked != (valid, keys):
-            with_code = with_app_version(self._app, keys, self._loaded, client)
+            with ignoring(keys):
+                with_code = with_app_version(self._app, keys, self._loaded, client)
             if self._wants_marks:
                 with_code = with_defaults(with_code, {"environment": {MARK_UNSET: "1"}})
             sent = client.run(sent_values(with_code))

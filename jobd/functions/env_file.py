@@ -8,6 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
 
+from actors.model.notice import Notice
 from jobd.files.env_files import plain_variables
 from jobd.files.local_paths import env_files_of
 
@@ -15,7 +16,7 @@ _READ: Final = "JOBD_ENV_FILE"  # the names of the files and of their variables,
 
 
 def with_env_file(
-    keys: dict[str, Any], root: Path, warn: Callable[[str], object]
+    keys: dict[str, Any], root: Path, warn: Callable[[Notice], object]
 ) -> dict[str, Any]:
     """Return keys with variables instead of `env_file`. Raises InvalidInput."""
     paths, own = env_files_of(keys), keys.get("environment") or {}

@@ -46,7 +46,6 @@ from actors.errors import AskTimeout, Conflict, JobdError, NodeUnreachable, NotF
 from actors.limits import MAP_WAITING_BYTES, REQUEUES
 from actors.model.spec import Retry
 from jobd.client import JobDetail
-from jobd.client.flow import log_notice
 from jobd.client.jobs import wait_for
 from jobd.client.operation import mint_key
 from jobd.client.retry import REFUSALS, outlasting
@@ -62,6 +61,7 @@ from jobd.functions.map_width import MapWidth
 from jobd.functions.progress import Progress
 from jobd.functions.results import sized_output
 from jobd.functions.spec_keys import NOT_FOR_MAPS
+from jobd.notices import log_notice
 
 _FIRST_POLL_S: Final = 0.1
 _POLL_S: Final = 1.0  # at least this often, other jobs are collected and the progress is redrawn

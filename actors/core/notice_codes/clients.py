@@ -4,4 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-CODES: Final[dict[str, str]] = {}
+CODES: Final[dict[str, str]] = {
+    "history_unavailable": (
+        "The history didn't respond, so a list may lack finished jobs or runs."
+    ),
+}

@@ -4,4 +4,72 @@ from __future__ import annotations
 
 from typing import Final
 
-CODES: Final[dict[str, str]] = {}
+CODES: Final[dict[str, str]] = {
+    "all_files_ignored": (
+        "Every file of a folder that you named is ignored, so the job gets an empty folder."
+    ),
+    "builds_not_locked": (
+        "The job gets the versions in your lock file, but not necessarily the same builds."
+    ),
+    "credentials_in_env_file": (
+        "An env file seems to contain credentials, which become a readable part of the job's spec."
+    ),
+    "credentials_not_sent": (
+        "A login, a token or a password in uv's settings stays on your machine."
+    ),
+    "database_copied": (
+        "A folder that you send has an SQLite database, and the job's writes to its copy won't "
+        "return."
+    ),
+    "dependency_not_installed": (
+        "The job may lack packages that a local project or one of its extras requires."
+    ),
+    "extras_not_chosen": (
+        "The project has extras that exclude each other, and the job has chosen none."
+    ),
+    "file_times_lost": (
+        "You sent a Makefile, but the cluster couldn't store the modification times of the files."
+    ),
+    "index_hides_versions": (
+        "A package on `UV_INDEX` hides its newer versions on the default index."
+    ),
+    "index_not_used": (
+        "The job doesn't use a package index that your project or the job's variables name."
+    ),
+    "link_target_not_sent": ("A symbolic link is sent without the file to which it leads."),
+    "local_source_not_followed": (
+        "A package comes from another place in the job than it does on your machine."
+    ),
+    "lock_not_used": (
+        "Your project or script has a lock file that the job can't use, so it may get other "
+        "versions."
+    ),
+    "machine_in_script": (
+        "A script of saved work names its machine. Nodes don't read sent files, so the work gets "
+        "no [usual node](usual-node.md)."
+    ),
+    "node_ignores_project_files": (
+        "The node is too old to follow your lock file or your settings for uv."
+    ),
+    "only_src_sent": (
+        "A Python job of a project with a `src` folder gets none of the files outside that folder."
+    ),
+    "pins_replaced": (
+        "You gave a project to an earlier job's spec, and its packages replace that job's pins, "
+        "which may include your own."
+    ),
+    "python_version_not_followed": (
+        "`.python-version` asks for a kind of Python that nodes don't install."
+    ),
+    "resume_keeps_python": (
+        "Your project has moved to another version of Python, but a resumed job keeps its version."
+    ),
+    "unreadable_git_index": (
+        "Neither Git nor JobD can read a repository's index, so tracked files that match an "
+        "ignore rule are left out."
+    ),
+    "uv_setting_not_followed": ("Your project has a setting for uv that nodes don't apply."),
+    "windows_line_endings": (
+        "A script has the line endings of Windows, with which Linux can't execute it."
+    ),
+}

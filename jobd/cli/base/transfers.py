@@ -16,12 +16,14 @@ from actors.errors import (
     ReadOnly,
     TooLarge,
 )
+from actors.model.notice import Notice
 from jobd.cli.base import failure
 from jobd.cli.base.failure import Failure
-from jobd.cli.base.output import note, warn
+from jobd.cli.base.output import note
 from jobd.cli.base.progress import FIRST_S
 from jobd.cli.base.status_line import StatusLine
 from jobd.files.transfer import Phase
+from jobd.notices import report
 
 _REDRAW_S: Final = 0.2
 _LOGGED_S: Final = 15.0  # between the lines of progress, where stderr isn't a terminal
@@ -61,10 +63,10 @@ class TransferMeter:
         self._due_s = time.monotonic() + (FIRST_S if self.line.on else _LOGGED_S)
         self._start: tuple[Phase, float, int] | None = None  # of the current phase
 
-    def warn(self, text: str) -> None:
+    def warn(self, notice: Notice) -> None:
         """Print a warning above the progress."""
         self.line.clear()
-        warn(text)
+        report(notice)
 
     def __call__(self, phase: Phase, done: int, total: int) -> None:
         """Redraw the line, unless it was drawn a moment ago."""

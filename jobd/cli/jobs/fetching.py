@@ -14,13 +14,15 @@ from actors.core.text.sizes import size_text
 from actors.core.text.tensorboard_names import is_event_file
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
-from jobd.cli.base.ending import Advice
+from jobd.cli.base.drawing.words import joined
+from jobd.cli.base.ending import Advice, capitalized
 from jobd.cli.base.failure import NOT_FOUND, of_error
 from jobd.cli.base.output import note
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.jobs.job_ending import Arrival
 from jobd.cli.jobs.leaving import staying_for_artifacts
 from jobd.files.sizes import some_of
+from jobd.notices import collecting_facts
 
 if TYPE_CHECKING:
     from jobd.cli.jobs.live_files import LiveFiles
@@ -33,7 +35,7 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
     if before is None or not _may_have_artifacts(job):
         return None
     try:
-        with staying_for_artifacts(job["id"]):
+        with staying_for_artifacts(job["id"]), collecting_facts() as facts:
             done, step = fetch(client, job["id"], before.paths, Path(), before=before)
     except JobdError as error:
         if job["state"] != "succeeded" and of_error(error) == NOT_FOUND:
@@ -42,7 +44,8 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
         again = f"Run `jobctl job download {job_id}` to try the download again."
         error.remedy = f"{error.remedy} {again}".strip()
         return Arrival(error=error)
-    return Arrival(_arrived(done, before.paths), done.unmatched, step)
+    sentences = [_arrived(done, before.paths), *(f"{capitalized(fact)}." for fact in facts)]
+    return Arrival(joined(*sentences, by=" "), done.unmatched, step)
 
 
 def _may_have_artifacts(job: dict[str, Any]) -> bool:
@@ -99,7 +102,7 @@ def fetch(
             error.remedy = "Add --force to replace local files, or choose another folder with --to."
             raise
     was_here = before is not None and done.size_bytes and not done.received_bytes
-    if done.files and not was_here:
+    if edited and done.files and not was_here:
         warn_of_edits(edited)
     if not (events := list(filter(is_event_file, wanted.written))):
         return done, None

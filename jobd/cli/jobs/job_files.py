@@ -17,7 +17,7 @@ from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.options import cursor_option, limit_option, task_option
-from jobd.cli.base.output import note, output_option, print_items, warn
+from jobd.cli.base.output import note, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.fetching import fetch
 from jobd.cli.jobs.left_files import (
@@ -29,6 +29,7 @@ from jobd.cli.specs.job_options import with_slashes
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 from jobd.files.sizes import files_text
+from jobd.notices import collecting_facts, ignoring, report
 
 if TYPE_CHECKING:
     from jobd.cli.jobs.live_files import LiveFiles
@@ -86,7 +87,11 @@ def _while_running(
         return live, read(live, job["spec"])
     except JobdError as error:
         if job["tasks"] == 1:  # a fan-out's task may have finished
-            warn(f"the current files of the running job can't be read: {error.message}")
+            from jobd.client.job_download import incomplete_download
+
+            text = f"the current files of the running job can't be read: {error.message}"
+            with ignoring(job["spec"]):
+                report(incomplete_download(text, "try again when the job has finished"))
         return None
 
 
@@ -227,20 +232,25 @@ def download(
             raise _unwritten(job_id, paths)
         note("jobctl: the running attempt has no such artifacts yet in its working directory")
         running = None  # an earlier attempt may have left them
-    done, step = fetch(
-        session.client,
-        job_id,
-        paths,
-        folder,
-        force,
-        running=running,
-        task=task,
-        is_kept=is_kept,
-        attempt=attempt,
-        checkpoint=checkpoint,
-    )
+    with collecting_facts() as facts:
+        done, step = fetch(
+            session.client,
+            job_id,
+            paths,
+            folder,
+            force,
+            running=running,
+            task=task,
+            is_kept=is_kept,
+            attempt=attempt,
+            checkpoint=checkpoint,
+        )
     if done.files:
-        note(f"jobctl: downloaded {files_text(done.files, done.size_bytes)} to {folder.absolute()}")
+        facts.insert(
+            0, f"downloaded {files_text(done.files, done.size_bytes)} to {folder.absolute()}"
+        )
+    if facts:
+        note(f"jobctl: {'; '.join(facts)}")
     if step:
         note(f"jobctl: {step.text}", *step.command_lines)
     flag = _source_flags(is_kept=is_kept, checkpoint=checkpoint)
@@ -268,7 +278,7 @@ def _check_artifacts(client: Client, job_id: str, task: int | None) -> None:
         mention_folder(client, job_id)
         if job["state"] != "succeeded":
             raise NotFound(f"job {job_id} has left no artifacts ({sentence(job)})")
-        warn(f"job {shown_id(job_id)} has left no artifacts")
+        note(f"jobctl: job {shown_id(job_id)} has left no artifacts")
 
 
 def _unwritten(job_id: str, paths: Sequence[str]) -> NotFound:

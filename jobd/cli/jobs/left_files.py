@@ -9,6 +9,7 @@ from typing import Any
 
 from actors.core.text.tensorboard_names import EVENT_FILES, is_event_file
 from actors.errors import JobdError
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import when
 from jobd.cli.base.ending import Advice, jobctl_line
@@ -19,6 +20,7 @@ from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.screen_reads import hinted_id, needing_run_scope
 from jobd.cli.base.session import Session
 from jobd.client.endpoints import Ops
+from jobd.client.work_notices import shown_notices
 from jobd.files.sizes import files_text
 
 
@@ -36,11 +38,22 @@ def left_files_advice(client: Client, job: dict[str, Any]) -> Advice | None:
     """Return the command that fetches those files."""
     if not (places := job.get("left_files")):
         return None
+    if job["state"] == "succeeded" and _has_only_checkpoints(job):
+        return None
     job_id = hinted_id(client, job["id"])
     if len(places) > 1:
         return Advice("To see how to download them:", jobctl_line("get", job_id))
     lead = needing_run_scope(client, "To download")
     return Advice(lead, f"jobctl job download {job_id} {_flags(job, places[0])}")
+
+
+def _has_only_checkpoints(job: dict[str, Any]) -> bool:
+    """Return whether a job has delivered its artifacts, and left only what a resume would need."""
+    spec = job.get("spec", {})
+    if "artifacts" not in spec or shown_notices(job):
+        return False
+    is_resumable = spec.get("checkpoint", {}).get("folder")
+    return bool(is_resumable) or all(left["place"] == "checkpoint" for left in job["left_files"])
 
 
 def _flags(job: dict[str, Any], left: dict[str, Any]) -> str:
@@ -98,9 +111,10 @@ def mention_last_success(session: Session, name: str, job_id: str) -> None:
     filters = filters_for(name) | {"name": session.listed[job_id]["name"]}
     named = Ops.list_jobs(limit=1, state=["succeeded"], **filters)
     for good in session.client.call(named)["items"]:
-        warn(f"{name} means the newest job of that name, whose state is {state}")
+        text = f"{name} means the newest job of that name, whose state is {state}"
         good_id = hinted_id(session.client, good["id"])
-        note(f"  To fetch the last successful job instead: jobctl job download {good_id}")
+        remedy = f"to fetch the last successful job instead, run `jobctl job download {good_id}`"
+        warn(Notice("newest_job_unsuccessful", text, remedy))
 
 
 def folder_advice(client: Client, job_id: str) -> Advice | None:

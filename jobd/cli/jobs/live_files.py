@@ -27,11 +27,12 @@ from actors.folders.archives import pack_tar
 from actors.folders.collecting import dangling_links
 from actors.folders.packing import Packed
 from actors.model.job_files import FileSource
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
-from jobd.cli.base.output import warn
 from jobd.client.endpoints import Ops
-from jobd.client.job_download import TaskFiles
+from jobd.client.job_download import TaskFiles, incomplete_download, skipped_file
 from jobd.files.transfer import Progress, in_thread
+from jobd.notices import ignoring, report
 
 Item = dict[str, Any]
 
@@ -74,7 +75,10 @@ class LiveFiles:
         with suppress(NotFound):  # the job may have deleted it
             page = self._client.call(Ops.list_live_folder(self._job["id"], **query))
             if page["truncated"]:
-                warn(f"only a part of {folder or '.'} was searched (LIVE_LISTING_BYTES)")
+                text = f"only a part of {folder or '.'} was searched (LIVE_LISTING_BYTES)"
+                self._report(
+                    incomplete_download(text, "name the whole folder instead of a pattern")
+                )
             return list(page["entries"])
         return []
 
@@ -117,7 +121,7 @@ class LiveFiles:
             store(*chunk)
         spool.flush()
         for path, reason in (*packed.skipped, *dangling_links(packed)):
-            warn(f"{path}: {reason}")
+            self._report(skipped_file(f"{path}: {reason}"))
         return TaskFiles(
             self._task, packed.summary.digest, [], lambda all_: bundle((d, read(d)) for d in all_)
         )
@@ -134,8 +138,13 @@ class LiveFiles:
                     raise _unreadable(complaint) from None
             raise
         if complaint := running.result():
-            warn(f"some files may be incomplete, so download them again: {complaint}")
+            text = f"some files may be incomplete: {complaint}"
+            self._report(incomplete_download(text, "download them again"))
         return packed
+
+    def _report(self, notice: Notice) -> None:
+        with ignoring(self._job["spec"]):
+            report(notice)
 
     async def _tar(self, words: list[str], sink: int) -> str:
         """Write an archive to a descriptor, close that, and return the warnings of tar."""

@@ -7,27 +7,35 @@ import shlex
 from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
-from typing import Final
+from typing import Any, Final, NamedTuple
 
 from actors.core.files.patterns import Patterns
 from actors.core.text.artifact_paths import all_as_collected
 from actors.errors import JobdError
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
-from jobd.cli.base.output import warn
 from jobd.client.endpoints import Ops
 from jobd.files.selection import select_folder
+from jobd.notices import ignoring, report
 
 _MAKEFILES: Final = ("GNUmakefile", "Makefile", "makefile", "Snakefile")
 _NAMED: Final = 5
 
 
-def edits_since_sending(client: Client, job_id: str, folder: Path) -> list[str]:
+class Edits(NamedTuple):
+    """The files that you have changed since you sent the job with this spec."""
+
+    paths: list[str]
+    spec: dict[str, Any]
+
+
+def edits_since_sending(client: Client, job_id: str, folder: Path) -> Edits | None:
     """Return the files that you have changed in a job's origin, if their times matter there.
 
     Call this before the download, whose files would count too.
     """
     if not any((folder / name).is_file() for name in _MAKEFILES):
-        return []
+        return None
     with suppress(JobdError, OSError):
         job = client.call(Ops.get_job(job_id))
         if (job.get("origin") or {}).get("folder") == os.path.realpath(folder):
@@ -35,17 +43,19 @@ def edits_since_sending(client: Client, job_id: str, folder: Path) -> list[str]:
             results = job["spec"].get("artifacts", {}).get("paths", ())
             newer = (e.path for e in select_folder(folder).found if e.stat.st_mtime > sent_s)
             is_result = Patterns(all_as_collected(results)).covers
-            return [path for path in newer if (folder / path).is_file() and not is_result(path)]
-    return []
+            paths = [path for path in newer if (folder / path).is_file() and not is_result(path)]
+            return Edits(paths, job["spec"]) if paths else None
+    return None
 
 
-def warn_of_edits(edited: list[str]) -> None:
+def warn_of_edits(edits: Edits) -> None:
     """Say how to make those edits count."""
-    if edited:
-        paths = shlex.join(edited[:_NAMED])
-        if len(edited) > _NAMED:
-            paths += " …"
-        warn(
-            "you have changed files since the job was sent, but the downloaded files are newer, so "
-            f"`make` may skip your changes; to prevent that, run: touch {paths}"
-        )
+    paths = shlex.join(edits.paths[:_NAMED])
+    if len(edits.paths) > _NAMED:
+        paths += " …"
+    text = (
+        "you have changed files since the job was sent, but the downloaded files are newer, so "
+        "`make` may skip your changes"
+    )
+    with ignoring(edits.spec):
+        report(Notice("make_may_skip_edits", text, f"to prevent that, run: touch {paths}"))

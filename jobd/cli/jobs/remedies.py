@@ -15,6 +15,7 @@ from jobd.cli.jobs.missing_packages import missing_packages_advice
 from jobd.cli.jobs.missing_program import missing_program_advice
 from jobd.cli.jobs.old_paths import old_path_advice
 from jobd.cli.jobs.typed_line import TypedLine
+from jobd.cli.jobs.unsent_download import unsent_download_advice
 
 _OF_COMMAND: Final = ("exit", "fail_fast", "spawn", "tasks")  # the reasons that blame the command
 
@@ -24,6 +25,8 @@ def remedies(
 ) -> Iterator[Advice | None]:
     """Yield the advice for a job that didn't succeed, beginning with the most useful."""
     if job["state"] == "failed" and job["reason"] in _OF_COMMAND:
+        if typed:
+            yield unsent_download_advice(client, job, typed)
         # A job that has saved its work must have found its script.
         if typed and not has_checkpoint(job):
             yield missing_files_advice(typed)

@@ -11,7 +11,7 @@ import click
 
 from jobd.cli.base.complete import JOB, POOL
 from jobd.cli.base.options import input_option, no_cache_option
-from jobd.cli.base.output import warn
+from jobd.notices import report_once
 
 TYPES: Final = click.Choice(["command", "container", "js", "javascript", "python", "wasm"])
 _F = TypeVar("_F", bound=Callable[..., Any])
@@ -37,7 +37,7 @@ def _variables(
         return {}
     from jobd.files.env_files import plain_variables
 
-    return plain_variables(files, Path(), warn)
+    return plain_variables(files, Path(), report_once)
 
 
 env_file_option: Final = click.option(

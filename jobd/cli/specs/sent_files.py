@@ -4,29 +4,27 @@ from __future__ import annotations
 
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from actors.core.text.placement_advice import Syntax
 from actors.core.text.sizes import size_text
 from jobd.api.base.origin_header import origin_headers
 from jobd.cli.base.drawing.words import dim
 from jobd.cli.base.ending import capitalized
-from jobd.cli.base.output import warn
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.cli.specs.file_notes import note_files
-from jobd.client.ignored_lock import ignored_lock_warning
+from jobd.client.ignored_lock import warn_of_ignored_lock
 from jobd.client.transfers import SetUploads, earlier_jobs
 from jobd.files.env_files import with_env_files
 from jobd.files.local_paths import has_local_paths
 from jobd.files.origin import origin_of, sending_folder
-from jobd.files.sent_scripts import script_warnings
-from jobd.files.sizes import files_text, some_of
+from jobd.files.sent_scripts import warn_of_scripts
+from jobd.files.sizes import files_text
 from jobd.files.sources import Prepared, Source, prepare, with_sets
 from jobd.files.upload import upload
-
-_HISTORIES: Final = (".git", ".hg", ".svn")  # nobody expects these in a job
+from jobd.notices import collecting_facts, ignoring, report_once
 
 
 class _Upload(NamedTuple):
@@ -42,15 +40,15 @@ def send_files(session: Session, spec: Any, start: Path, syntax: Syntax) -> Any:
     if has_local_paths(spec) or ("code" in spec and not session.inherits_code):
         _note_origin(session, sending_folder(spec, start))
     uploads: list[_Upload] = []
-    with transferring("files"):
-        spec = with_env_files(spec, start, warn)
-        earlier = earlier_jobs(lambda asked: session.client.call(asked), session.resumed, warn)
-        sent = with_sets(spec, start, partial(_send, session, uploads), earlier)
-    _report(uploads, is_dry_run=session.is_dry_run)
-    for advice in script_warnings(spec, start, syntax):
-        warn(advice)
-    if not session.is_dry_run and (warning := ignored_lock_warning(sent, session.client.call)):
-        warn(warning)
+    with ignoring(spec):
+        with transferring("files"), collecting_facts() as facts:
+            spec = with_env_files(spec, start, report_once)
+            earlier = earlier_jobs(lambda asked: session.client.call(asked), session.resumed)
+            sent = with_sets(spec, start, partial(_send, session, uploads), earlier)
+        _report(uploads, list(dict.fromkeys(facts)), is_dry_run=session.is_dry_run)
+        warn_of_scripts(spec, start, syntax)
+        if not session.is_dry_run:
+            warn_of_ignored_lock(sent, session.client.call)
     return sent
 
 
@@ -71,23 +69,25 @@ def _send(session: Session, uploads: list[_Upload], source: Source) -> str:
             sent_bytes = upload(SetUploads(session.client.persist), prepared, progress)
     if not source.has_only_folders:
         uploads.append(_Upload(prepared, sent_bytes))
-        for warning in prepared.warnings:
-            warn(warning)
+        for notice in prepared.notices:
+            report_once(notice)
     return prepared.packed.summary.digest
 
 
-def _report(uploads: list[_Upload], *, is_dry_run: bool) -> None:
+def _report(uploads: list[_Upload], facts: list[str], *, is_dry_run: bool) -> None:
     """Print one line on a terminal, and otherwise a line for each source."""
     if uploads and is_watched() and not is_dry_run:
-        omissions = [text for sent in uploads for text in _omissions(sent.prepared)]
+        omissions = [text for sent in uploads for text in sent.prepared.omissions()]
         outcome = capitalized(_outcome(uploads, is_dry_run=False))
-        note_files(dim("; ".join([outcome, *omissions]), err=True))
+        note_files(dim("; ".join([outcome, *omissions, *facts]), err=True))
         return
     for sent in uploads:
         outcome = _outcome([sent], is_dry_run=is_dry_run)
         note_files(f"jobctl: {sent.prepared.source.written}: {outcome}")
-        for omission in _omissions(sent.prepared):
+        for omission in sent.prepared.omissions():
             note_files(f"  {omission}")
+    for fact in facts:
+        note_files(f"  {fact}")
 
 
 def _outcome(uploads: list[_Upload], *, is_dry_run: bool) -> str:
@@ -102,11 +102,3 @@ def _outcome(uploads: list[_Upload], *, is_dry_run: bool) -> str:
     if sent_bytes < size_bytes:
         return f"sent {size_text(sent_bytes)} of changes to {amount}"
     return f"sent {amount}"
-
-
-def _omissions(prepared: Prepared) -> list[str]:
-    omissions = []
-    for reason, paths in sorted(prepared.left_out.items()):
-        if notable := [path for path in paths if Path(path).name not in _HISTORIES]:
-            omissions.append(f"left out ({reason}): {some_of(notable)}")
-    return omissions

@@ -257,6 +257,7 @@ def test_the_blocking_client_sends_and_downloads(node, address, tmp_path):
 
 
 def test_the_client_library_does_not_revert_an_edit(node, address, tmp_path, caplog):
+    caplog.set_level("INFO", "jobd.client")
     (tmp_path / "a").write_text("text")
     with Client(address, token=node.token) as client:
         job = client.submit(SPEC | {"files": ["."], "artifacts": ["."]}, wait=True)

@@ -240,8 +240,8 @@ class Week:
             self._downloads[path] = job_id
 
     def _check_is_set_aside(self, ran: Ran, path: str, text: str) -> None:
-        lines = _lines_with(ran, path, self._downloads.get(path, "your"))
-        places = re.findall(r"\.jobd-replaced/\S+", "\n".join(lines))
+        lines = _lines_with(ran, path, "previous download" if path in self._downloads else "your")
+        places = re.findall(r"\.jobd-replaced/[\w-]+", "\n".join(lines))
         if [(self._project.folder / place / path).read_text() for place in places] != [text]:
             self.findings.append(f"a download silently destroys {path}")
 

@@ -80,12 +80,12 @@ def test_a_new_project_replaces_only_the_values_of_the_old_project(run):
 
 
 @pytest.mark.slow
-def test_a_project_without_marks_loses_its_pins_with_a_warning(run, caplog):
+def test_a_project_without_marks_loses_its_pins_with_a_warning(run):
     Path("requirements.txt").write_text("idna==2")
     run("--name j --checkpoint -e JOBD_PROJECT=== --set 'dependencies=[own==1]' -t python t.py")
-    spec, _ = run("--resume j --project .")
+    spec, said = run("--resume j --project .")
     assert spec["backend"]["dependencies"] == ["six==1", "idna==2"]
-    assert "pins of your own" in caplog.text
+    assert "[pins_replaced]" in said
 
 
 @pytest.mark.slow

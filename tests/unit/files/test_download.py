@@ -183,7 +183,7 @@ def test_links_that_cannot_be_created_are_left_out_and_named(holder, to, monkeyp
     assert write_replanning(download, None, 1, warnings.append).files == len(FILES)
     assert contents(to) == FILES
     (warning,) = warnings
-    assert "model/latest" in warning
+    assert "model/latest" in warning.text and warning.code == "link_not_created"
     monkeypatch.undo()
     assert holder.download(to).received_bytes == 0
     assert (to / "model/latest").is_symlink()

@@ -14,6 +14,7 @@ from jobd.files.earlier_downloads import earlier_downloads
 from jobd.files.outputs import EarlierJobs
 from jobd.files.received import Received
 from jobd.files.sources import prepare, with_sets
+from jobd.notices import collecting_facts
 from tests.unit.files.local_files import write
 
 
@@ -54,16 +55,15 @@ def send(top, spec, **earlier):
         sets[key := str(len(sets))] = prepare(source)
         return key
 
-    files = with_sets(spec, top, store, EarlierJobs(**earlier)).get("files", ())
+    with collecting_facts() as reports:
+        files = with_sets(spec, top, store, EarlierJobs(**earlier)).get("files", ())
     paths = {
         posixpath.join(source.get("target", ""), entry.path)
         for source in files
         if "set" in source
         for entry in sets[source["set"]].packed.entries
     }
-    reports = [
-        str(said) for sent in sets.values() for said in (*sent.left_out.items(), *sent.warnings)
-    ]
+    reports += [str(said) for sent in sets.values() for said in (*sent.omissions(), *sent.notices)]
     return paths - {".gitignore"}, "\n".join(reports)
 
 
@@ -85,19 +85,33 @@ def test_the_folders_of_artifacts_exist_without_their_ignored_files(top, keys, e
     assert send(top, {"artifacts": ["./out/a/w", "absent/"]} | keys)[0] == expected
 
 
-def test_a_folder_that_a_job_has_created_breaks_neither_its_mkdir_nor_its_cache(top):
+def test_a_folder_that_a_job_has_created_gets_no_empty_stand_in(top):
     write(top, {".gitignore": "out/"})
     download(top, "A", "out/w")
     with Received(top) as received:
         received.add("out", "A")
     spec = {"artifacts": ["out"], "files": ["."]}
-    assert send(top, spec)[0] == {"out"}
-    assert not send(top, spec | {"cache": {"ttl": "1h"}})[0]
+    assert not send(top, spec)[0]
     assert not send(top, spec | {"files": [".gitignore"]})[0]
+    write(top, {"out/w": "edited"})
+    assert not send(top, spec)[0]
+    (top / "out/w").unlink()
+    assert send(top, spec)[0] == {"out"}
+
+
+def test_a_folder_that_you_made_has_the_subfolders_that_no_run_has_made_or_filled(top):
+    write(
+        top,
+        {".gitignore": "out/", "out/a/b/.keep": "", "out/step-9/inner/.w": "", "out/step-9/w": ""},
+    )
+    download(top, "A", "out/a/w", "out/run/w")
+    with Received(top) as received:
+        received.add("out/run", "A")
+    assert send(top, {"artifacts": ["out"], "files": ["."]})[0] == {"out", "out/a", "out/a/b"}
 
 
 @pytest.mark.parametrize("source", [".", "model", "model/w"])
-def test_a_job_that_starts_with_another_jobs_result_gets_a_warning(top, source):
+def test_a_job_that_starts_with_another_jobs_result_says_so(top, source):
     download(top, "B", "model/w", "data")
     spec = {"files": [source], "artifacts": {"paths": ["model/"]}}
     assert "w (from job B)" in send(top, spec)[1]

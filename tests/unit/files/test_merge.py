@@ -21,6 +21,7 @@ from jobd.files.merge import Before
 from jobd.files.received import Received
 from jobd.files.sent_sets import Sent
 from jobd.files.sources import prepare, with_sets
+from jobd.notices import collecting_facts
 
 
 def change(top, files):
@@ -77,8 +78,9 @@ class Run:
         return self.download(before=self._before)
 
     def get(self):
-        (download := self.plan()).write()
-        return download.warnings
+        with collecting_facts() as facts:
+            (download := self.plan()).write()
+        return [*download.notices, *facts]
 
 
 @pytest.fixture(autouse=True)
@@ -224,7 +226,9 @@ def test_a_later_download_replaces_a_changed_file_only_on_request(tmp_path):
         run.download()
     (download := run.download(overwrite=True)).write()
     assert contents(run.mine) == JOB | {"b": "my edit", "c": "old"}
-    assert "replace a; your version" in download.warnings[1] and set_aside(run, "a") == ["my edit"]
+    assert "replace a; your version" in download.notices[0].text and set_aside(run, "a") == [
+        "my edit"
+    ]
 
 
 @pytest.mark.parametrize("has_record", [True, False])
@@ -235,20 +239,20 @@ def test_overwriting_keeps_a_file_if_nobody_knows_what_was_sent(tmp_path, cache,
     change(run.mine, MINE)
     (download := run.download(overwrite=True)).write()
     assert contents(run.mine) == MINE | {"a.from-job": "old"}
-    assert "can't tell whether the job changed a" in download.warnings[0]
+    assert "can't tell whether the job changed a" in download.notices[0].text
 
 
 def test_overwriting_renews_the_folder_of_a_task_except_for_edits(tmp_path):
     for text in ("first", "the second"):
         change(tmp_path, {"job": None})
         run = Run(tmp_path, {"edited": text, "untouched": text})
-        with Received(run.mine) as received:
-            (download := run.download(inside="0", received=received, overwrite=True)).write()
+        with Received(run.mine) as received, collecting_facts() as facts:
+            run.download(inside="0", received=received, overwrite=True).write()
         if text == "first":
             change(run.mine, {"0/edited": "my edit"})
     expected = {"edited": "my edit", "untouched": "the second"}
     assert expected.items() <= contents(run.mine / "0").items()
-    assert download.warnings[0].endswith("didn't change: 0/edited")
+    assert facts[-1].endswith("didn't change: 0/edited")
 
 
 def test_get_keeps_an_edit_that_is_made_during_the_download(tmp_path):
@@ -272,14 +276,14 @@ def test_among_too_many_files_to_list_the_time_decides(tmp_path, monkeypatch):
 def test_a_link_to_an_artifact_that_is_not_downloaded_is_named(tmp_path):
     run = Run(tmp_path, {})
     change(run.job, LINKED)
-    assert run.download(paths=["m"]).warnings[0].endswith("ask for: m/file, m/folder")
+    assert run.download(paths=["m"]).notices[0].text.endswith("ask for: m/file, m/folder")
 
 
 def test_a_link_to_a_file_that_is_not_sent_is_named(tmp_path):
     change(tmp_path / "top", {".gitignore": "*.pt", "w.pt": "", "l": Path("w.pt")})
     warnings = []
-    with_sets({"files": ["top"]}, tmp_path, lambda each: warnings.extend(prepare(each).warnings))
-    assert warnings == ["the targets of these links aren't sent: l"]
+    with_sets({"files": ["top"]}, tmp_path, lambda each: warnings.extend(prepare(each).notices))
+    assert [notice.text for notice in warnings] == ["the targets of these links aren't sent: l"]
 
 
 @pytest.mark.parametrize("has_links", [True, False])
@@ -295,7 +299,7 @@ def test_get_sets_aside_a_file_that_the_job_never_had(tmp_path, monkeypatch, has
         (download := run.download(before=Before(run.mine, ["."]), received=received)).write()
     (kept,) = run.mine.glob(".jobd-replaced/*/d/w.pt")
     assert (kept.read_text(), (run.mine / "d/w.pt").read_text()) == ("a month of work", "fresh")
-    assert f"now in .jobd-replaced/{kept.parts[-3]}" in download.warnings[0]
+    assert f"now in .jobd-replaced/{kept.parts[-3]}" in download.notices[0].text
 
     shutil.rmtree(run.job)
     second = Run(tmp_path, {".jobdignore": "*.pt\n!.jobd-replaced/*"})
@@ -303,14 +307,14 @@ def test_get_sets_aside_a_file_that_the_job_never_had(tmp_path, monkeypatch, has
 
 
 def train(tmp_path, job_id, path="w.pt", progress=None, **history):
-    """Get a file with a new job's id in it. Return the run and its warnings."""
+    """Get a file with a new job's id in it. Return the run and what it has said."""
     change(tmp_path, {"job": None})
-    run, warnings = Run(tmp_path, {}), []
+    run = Run(tmp_path, {})
     change(run.job, {path: job_id})
-    with Received(run.mine) as received:
+    with Received(run.mine) as received, collecting_facts() as said:
         planned = run.download(history, before=run._before, received=received, job_id=job_id)
-        write_replanning(planned, run.plan, 1, warnings.append, progress)
-    return run, warnings
+        write_replanning(planned, run.plan, 1, lambda notice: said.append(notice.text), progress)
+    return run, said
 
 
 @pytest.mark.limits("REPLACED_DOWNLOADS")
@@ -318,7 +322,7 @@ def test_the_last_three_downloads_and_all_of_my_files_stay(tmp_path):
     change(tmp_path, {"mine/w.pt": "mine"})
     train(tmp_path, "A")
     run, (warning,) = train(tmp_path, "B")
-    place = re.search(r"w.pt \(from job A\).* now in (\S+) .the last 3", warning)[1]
+    place = re.search(r"previous download of w.pt is now in (\S+)", warning)[1]
     (run.mine / place / "w.pt").write_text("edited")
     for job_id in "CDEFG":
         train(tmp_path, job_id)

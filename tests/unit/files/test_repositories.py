@@ -163,7 +163,6 @@ def test_other_rules_still_apply_in_an_ignored_folder_that_is_asked_for(top):
     write(top, {".git/info/exclude": "exp/\ncreds.json"})
     assert sent(top) == []
     assert sent(top / "exp") == ["train.py"]
-    assert "because you named it" in select_folder(top / "exp").warnings[0]
     write(top, {".jobdignore": "!exp/"})
     assert sent(top) == [".jobdignore", "exp/train.py"]
 
@@ -202,20 +201,20 @@ def test_a_repository_of_another_user_is_read_without_git(top, monkeypatch):
     else:
         monkeypatch.setenv("GIT_TEST_ASSUME_DIFFERENT_OWNER", "1")
     assert sent(top / "exp") == ["train.py"]
-    assert "dubious ownership" in select_folder(top / "exp").warnings[0]
+    assert not select_folder(top / "exp").notices
 
 
 def test_a_worktree_whose_repository_is_gone_keeps_its_ignore_files(tmp_path, home):
     write(tmp_path / "tree", {".git": "gitdir: ../gone", ".gitignore": "a", "x/a": "", "x/b": ""})
     write(tmp_path, {"home/.config/git/ignore": "c", "tree/x/c": ""})
     assert sent(tmp_path / "tree/x") == ["b"]
-    assert "can't be read" in select_folder(tmp_path / "tree/x").warnings[0]
+    assert "can't read its index" in select_folder(tmp_path / "tree/x").notices[0].text
 
 
 def test_with_a_damaged_index_no_file_counts_as_tracked(top):
     write(top, {".gitignore": "*.json", ".git/index": "DIRC\0\0\0\2junk"})
     assert sent(top / "exp") == ["train.py"]
-    assert "even if it is tracked" in select_folder(top / "exp").warnings[0]
+    assert "even if it is tracked" in select_folder(top / "exp").notices[0].text
 
 
 @pytest.mark.parametrize("file", ["top/.git/config", "home/.gitconfig"])
@@ -254,14 +253,13 @@ def test_a_named_folder_whose_contents_are_ignored_as_a_whole_is_sent(top, file,
     write(top, {f"data/{name}": "" for name in names} | {file: f"*.pt\n{rule}"})
     commit(top, "data/README.md")
     assert sent(top / "data") == names[:3]
-    assert "because you named it" in select_folder(top / "data").warnings[0]
 
 
 def test_a_folder_of_which_git_lists_some_files_is_sent_as_git_lists_it(top):
     write(top, {".gitignore": "exp/*\n!exp/train.py", "exp/private": ""})
     assert sent(top / "exp") == ["train.py"]
     write(top, {".gitignore": "*.log", "docs/README": "", "docs/a.log": ""})
-    assert (sent(top / "docs"), select_folder(top / "docs").warnings) == (["README"], [])
+    assert (sent(top / "docs"), select_folder(top / "docs").notices) == (["README"], [])
 
 
 def test_a_folder_that_rules_above_it_would_leave_empty_is_sent_without_credentials(top):
@@ -277,8 +275,8 @@ def test_a_folder_that_is_named_besides_its_project_brings_its_ignored_files(top
 
 def test_a_folder_that_its_own_rules_leave_empty_is_sent_with_a_warning(top):
     write(top, {".gitignore": "*.csv", "out/.gitignore": "*", "out/a.csv": ""})
-    (warning,) = select_folder(top / "out").warnings
-    assert warning.endswith(f"`!*` to {top}/out/.jobdignore")
+    (warning,) = select_folder(top / "out").notices
+    assert warning.remedy.endswith(f"`!*` to {top}/out/.jobdignore")
 
 
 @pytest.mark.parametrize("rule", ["!data/**", "!*", "!*.*", "!data/*.json\n!*.csv\n!.*"])

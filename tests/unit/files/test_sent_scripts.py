@@ -2,7 +2,7 @@
 
 import pytest
 
-from jobd.files.sent_scripts import script_warnings
+from jobd.files.sent_scripts import warn_of_scripts
 
 JOB = {"type": "command", "cmd": "./bin/backup", "files": ["bin/backup"]}
 SAVED = JOB | {"trigger": {"cron": "@daily"}}
@@ -26,8 +26,9 @@ SAVED = JOB | {"trigger": {"cron": "@daily"}}
         (SAVED | {"cmd": "a" * 5000 + ".sh", "files": ["."]}, False),
     ],
 )
-def test_only_saved_work_that_could_move_in_silence_gets_a_warning(tmp_path, spec, warns):
+def test_only_saved_work_that_could_move_in_silence_gets_a_warning(tmp_path, caplog, spec, warns):
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin/backup").write_text("#!/usr/bin/env bash\nrsync -a /srv/www nas:")
     (tmp_path / "routes.py").write_text("#!/usr/bin/python3\nget('/users')")
-    assert ("names /srv/www" in "".join(script_warnings(spec, tmp_path, "yaml"))) == warns
+    warn_of_scripts(spec, tmp_path, "yaml")
+    assert ("names /srv/www" in caplog.text) == warns

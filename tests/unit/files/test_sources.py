@@ -148,15 +148,15 @@ def test_a_damaged_cache_is_only_slower(top):
 def test_scripts_with_windows_line_endings_get_a_warning(top, monkeypatch):
     monkeypatch.setattr(packing, "_IS_WINDOWS", True)
     write(top, {"a.sh": "#!/usr/bin/env bash\r\n", "b.sh": "#!/bin/sh\n\r\n", "c.txt": "c\r\n"})
-    (warning,) = prepare(Source(".", top, "")).warnings
-    assert "CR LF" in warning
-    assert warning.endswith(": a.sh")
+    (warning,) = prepare(Source(".", top, "")).notices
+    assert "CR LF" in warning.text
+    assert warning.remedy.endswith(": a.sh")
 
 
 def test_a_shell_script_needs_no_first_line_for_that_warning(top):
     write(top, {"train.sh": "mkdir model\r\n", "train.py": "pass\r\n"})
-    (warning,) = prepare(Source(".", top, "")).warnings
-    assert warning.endswith(": train.sh")
+    (warning,) = prepare(Source(".", top, "")).notices
+    assert warning.remedy.endswith(": train.sh")
 
 
 def test_a_link_to_another_disk_is_refused_with_a_remedy_that_works(top):

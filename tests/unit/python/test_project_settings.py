@@ -10,7 +10,7 @@ from actors.core.python.install_settings import toml_text
 from actors.errors import InvalidInput
 from jobd.files.listed_packages import Packages
 from jobd.files.project import with_project
-from jobd.files.project_warnings import warn_of_own_index, warn_once
+from jobd.files.project_warnings import warn_of_own_index
 
 _ABOUT = "[project]\nname = 'app'\nversion = '1'\ndependencies = ['lib']\n"
 _WORKSPACE = {"../pyproject.toml": "[tool.uv.workspace]\nmembers = ['*']"}
@@ -19,7 +19,6 @@ _WORKSPACE = {"../pyproject.toml": "[tool.uv.workspace]\nmembers = ['*']"}
 @pytest.fixture
 def job_of(tmp_path):
     """Return a function that makes a job, with the installer's files in place of their digest."""
-    warn_once.cache_clear()
 
     def send(_label, folder):
         return "\n".join(file.read_text() for file in folder.iterdir())

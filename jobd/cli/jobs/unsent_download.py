@@ -1,0 +1,50 @@
+"""Explain the failure of a job that lacks a file which an earlier job has written."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path, PurePath
+from typing import Any
+
+from actors.core.files.patterns import Patterns
+from jobd.cli.base.client import Client
+from jobd.cli.base.ending import Advice, shown_id
+from jobd.cli.base.screen_reads import hinted_id
+from jobd.cli.jobs.missing_packages import end_of_log
+from jobd.cli.jobs.typed_line import TypedLine
+from jobd.files.ignore import IgnoreRules
+from jobd.files.local_paths import artifact_paths
+from jobd.files.received import Received
+
+
+def unsent_download_advice(client: Client, job: dict[str, Any], typed: TypedLine) -> Advice | None:
+    """Return a line with `--from-job` if the end of a job's log names an ignored download."""
+    files = job["spec"].get("files", ())
+    if not files or any(entry.get("job") for entry in files):
+        return None
+    received = Received(Path())
+    if not (downloads := list(received)):
+        return None
+    named = _paths_in(end_of_log(client, job["id"]))
+    own_results = Patterns(artifact_paths(job["spec"]))
+    named_sources = Patterns(entry["source"] for entry in files if _is_part(entry))
+    for path in reversed(downloads):
+        if path not in named or own_results.covers(path) or named_sources.covers(path):
+            continue
+        source_id = received.job_of(path)
+        if source_id and IgnoreRules(Path.cwd()).leaves_out(PurePath(path)):
+            cause = f"{path} is ignored, so it wasn't sent. It comes from job {shown_id(source_id)}"
+            line = typed.with_flags("--from-job", hinted_id(client, source_id))
+            return Advice(f"{cause}. Try:", line)
+    return None
+
+
+def _is_part(entry: dict[str, Any]) -> bool:
+    """Return whether an entry of `files` was sent by its own name, and so despite Git's rules."""
+    return bool(PurePath(entry.get("source") or "").parts)
+
+
+def _paths_in(text: str) -> set[str]:
+    """Return every ending of the paths in a text, because a job may name them from its root."""
+    paths = [word.rstrip(".").split("/") for word in re.findall(r"[\w./+=@-]+", text)]
+    return {"/".join(names[start:]) for names in paths for start in range(len(names))}

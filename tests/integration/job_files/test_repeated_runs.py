@@ -1,0 +1,67 @@
+"""The README's line runs again and again without a warning, and as it would in a shell."""
+
+from __future__ import annotations
+
+import shlex
+import subprocess
+
+import pytest
+
+from tests.support.jobctl import InProcess
+from tests.unit.files.local_files import write
+
+pytestmark = pytest.mark.shares_node
+RUN = ("run", "--resumable", "--project", ".")
+TRAIN = """
+import os, time
+if not os.path.exists("model"):
+    os.mkdir("model")
+    open("model/config.json", "w").write("{}")
+print(os.listdir("model").count("config.json"))
+open("model/net.json", "w").write(str(time.time_ns()))
+open("last.ckpt", "w").write("weights")
+"""
+
+
+@pytest.fixture
+def jobctl(node, tmp_path, monkeypatch, capfdbinary):
+    monkeypatch.setenv("JOBD_DATA", str(node.data))
+    monkeypatch.chdir(tmp_path)
+    subprocess.run(["git", "init", "-q"], check=True)
+    write(tmp_path, {"train.py": TRAIN.encode(), "evaluate.py": b"open('model/net.json')"})
+    return InProcess(capfdbinary)
+
+
+@pytest.mark.parametrize("ignored", [b"model/", b""])
+def test_later_runs_replace_their_download_without_a_warning(jobctl, tmp_path, ignored):
+    write(tmp_path, {".gitignore": ignored})
+    runs = [jobctl(*RUN, "--get", "model/", "--", "python", "train.py", code=0) for _ in range(3)]
+    for ran in runs:
+        assert ran.out == b"1\n"
+        assert "warning" not in ran.err and "job download" not in ran.err, ran.err
+    start, _, last = runs[-1].err.partition("Downloaded model/")
+    assert ".jobd-replaced" not in start
+    if ignored:
+        assert "left out (ignored): model/" in start
+        assert "model/net.json is now in .jobd-replaced/" in last.splitlines()[0]
+    else:
+        assert "starts with an earlier download" in start
+
+
+def test_a_failure_on_an_ignored_download_names_its_job(jobctl, tmp_path):
+    write(tmp_path, {".gitignore": b"model/"})
+    jobctl(*RUN, "--get", "model/", "--", "python", "train.py", code=0)
+    failed = jobctl(*RUN, "--", "python", "evaluate.py", code=1)
+    _, *line = shlex.split(failed.err.splitlines()[-1])
+    assert "--from-job" in line
+    jobctl(*line, code=0)
+
+
+def test_a_folder_that_you_made_has_its_subfolders(jobctl, tmp_path):
+    write(tmp_path, {".gitignore": b"out/*\ndata/*", "data/MNIST/x": b""})
+    (tmp_path / "out/models").mkdir(parents=True)
+    for _ in range(2):
+        ran = jobctl(
+            "run", "--send=.", "--send=data", "--get=out/", "date +%N > out/models/w", code=0
+        )
+        assert "MNIST" not in ran.err
