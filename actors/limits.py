@@ -839,6 +839,8 @@ CACHED_RESULTS: Final = 10_000
 # The size of the cache's records, or for a large output that of all large values in the store, at
 # which further outputs aren't cached. Such a job succeeds, and its `detail` gives this reason.
 CACHED_BYTES: Final = 128 * 1024 * 1024
+# How long a node keeps the folder of a finished job, unless `storage.failed_folders.keep` is set.
+FOLDER_KEEP_S: Final = 24 * 3600
 # How long a working directory is kept if its artifacts could not be collected.
 UNCOLLECTED_KEEP_S: Final = 24 * 3600
 # Folders of cheap failures on one node. Beyond that, the job name with the most loses its oldest.

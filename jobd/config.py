@@ -123,7 +123,7 @@ class FailedFoldersSection(msgspec.Struct, frozen=True, forbid_unknown_fields=Tr
     @property
     def keep_ms(self) -> int:
         """The time in milliseconds. With 0, only uncollected artifacts stay."""
-        return duration_ms(self.keep or "1d") or 0
+        return (duration_ms(self.keep) or 0) if self.keep else limits.FOLDER_KEEP_S * 1000
 
 
 class SizeSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

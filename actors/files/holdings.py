@@ -286,12 +286,12 @@ class Holdings:
             self._refusal = _Refusal()
 
     async def _free_for(self, size_bytes: int) -> None:
-        await self._free(size_bytes - (await self._usage()).room_bytes)
+        await self._free(size_bytes - (await self._usage()).room_bytes, is_for_new_files=True)
         await self._clean_for(size_bytes)
         usage = await self._usage()
         if usage.room_bytes < size_bytes <= usage.spare_bytes:
             # The disk has room by now, but the share for files is still too full.
-            await self._free(size_bytes - usage.room_bytes)
+            await self._free(size_bytes - usage.room_bytes, is_for_new_files=True)
 
     def refused_bytes(self) -> int:
         """Return the size of recently refused files that still don't fit, or 0. This blocks."""
@@ -387,7 +387,7 @@ class Holdings:
                     unswept = 0
             return await self._sweep_all(before) if unswept else freed
 
-    async def _free(self, size_bytes: int) -> None:
+    async def _free(self, size_bytes: int, *, is_for_new_files: bool = False) -> None:
         """Evict spare sets and backups. Old inputs and results follow if they make up the rest."""
         size_bytes -= await self.evict(size_bytes)
         if size_bytes > 0 and self._peers.node == backup_worker(self._view, self._peers.voters()):
@@ -395,15 +395,19 @@ class Holdings:
         if size_bytes <= 0 or not self._peers.in_contact:
             return
         async with self._evicting:
-            await self._free_sets(await self._finished_sets(size_bytes), size_bytes)
+            going = await self._finished_sets(size_bytes)
+            await self._free_sets(going, size_bytes, is_for_new_files=is_for_new_files)
 
-    async def _free_sets(self, digests: list[str], size_bytes: int) -> bool:
+    async def _free_sets(
+        self, digests: list[str], size_bytes: int, *, is_for_new_files: bool = False
+    ) -> bool:
         """Free the first sets of finished work if that frees enough, and return whether it did."""
         before = (await self._usage()).used_bytes
         if await self._threads.run(self._store.freed_by, digests) < size_bytes:
             return False
         for digest in digests:
-            if await self.free_set(digest, "disk") and await self._sweep_all(before) >= size_bytes:
+            is_free = await self.free_set(digest, "disk", is_for_new_files=is_for_new_files)
+            if is_free and await self._sweep_all(before) >= size_bytes:
                 return True
         return False
 
@@ -434,8 +438,13 @@ class Holdings:
         room = self._room(self._now_ms())
         return [result async for digest in self._idle_sets() if (result := room.result(digest))]
 
-    async def free_set(self, digest: str, reason: Reason) -> bool:
+    async def free_set(
+        self, digest: str, reason: Reason, *, is_for_new_files: bool = False
+    ) -> bool:
         """Release a result or an old input, unless it is needed by now. A sweep frees the room."""
+
+        def free(now_ms: int) -> Txn | None:
+            return self._room(now_ms).free(digest, reason, is_for_new_files=is_for_new_files)
 
         def release(now_ms: int) -> Txn | None:
             if self._in_use[digest]:
@@ -444,7 +453,7 @@ class Holdings:
 
         if self._in_use[digest] or not self._peers.in_contact:
             return False
-        while await self.commit(lambda now_ms: self._room(now_ms).free(digest, reason)):
+        while await self.commit(free):
             pass
         if not await self._release(digest, release):
             return False

@@ -19,6 +19,7 @@ from actors.core.cluster.heartbeat import CLOCK_SKEW
 from actors.core.cluster.peers import Peers
 from actors.core.health.assess import assess
 from actors.core.health.gates import assess_gate, gates_of
+from actors.core.health.losses import LOSSES, assess_losses
 from actors.core.health.nodes import assess_node, node_problems
 from actors.core.health.references import REFERRED_KINDS
 from actors.core.health.subjects import DEFINED_KINDS
@@ -45,12 +46,15 @@ _READ_PER_TURN: Final = 128
 _SUBJECTS_PER_TURN: Final = 32
 _RECHECK_MS: Final = 2_000  # of a subject with unfinished work
 _NEWS_MS: Final = 30_000  # of a subject for which a reminder or delayed news may fall due
+_GATHER_LOSSES_MS: Final = 60_000  # one cleaning deletes several results
 _SPREAD_MS: Final = 10  # is added for each such subject, which bounds the rate of checks
 _DEFINED: Final = tuple(f"{kind}/" for kind in DEFINED_KINDS)
 _REFERRED: Final = tuple(f"{kind}/" for kind in REFERRED_KINDS)
 _OF_NODES: Final = (keys.NODES, keys.SESSIONS, keys.health(keys.NODES))
 _READ_KINDS: Final = tuple(
-    dict.fromkeys((*DEFINED_KINDS, *REFERRED_KINDS, "template", "job", "run", "step", "deploy"))
+    dict.fromkeys(
+        (*DEFINED_KINDS, *REFERRED_KINDS, "template", "job", "run", "step", "deploy", "deleted")
+    )
 )
 
 
@@ -96,6 +100,8 @@ class HealthWatch(StoreActor):
         self._unchecked = self._definitions()
         self._unrefreshed: Iterator[str] = iter(())
         self._node_problems: dict[str, str] = {}
+        if self.view.count("deleted"):
+            self._due.set(LOSSES, 0)
 
     def _stored_keys(self) -> Iterator[str]:
         for prefix in (keys.HEALTH, keys.USUAL_NODES, keys.RUNS):
@@ -119,6 +125,8 @@ class HealthWatch(StoreActor):
             return
         if key == keys.LEVEL:  # more subjects may have health now
             self.rescan()
+        if key.startswith(keys.DELETIONS) and self._due.get(LOSSES) is None:
+            self._due.set(LOSSES, self.clock.now_ms() + _GATHER_LOSSES_MS)
         if key.startswith(keys.USUAL_NODES):
             self._unread.append(key)
         elif key.startswith(_OF_NODES):  # a node may have joined or returned
@@ -231,6 +239,8 @@ class HealthWatch(StoreActor):
     def _assess(self, subject: str, rooms: Sequence[NodeRoom], now_ms: int) -> HealthRecord | None:
         if subject.startswith(keys.NODES):
             return assess_node(self.view, subject, self._node_problems.get(subject, ""), now_ms)
+        if subject == LOSSES:
+            return assess_losses(self.view, now_ms)
         if subject.startswith(keys.STEPS):
             return assess_gate(self.view, subject)
         return assess(self.view, rooms, subject, self._index.work_of(subject), now_ms)

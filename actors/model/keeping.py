@@ -8,6 +8,7 @@ import msgspec
 
 KEEPING_SCHEMA: Final = 9
 PROMISES_SCHEMA: Final = 10
+NEW_FILES_SCHEMA: Final = 11
 FOREVER_MS: Final = 1 << 62  # later than every deadline
 
 ResultKind = Literal["artifacts", "folder", "checkpoint", "logs"]
@@ -33,6 +34,7 @@ class Deletion(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     size_bytes: int = 0
     node: str = ""
     was_promised: bool = False
+    is_for_new_files: bool = False  # the node lacked room in its share for files, not on its disk
 
 
 class Uptime(msgspec.Struct, frozen=True, array_like=True):

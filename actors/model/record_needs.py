@@ -21,7 +21,14 @@ from actors.model.hook import Delivery, HookRecord
 from actors.model.invite import Invite
 from actors.model.job import IGNORED_JSON_SCHEMA, Attempt, FreshStart, Job, Output, Permit, Task
 from actors.model.job_files import ArtifactRecord
-from actors.model.keeping import KEEPING_SCHEMA, PROMISES_SCHEMA, Deletion, Keep, Uptime
+from actors.model.keeping import (
+    KEEPING_SCHEMA,
+    NEW_FILES_SCHEMA,
+    PROMISES_SCHEMA,
+    Deletion,
+    Keep,
+    Uptime,
+)
 from actors.model.leftovers import UNSAVED_SCHEMA
 from actors.model.login import Login
 from actors.model.module import Module
@@ -34,7 +41,7 @@ from actors.model.provider import Provider
 from actors.model.receipt import Receipt
 from actors.model.registration import Registration
 from actors.model.restore import RESTORE_SCHEMA, Restore
-from actors.model.retention import RetentionPolicy
+from actors.model.retention import RAISED_SCHEMA, RetentionPolicy
 from actors.model.run import RUN_WARNINGS_SCHEMA, WAIT_SCHEMA, WARNINGS_SCHEMA, Run, Step
 from actors.model.schedule import Schedule
 from actors.model.session import FORMER_SCHEMA, Session
@@ -205,6 +212,12 @@ def _of_job(job: Job) -> int:
     return 1
 
 
+def _of_deletion(deletion: Deletion) -> int:
+    if deletion.is_for_new_files:
+        return NEW_FILES_SCHEMA
+    return PROMISES_SCHEMA if deletion.was_promised else KEEPING_SCHEMA
+
+
 def _of_artifacts(record: ArtifactRecord) -> int:
     if record.is_costly:
         return KEEPING_SCHEMA
@@ -330,7 +343,7 @@ NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Custody: _of_custody,
     Dataset: lambda _: 6,
     Definition: _of_definition,
-    Deletion: lambda deletion: PROMISES_SCHEMA if deletion.was_promised else KEEPING_SCHEMA,
+    Deletion: _of_deletion,
     Delivery: _of_delivery,
     Deploy: _of_deploy,
     FileSet: lambda _: 5,
@@ -356,7 +369,7 @@ NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     PoolLease: lambda _: 5,
     Provider: lambda provider: provider.schema,
     Restore: lambda _: RESTORE_SCHEMA,
-    RetentionPolicy: lambda _: 6,
+    RetentionPolicy: lambda policy: RAISED_SCHEMA if policy.raised else 6,
     RevokedToken: lambda _: REVOKED_SCHEMA,
     Run: _of_run,
     Schedule: _of_schedule,

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 import msgspec
+
+RAISED_SCHEMA: Final = 11
 
 
 class RetentionPolicy(msgspec.Struct, frozen=True, array_like=True, tag="retention"):
@@ -12,3 +16,4 @@ class RetentionPolicy(msgspec.Struct, frozen=True, array_like=True, tag="retenti
     logs_ms: int
     artifacts_ms: int
     budget_bytes: int  # for the finished jobs and runs that are kept beyond their first hour
+    raised: dict[str, int] = {}  # when an admin raised each of these fields from its default

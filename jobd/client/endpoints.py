@@ -312,6 +312,7 @@ class Ops:
     cordon_node = Endpoint("POST /nodes/{id}/cordon", "safe")
     uncordon_node = Endpoint("POST /nodes/{id}/uncordon", "safe")
     get_retention = Endpoint("GET /cluster/retention", "read")
+    preview_retention = Endpoint("GET /cluster/retention/preview", "read")
     set_retention = Endpoint("POST /cluster/retention", "safe")
     get_node_logs = Endpoint("GET /nodes/{id}/logs", "read")
     diagnose_node = Endpoint("GET /nodes/{id}/doctor", "safe", takes_s=limits.DOCTOR_S)

@@ -13,7 +13,7 @@ from actors.runtime.messages.actor_row import ActorRow
 from actors.runtime.messages.signals import Inspect, Ping
 from jobd.api.base.exchange import last_event_id
 from jobd.api.base.message import ApiReply
-from jobd.api.views.cluster_views import ClusterView, RetentionView
+from jobd.api.views.cluster_views import ClusterView, DoomedResults, RetentionView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLog, NodeLogLine
 from jobd.api.views.disk_views import DiskReport
 from jobd.api.views.event_views import Emitted, EventView
@@ -110,6 +110,14 @@ class NodeVerbs(Verbs[C]):
     def retention(self) -> Operation[RetentionView]:
         """Return how long finished jobs and runs, logs and artifacts are kept."""
         return Ops.get_retention().into(RetentionView)
+
+    @verb
+    def preview_retention(
+        self, *, finished: str | None = None, logs: str | None = None, artifacts: str | None = None
+    ) -> Operation[DoomedResults]:
+        """Return the results of costly work that `set_retention` would delete at once."""
+        preview = Ops.preview_retention(finished=finished, logs=logs, artifacts=artifacts)
+        return preview.into(DoomedResults)
 
     @verb
     def set_retention(

@@ -35,6 +35,8 @@ from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastView, NodeR
 from jobd.api.views.cluster_views import (
     ClusterView,
     ConsensusView,
+    DoomedResult,
+    DoomedResults,
     Member,
     QuorumView,
     RetentionView,
@@ -229,6 +231,8 @@ __all__ = [
     "DiskItemView",
     "DiskReport",
     "DiskView",
+    "DoomedResult",
+    "DoomedResults",
     "Downloaded",
     "DrainView",
     "Emitted",

@@ -13,6 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.health.losses import LOSSES
 from actors.core.health.results import listed
 from actors.core.python.app_name import APP
 from actors.core.spec.quantity import duration_text
@@ -149,7 +150,8 @@ def _latest_notices(deliveries: Iterable[Delivery]) -> tuple[list[Notice], bool]
 def _totals(notices: Iterable[Notice]) -> str:
     counts = Counter[str]()
     for notice in notices:
-        counts[notice.news] += notice.failures if notice.separate else 1
+        news = "report of deleted results" if notice.subject == LOSSES else notice.news
+        counts[news] += notice.failures if notice.separate else 1
     return ", ".join(f"{count} {news}" for news, count in counts.items())
 
 
@@ -219,6 +221,8 @@ def _is_good(notice: Notice) -> bool:
 
 def _headline(notice: Notice) -> str:
     kind, _, *condition = notice.subject.split("/")
+    if notice.subject == LOSSES:
+        return "JobD has deleted results"
     if notice.news == "waiting":
         return f"Run {notice.name} waits for approval ({condition[0]})"
     if notice.is_list:

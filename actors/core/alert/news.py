@@ -6,6 +6,7 @@ Rules:
   recovery is reported only once it has lasted for `ALERT_FLAP_S`.
 - A watched job or run doesn't recover, but ends. An alert ignores those that ended before it
   existed. A destination hears once of a gate that waits.
+- Each day's sum of deleted results is news once (`actors/core/health/losses.py`).
 - A separate failure is news by itself, once `after` runs have failed in a row. It counts as a break
   only if it is still the problem when a reminder is due.
 - A broken reference or a wrong clock is news only after `HEALTH_SETUP_S`, because the rest of an
@@ -21,6 +22,7 @@ from typing import Final
 
 from actors import limits
 from actors.core.health.assess import FAILURES, schedule_of
+from actors.core.health.losses import LOSSES
 from actors.core.health.setup import SETUP_PROBLEMS
 from actors.core.store.view import View
 from actors.model import keys
@@ -43,6 +45,10 @@ def news_for(
     flap_ms = limits.ALERT_FLAP_S * 1000
     if subject.startswith(keys.STEPS):
         return None if before else Announced("waiting", now_ms)
+    if subject == LOSSES:
+        told_ms = before.at_ms if before else hook.created_ms - 1
+        is_new = health.last is not None and health.last.at_ms > told_ms
+        return Announced("ended", now_ms) if is_new else None
     if subject.startswith(_WATCHED) and health.last is not None:
         spec = view.get(keys.spec(keys.last(subject)))
         notifies = spec.record.notify if spec else subject.startswith(keys.RUNS)
@@ -84,6 +90,8 @@ def owes_recovery(view: View, subject: str, told: Sequence[SeparateFailure]) -> 
 
 def may_have_news(subject: str, health: HealthRecord) -> bool:
     """Return whether news may arise while the health stays the same."""
+    if subject == LOSSES:
+        return health.last is not None
     is_open = any(each.news == "broken" for each in health.announced.values())
     has_findings = bool(health.problem or health.separate or health.move)
     return is_open or has_findings or subject.startswith(_WATCHED)

@@ -1,4 +1,4 @@
-"""Find the results that JobD has had to delete although it had promised to keep them."""
+"""List the costly and the promised results that JobD has deleted unasked."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from actors.core.attention.item import Item
+from actors.core.health.losses import loss_of, remedy_for
 from actors.core.job.keeping import why_deleted
 from actors.core.store.view import View
 from actors.model import keys
@@ -21,16 +22,15 @@ class LostResults:
         self._by_name: dict[str, list[Item]] = defaultdict(list)
 
     def add(self, key: str, deletion: Deletion) -> None:
-        """Note a recorded deletion, if it broke a promise."""
-        if not deletion.was_promised or deletion.at_ms <= self._from_ms:
+        """Note a recorded deletion, if it is a loss."""
+        if deletion.at_ms <= self._from_ms or not (loss := loss_of(self._view, key, deletion)):
             return
-        if deletion.reason == "pruned":  # an admin asked for it
-            return
-        job_id = key.split("/")[1]
+        job_id = loss.job_id
         job = self._view.get(keys.job(job_id))
         name = job_id if job is None else job.record.name
-        problem = f"lost its {deletion.kind} early"
-        detail = why_deleted(self._view, job_id, deletion.kind)
+        problem = f"lost its {deletion.kind}{' early' if deletion.was_promised else ''}"
+        why = why_deleted(self._view, job_id, deletion.kind)
+        detail = f"{why}; {remedy_for(self._view, deletion)}"
         item = Item(keys.job(job_id), name, problem, detail, deletion.at_ms, "warning")
         self._by_name[name].append(item)
 

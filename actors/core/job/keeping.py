@@ -19,13 +19,20 @@ from actors.core.store.txn import Op, Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.event import EventDraft
-from actors.model.keeping import KEEPING_SCHEMA, PROMISES_SCHEMA, Deletion, Reason, ResultKind
+from actors.model.keeping import (
+    KEEPING_SCHEMA,
+    NEW_FILES_SCHEMA,
+    PROMISES_SCHEMA,
+    Deletion,
+    Reason,
+    ResultKind,
+)
 
 HOW_TO_KEEP: Final = "Run the job again. To protect a result, use `jobctl job keep JOB`."
 _SEARCHED: Final = 64  # of the oldest jobs' deletions, for the earliest
 _REASONS: Final[dict[Reason, str]] = {
     "age": "at the end of the time that its spec or an admin had set",
-    "share": "because older results had filled their share of node {node}",
+    "share": "because overdue results had filled their share of the disk of node {node}",
     "limit": "because JobD had reached a limit on the number or size of results",
     "disk": "because node {node} was short of disk space",
     "replaced": "to make room for later runs of the same job on node {node}",
@@ -48,6 +55,8 @@ def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
     """
     if level_of(view) < PROMISES_SCHEMA:
         deletion = replace(deletion, was_promised=False)
+    if level_of(view) < NEW_FILES_SCHEMA:
+        deletion = replace(deletion, is_for_new_files=False)
     key = keys.deletion(job_id, deletion.kind)
     ops: list[Op] = [put(key, deletion)]
     if view.get(key) is None and (excess := view.count("deleted") + 1 - limits.DELETIONS) > 0:
@@ -65,10 +74,16 @@ def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
     return Txn((as_read(view, keys.keep(job_id)),), stored, (event,), deletion.at_ms)
 
 
+def _reason_text(deletion: Deletion) -> str:
+    if deletion.is_for_new_files:
+        return "because new files didn't fit into the share for files of node {node}"
+    return _REASONS[deletion.reason]
+
+
 def why_deleted(view: View, job_id: str, kind: ResultKind) -> str:
     """Return "deleted on DATE, because …", or "" if no such deletion is recorded."""
     if (entry := view.get(keys.deletion(job_id, kind))) is None:
         return ""
     when = datetime.fromtimestamp(entry.record.at_ms / 1000, UTC)
-    why = _REASONS[entry.record.reason].format(node=name_of(view, entry.record.node))
+    why = _reason_text(entry.record).format(node=name_of(view, entry.record.node))
     return f"deleted on {when:%Y-%m-%d at %H:%M} UTC, {why}"

@@ -24,9 +24,12 @@ def default_policy() -> RetentionPolicy:
     )
 
 
-def is_default_age(policy: RetentionPolicy, age: Age) -> bool:
-    """Return whether an age has its default value, even if an admin has set that value."""
-    return bool(getattr(policy, age) == getattr(default_policy(), age))
+def stays_when_overdue(policy: RetentionPolicy, age: Age, ended_ms: int) -> bool:
+    """Return whether the results of costly work that ended at this time outlast an age."""
+    if getattr(policy, age) == getattr(default_policy(), age):  # even if an admin has set it
+        return True
+    # An admin's age ends results on time. But raising the default must not shorten their lives.
+    return age in policy.raised and ended_ms <= policy.raised[age]
 
 
 def policy_of(view: View) -> RetentionPolicy:

@@ -17,7 +17,7 @@ from actors.core.job.artifact_records import (
     runs_of,
 )
 from actors.core.job.keeping import kept_until_ms, record_deletion
-from actors.core.records.retention_policy import is_default_age, policy_of, same_policy
+from actors.core.records.retention_policy import policy_of, same_policy, stays_when_overdue
 from actors.core.retention.uptime import postponed_ms
 from actors.core.store.txn import Txn, at, merged
 from actors.core.store.view import View, walk
@@ -43,7 +43,9 @@ def result_of(
     name, is_costly = name_and_cost(view, key, record)
     until_ms = expires_ms(view, record)
     is_promised = record.has_own_keep
-    expires_on_time = record.has_own_keep or not is_default_age(policy, "artifacts_ms")
+    expires_on_time = record.has_own_keep or not stays_when_overdue(
+        policy, "artifacts_ms", record.created_ms
+    )
     failures_ms = [run.since_ms for run in runs if run.state not in RUN_SUCCEEDED]
     if failures_ms and not record.has_own_keep:
         # A rerun will want the artifacts, so they are promised for as long as finished runs are.
@@ -127,7 +129,13 @@ def trimming(view: View, reuses: Reuses, now_ms: int) -> Iterator[Txn | None]:
 
 
 def deletion(
-    view: View, key: Key[ArtifactRecord], now_ms: int, reason: Reason, node: str = ""
+    view: View,
+    key: Key[ArtifactRecord],
+    now_ms: int,
+    reason: Reason,
+    node: str = "",
+    *,
+    is_for_new_files: bool = False,
 ) -> Txn | None:
     """Return the transaction that deletes a record, unless a rerun or a new policy comes first.
 
@@ -149,6 +157,7 @@ def deletion(
             size_bytes=record.size_bytes,
             node=node,
             was_promised=breaks_promise(result, now_ms),
+            is_for_new_files=is_for_new_files,
         )
         parts.append(record_deletion(view, job_id, gone))
     return merged(now_ms, *parts)

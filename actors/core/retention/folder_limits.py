@@ -19,7 +19,7 @@ from actors.core.job.checkpoint import give_up, is_promised, lineage_of
 from actors.core.job.folder_dates import is_needed, kept_until, owner_of, work_in
 from actors.core.job.keeping import kept_until_ms, record_deletion
 from actors.core.job.saves import are_cheap
-from actors.core.job.work import Work, is_costly_run, load_job
+from actors.core.job.work import Work, is_costly_run, load, load_job
 from actors.core.records.retention_policy import policy_of
 from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View
@@ -92,7 +92,7 @@ def _group(
         name=job_id if job is None else job.name,
         ended_ms=ended_ms,
         until_ms=until_ms,
-        expires_on_time=_expires_on_time(job, until_ms, age),
+        expires_on_time=_expires_on_time(view, job_id, first, until_ms, age),
         size_bytes=sum(folder.size_bytes for folder in folders),
         is_costly=not is_cheap and any(work_in(view, folder) for folder in folders),
         is_needed=must_stay,
@@ -123,12 +123,21 @@ def _last_date_ms(view: View, node: str, folders: list[KeptFolder], age: FolderA
     return max(FOREVER_MS if date is None else date for date in dates)
 
 
-def _expires_on_time(job: Job | None, until_ms: int, age: FolderAge) -> bool:
-    if job is None:  # an overdue folder stays only as long as its job's record
+def _expires_on_time(
+    view: View, job_id: str, folder: KeptFolder, until_ms: int, age: FolderAge
+) -> bool:
+    if _job(view, job_id) is None:  # an overdue folder stays only as long as its job's record
         return True
     if not until_ms:  # the job was deleted, or the node has already given the folder up
         return True
-    return age.is_set
+    if not age.is_set:
+        return False
+    if age.keep_ms < limits.FOLDER_KEEP_S * 1000:
+        return True
+    # Raising the age must not shorten the life of a folder that was left under the default.
+    work = load(view, job_id, keys.attempt_parts(folder.attempt)[1])
+    left = work.record.left if work is not None else None
+    return left is None or not any(files.stays_longer for files in left.files)
 
 
 def _awaiting_resume(view: View, job: Job | None, checkpoint: Result) -> Result:

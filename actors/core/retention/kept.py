@@ -13,7 +13,7 @@ import msgspec
 from sortedcontainers import SortedList
 
 from actors import limits
-from actors.core.records.retention_policy import is_default_age
+from actors.core.records.retention_policy import stays_when_overdue
 from actors.core.retention.unit import Unit
 from actors.core.worth import Rank, Result, Tier, Worth, rank_of, tier_of
 from actors.model.retention import RetentionPolicy
@@ -40,8 +40,7 @@ class Kept:
     """Says which unit is due, and which has to make room."""
 
     def __init__(self, policy: RetentionPolicy) -> None:
-        self._keep_ms = policy.finished_ms
-        self._is_default_age = is_default_age(policy, "finished_ms")
+        self._policy = policy
         self._budget_bytes = policy.budget_bytes
         self._failures_bytes = policy.budget_bytes * _FAILURES_PERCENT // 100
         self._run_bytes = -(-policy.budget_bytes // limits.KEPT_RUNS)
@@ -65,13 +64,14 @@ class Kept:
 
         A unit with a costly result has the worth of costly work.
         """
-        aged_ms = unit.ended_ms + self._keep_ms
+        aged_ms = unit.ended_ms + self._policy.finished_ms
+        stays_longer = stays_when_overdue(self._policy, "finished_ms", unit.ended_ms)
         result = Result(
             key=unit.key,
             name=unit.name,
             ended_ms=unit.ended_ms,
-            until_ms=max(aged_ms, unit.promised_ms) if self._is_default_age else aged_ms,
-            expires_on_time=not self._is_default_age,
+            until_ms=max(aged_ms, unit.promised_ms) if stays_longer else aged_ms,
+            expires_on_time=not stays_longer,
             is_costly=unit.has_result,
             is_failure=unit.is_failure,
         )

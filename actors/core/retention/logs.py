@@ -13,7 +13,7 @@ from actors import limits
 from actors.core.job.artifacts import recorded_work
 from actors.core.job.keeping import kept_until_ms
 from actors.core.job.work import load
-from actors.core.records.retention_policy import is_default_age, policy_of
+from actors.core.records.retention_policy import policy_of, stays_when_overdue
 from actors.core.retention.uptime import promised_ms
 from actors.core.storage.ports import StoredLog
 from actors.core.store.view import View
@@ -34,7 +34,7 @@ def log_result(view: View, log: StoredLog, now_ms: int) -> Result:
         name=work.job.name if work is not None else "",
         ended_ms=log.ended_ms,
         until_ms=until_ms,
-        expires_on_time=not is_default_age(policy, "logs_ms"),
+        expires_on_time=not stays_when_overdue(policy, "logs_ms", log.ended_ms),
         size_bytes=log.size_bytes,
         is_costly=is_costly,
         kept_until_ms=kept_until_ms(view, work.job_id) if work is not None else 0,

@@ -67,7 +67,7 @@ class Room:
             is_second_copy=self._has_other_copy(digest) and not is_original,
         )
 
-    def free(self, digest: str, reason: Reason) -> Txn | None:
+    def free(self, digest: str, reason: Reason, *, is_for_new_files: bool = False) -> Txn | None:
         """Return the next transaction that ends the use of a set, or None if `release` is next."""
         if not references.is_referenced(self._view, digest):
             return references.expire(self._view, digest, self._now_ms)  # marks it as idle
@@ -80,7 +80,14 @@ class Room:
         if self._has_other_copy(digest):
             return None
         if keys.is_under(result, keys.ARTIFACTS):
-            txn = deletion(self._view, result, self._now_ms, reason, self._node)
+            txn = deletion(
+                self._view,
+                result,
+                self._now_ms,
+                reason,
+                self._node,
+                is_for_new_files=is_for_new_files,
+            )
             # Another node may be about to get a copy.
             return txn and with_checks(txn, [as_read(self._view, keys.file_set(digest))])
         assert keys.is_under(result, keys.CACHED), "there is no other kind of result"

@@ -11,7 +11,7 @@ from typing import Final
 
 from actors import limits
 from actors.core.job.work import put
-from actors.core.records.retention_policy import Age, is_default_age, policy_of
+from actors.core.records.retention_policy import Age, policy_of, stays_when_overdue
 from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
@@ -40,9 +40,10 @@ def postponed_ms(view: View, nodes: Iterable[str], since_ms: int, due_ms: int, n
 def promised_ms(view: View, record: Job | Task, ended_ms: int, age: Age, now_ms: int) -> int:
     """Return when an age of the policy ends for costly work, which the node in `record` ran."""
     policy = policy_of(view)
-    is_default = is_default_age(policy, age)
-    nodes = [each.node for each in record.last[-1:] if is_default]
-    return postponed_ms(view, nodes, ended_ms, ended_ms + getattr(policy, age), now_ms)
+    due_ms: int = ended_ms + getattr(policy, age)
+    if not stays_when_overdue(policy, age, ended_ms):
+        return due_ms
+    return postponed_ms(view, [each.node for each in record.last[-1:]], ended_ms, due_ms, now_ms)
 
 
 def add_hours(view: View, node: str, hours: int, now_ms: int) -> Txn:

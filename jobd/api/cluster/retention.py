@@ -10,6 +10,7 @@ from msgspec.structs import asdict
 
 from actors import limits
 from actors.core.records.retention_policy import policy_of
+from actors.core.retention.new_ages import changed_policy, doomed_by
 from actors.core.spec.quantity import (
     DURATION_PATTERN,
     SIZE_PATTERN,
@@ -18,10 +19,12 @@ from actors.core.spec.quantity import (
     size,
 )
 from actors.errors import InvalidInput
+from jobd.api.base.pacing import paced
+from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.views.cluster_views import RetentionView
+from jobd.api.views.cluster_views import DoomedResult, DoomedResults, RetentionView
 
 _Age = Annotated[str, Meta(max_length=32, extra_json_schema={"pattern": DURATION_PATTERN})]
 _Size = Annotated[str, Meta(max_length=32, extra_json_schema={"pattern": SIZE_PATTERN})]
@@ -38,13 +41,43 @@ class RetentionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     budget: _Size | None = None
 
 
+class NewAges(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """The ages that you are about to set."""
+
+    finished: _Age | None = None
+    logs: _Age | None = None
+    artifacts: _Age | None = None
+
+
 @ROUTES.add(
     "GET", "/cluster/retention", "read", "Get the retention settings", returns=RetentionView
 )
 async def get_retention(call: Call[ReadQuery, None]) -> Reply:
     """Return how long finished jobs and runs, logs and artifacts are kept."""
     used_bytes = await call.gateway.retention.used_bytes()
-    return Reply(RetentionView(**asdict(policy_of(call.gateway.view)), used_bytes=used_bytes))
+    fields = asdict(policy_of(call.gateway.view))
+    raised_at = {age.removesuffix("_ms"): stamp(ms) for age, ms in fields.pop("raised").items()}
+    return Reply(RetentionView(**fields, used_bytes=used_bytes, raised_at=raised_at))
+
+
+@ROUTES.add(
+    "GET",
+    "/cluster/retention/preview",
+    "read",
+    "Preview a change of the retention",
+    returns=DoomedResults,
+)
+async def preview_retention(call: Call[NewAges, None]) -> Reply:
+    """List the results of costly work that these ages would delete at once."""
+    view, query, now_ms = call.gateway.view, call.query, call.clock()
+    policy = changed_policy(view, _ages_ms(query), now_ms)
+    found = [result async for result in paced(doomed_by(view, policy, now_ms)) if result]
+    found.sort(key=lambda result: -result.size_bytes)
+    items = [
+        DoomedResult(job=job_id, name=name, kind=kind, size_bytes=size_bytes or None)
+        for job_id, name, kind, size_bytes in found[: limits.LIST_ITEMS]
+    ]
+    return Reply(DoomedResults(items, len(found)))
 
 
 @ROUTES.add(
@@ -57,13 +90,20 @@ async def get_retention(call: Call[ReadQuery, None]) -> Reply:
     errors=("conflict",),
 )
 async def set_retention(call: Call[ChangeQuery, RetentionBody]) -> Reply:
-    """Change some retention settings. They also apply to existing data, which they may delete."""
-    ages = asdict(call.body)
-    budget = ages.pop("budget")
-    fields = {f"{name}_ms": _age_ms(name, text) for name, text in ages.items() if text is not None}
-    if budget is not None:
-        fields["budget_bytes"] = _budget_bytes(budget)
+    """Change some retention settings. A shorter age also deletes existing data.
+
+    Under any age but the default, later results are deleted on time. If there are results of costly
+    work, every node has to be upgraded before you can raise a default age.
+    """
+    fields = _ages_ms(call.body)
+    if call.body.budget is not None:
+        fields["budget_bytes"] = _budget_bytes(call.body.budget)
     return Reply(revision=await call.gateway.retention.change(fields))
+
+
+def _ages_ms(given: RetentionBody | NewAges) -> dict[str, int]:
+    ages = {"finished": given.finished, "logs": given.logs, "artifacts": given.artifacts}
+    return {f"{name}_ms": _age_ms(name, text) for name, text in ages.items() if text is not None}
 
 
 def _age_ms(name: str, text: str) -> int:

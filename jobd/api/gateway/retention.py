@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from msgspec.structs import replace
-
 from actors import addresses
-from actors.core.records.retention_policy import policy_of, same_policy
+from actors.core.records.retention_policy import same_policy
 from actors.core.retention.keep import end_keep, keep_job
+from actors.core.retention.new_ages import changed_policy
 from actors.core.retention.usage import GetUsage, Usage
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -36,8 +35,9 @@ class Retention:
         """Change some fields of the policy, even on a full disk. Return the revision."""
 
         def decide() -> Txn:
-            put = (keys.RETENTION, encode(replace(policy_of(self._state), **fields)))
-            return Txn((same_policy(self._state),), (put,), now_ms=self._clock.now_ms())
+            now_ms = self._clock.now_ms()
+            put = (keys.RETENTION, encode(changed_policy(self._state, fields, now_ms)))
+            return Txn((same_policy(self._state),), (put,), now_ms=now_ms)
 
         return await self._writer.write(decide, frees=True)
 

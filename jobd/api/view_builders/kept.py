@@ -15,7 +15,7 @@ from actors.core.job.keeping import kept_until_ms, why_deleted
 from actors.core.job.leftovers import left_files
 from actors.core.job.saves import has_only_sent_files
 from actors.core.job.work import Work, load, load_job
-from actors.core.records.retention_policy import Age, is_default_age, policy_of
+from actors.core.records.retention_policy import Age, policy_of, stays_when_overdue
 from actors.core.retention.artifacts import result_of
 from actors.core.retention.uptime import promised_ms
 from actors.core.store.view import View
@@ -91,6 +91,6 @@ def _own(view: View, work: Work, now_ms: int, *, is_costly: bool) -> Iterator[_K
 def _aged(view: View, work: Work, age: Age, now_ms: int, *, is_costly: bool) -> tuple[int, bool]:
     """Return the date on which an age ends for a job, and whether the result stays longer."""
     policy, ended_ms = policy_of(view), work.job.since_ms
-    if is_costly and is_default_age(policy, age):
+    if is_costly and stays_when_overdue(policy, age, ended_ms):
         return promised_ms(view, work.job, ended_ms, age, now_ms), True
     return ended_ms + getattr(policy, age), False

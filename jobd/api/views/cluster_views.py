@@ -6,6 +6,8 @@ from typing import Literal
 
 import msgspec
 
+from jobd.api.base.stamp import Stamp
+
 
 class Member(msgspec.Struct, frozen=True, kw_only=True):
     """A member of the cluster: a voter or a worker.
@@ -108,7 +110,8 @@ class RetentionView(msgspec.Struct, frozen=True, kw_only=True):
     """How long the cluster keeps finished jobs and runs, job logs, and artifacts.
 
     Jobs and runs can be run again while they are kept. After their first hour they must fit in
-    `budget_bytes`, of which they now use `used_bytes`.
+    `budget_bytes`, of which they now use `used_bytes`. `raised_at` says when `finished`, `logs` or
+    `artifacts` was raised from its default. Earlier costly results still stay while there is room.
     """
 
     finished_ms: int
@@ -116,3 +119,20 @@ class RetentionView(msgspec.Struct, frozen=True, kw_only=True):
     artifacts_ms: int
     budget_bytes: int
     used_bytes: int
+    raised_at: dict[str, Stamp] = {}
+
+
+class DoomedResult(msgspec.Struct, frozen=True, kw_only=True):
+    """A costly result of a job. `kind` is a word such as `artifacts`, `checkpoint` or `logs`."""
+
+    job: str
+    name: str
+    kind: str
+    size_bytes: int | None
+
+
+class DoomedResults(msgspec.Struct, frozen=True):
+    """The largest of the `total` costly results that new ages would delete at once."""
+
+    items: list[DoomedResult]
+    total: int

@@ -7,14 +7,16 @@ from typing import Any, Final
 import click
 
 from actors import limits
+from actors.core.text.sizes import size_text
 from jobd.cli.base.drawing.details import facts
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.values import as_facts
-from jobd.cli.base.output import note, output_option, print_lines, print_one
+from jobd.cli.base.output import is_attended, note, output_option, print_lines, print_one
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 
+_SHOWN: Final = 20
 _DEFAULTS_S: Final = {
     "finished": limits.FINISHED_KEEP_S,
     "logs": limits.LOG_KEEP_S,
@@ -32,22 +34,25 @@ _DEFAULTS_S: Final = {
 def retention(session: Session, /, form: str, **settings: str | None) -> None:
     """Show or change how long finished work, logs and artifacts are kept.
 
-    A change needs the admin scope. It also applies to existing data, so a shorter age deletes older
-    data at once. A spec's own `artifacts.keep` overrides --artifacts.
+    A change needs the admin scope. A shorter age deletes older data at once, so the command first
+    names the results of costly work that would go, and asks on a terminal. A longer age never
+    shortens a result's life. A spec's own `artifacts.keep` overrides --artifacts.
 
-    Under the default ages, the results of costly work stay longer while there is room. The
-    checkpoint of a failed job follows --finished. Each node keeps other checkpoints and folders for
-    its `storage.failed_folders.keep`. To keep a single job, use `jobctl job keep`.
+    Under the default ages, the results of costly work stay longer while there is room. Under any
+    other age, new results are deleted on time. The checkpoint of a failed job follows --finished.
+    Each node keeps other checkpoints and folders for its `storage.failed_folders.keep`. To keep a
+    single job, use `jobctl job keep`.
 
     \b
     Example:
       jobctl cluster retention --finished 14d --logs 30d --artifacts 30d
     """
     if changes := {name: text for name, text in settings.items() if text is not None}:
+        _confirm(session, {name: changes[name] for name in _DEFAULTS_S if name in changes})
         session.client.call(Ops.set_retention(body=changes))
         say_done("Changed the retention.")
     body = session.client.call(Ops.get_retention())
-    _warn_about_defaults(changes, body)
+    _explain(changes, body)
     if form == "table":
         print_lines(_lines(body))
         note("jobctl: for folders and checkpoints, see --help; to keep one job, use `job keep`")
@@ -55,19 +60,55 @@ def retention(session: Session, /, form: str, **settings: str | None) -> None:
         print_one(form, body, name="cluster/retention")
 
 
-def _warn_about_defaults(changes: dict[str, str], body: dict[str, Any]) -> None:
+def _confirm(session: Session, ages: dict[str, str]) -> None:
+    """Name the costly results that some ages would delete. On a terminal, ask whether to go on."""
+    if not ages:
+        return
+    doomed = session.client.find(Ops.preview_retention(**ages))
+    if doomed is None:
+        note("This node runs an older version, on which even a longer age may delete old results.")
+    elif doomed["total"]:
+        note("This deletes these results of costly work at once:", *_doomed_lines(doomed))
+        note("`jobctl job keep JOB` exempts a job from every age.")
+    else:
+        return
+    if is_attended():
+        click.confirm("Change the retention?", abort=True, err=True)
+
+
+def _doomed_lines(doomed: dict[str, Any]) -> list[str]:
+    lines = []
+    for result in doomed["items"][:_SHOWN]:
+        size = f" ({size_text(result['size_bytes'])})" if result["size_bytes"] else ""
+        lines.append(f"  {result['job']}  the {result['kind']} of {result['name']}{size}")
+    if more := doomed["total"] - len(lines):
+        lines.append(f"  and {more:,} more")
+    return lines
+
+
+def _explain(changes: dict[str, str], body: dict[str, Any]) -> None:
+    """Say what each new age means for the results of costly work."""
     for name, default_s in _DEFAULTS_S.items():
-        if name in changes and body[f"{name}_ms"] == default_s * 1000:
+        if name not in changes:
+            continue
+        given = f"--{name} {changes[name]}"
+        if body[f"{name}_ms"] == default_s * 1000:
             note(
-                f"jobctl: --{name} {changes[name]} is the default, under which costly results stay "
-                "longer while there is room; any other age deletes them on time"
+                f"jobctl: {given} is the default, under which costly results stay longer while "
+                "there is room; any other age deletes new results on time"
             )
+        elif name in body.get("raised_at", ()):
+            note(
+                f"jobctl: with {given}, new results are deleted on time; costly results from "
+                "before the default was raised still stay longer while there is room"
+            )
+        else:
+            note(f"jobctl: with {given}, even costly results are deleted on time")
 
 
 def _lines(body: dict[str, Any]) -> list[str]:
-    # The parser of specs comes with these, and no other `cluster` command needs it.
+    # The parser of specs comes with this, and no other `cluster` command needs it.
     from actors.core.spec.quantity import duration_text
-    from actors.core.text.sizes import size_text
 
     rows = {name: duration_text(body[f"{name}_ms"]) for name in _DEFAULTS_S}
     rows["budget"] = f"{size_text(body['budget_bytes'])}, {size_text(body['used_bytes'])} in use"

@@ -21,7 +21,8 @@ def test_settings_survive_a_restart_and_a_deleted_run_leaves_nothing(tmp_path) -
             assert node.call("GET", f"/runs/{runs[-1]}?wait=30s")["state"] == "succeeded"
         assert count("runs") == 3
         changed = Jobctl(node.data)("cluster", "retention", "--logs=30d", "--artifacts=7d", code=0)
-        assert "--artifacts 7d is the default" in changed.err and "--logs" not in changed.err
+        assert "--artifacts 7d is the default" in changed.err
+        assert "with --logs 30d, new results are deleted on time" in changed.err
         node.stop()
         node.start()
         shown = Jobctl(node.data)("cluster", "retention", code=0).text

@@ -56,6 +56,7 @@ SCOPE_OF: Final = {
         "get_broadcast",
         "get_cluster",
         "get_retention",
+        "preview_retention",
         "get_group",
         "get_hook",
         "get_job",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 import re
 import time
@@ -452,3 +453,18 @@ def test_create_takes_one_file_of_a_job(served: Facade, jobctl: InProcess, tmp_p
     ran = jobctl("job", "create", "-f", str(graph))
     assert (ran.code, "this is a pipeline, not a job" in ran.err) == (78, True)
     assert served.api("GET", "/jobs").json["items"] == []
+
+
+@pytest.mark.slow
+def test_a_lower_age_names_costly_results_and_asks_on_a_terminal(served, jobctl, monkeypatch):
+    job_id = jobctl("job", "create", "train", "--", "true").text.strip()
+    attempt = served.do(served.node.start, job_id)
+    served.node.clock.time_ms += 60_000
+    served.do(served.node.end, attempt, Ending("succeeded", "exit"))
+    served.node.clock.time_ms += 2 * 3_600_000
+    monkeypatch.setattr("jobd.cli.cluster.retention.is_attended", lambda: True)
+    monkeypatch.setattr("sys.stdin", io.StringIO("n\ny\n"))
+    refused = jobctl("cluster", "retention", "--logs", "1h")
+    assert refused.code and f"{job_id}  the logs of train" in refused.err
+    assert "logs       7d" in jobctl("cluster", "retention").text
+    assert "logs       1h" in jobctl("cluster", "retention", "--logs", "1h").text

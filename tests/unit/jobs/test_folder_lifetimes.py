@@ -25,7 +25,7 @@ from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.gpu import GpuRequest
 from actors.model.keeping import FOREVER_MS, Keep
-from actors.model.leftovers import Leftovers
+from actors.model.leftovers import LeftFiles, Leftovers
 from actors.model.spec import Checkpoint, JobSpec
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST, failed, resume
@@ -125,6 +125,16 @@ def test_a_costly_folder_outlasts_its_date_unless_an_admin_set_it_or_its_record_
     assert going(given, [*both, orphan], DAY_MS) == []
     assert going(given, [*both, orphan], DAY_MS + 1) == [(typo.job_id, "age"), ("gone", "record")]
     assert len(going(given, both, DAY_MS + 1, FolderAge(DAY_MS, is_set=True))) == 2
+
+
+@pytest.mark.limits("FOLDER_KEEP_S")
+def test_raising_a_nodes_age_leaves_an_earlier_folder_overdue(given):
+    model = ended(given, "train", 1, work_ms=1)
+    files = LeftFiles("folder", 1, NODE, ("model",), 1, 1, model.until_ms, stays_longer=True)
+    record = replace(given.job(model.job_id), left=Leftovers(files=(files,)))
+    given.commit(Txn((), (put(keys.job(model.job_id), record),)))
+    assert not going(given, [model], 9 * DAY_MS, FolderAge(3 * DAY_MS, is_set=True))
+    assert going(given, [model], 9 * DAY_MS, FolderAge(DAY_MS // 2, is_set=True))
 
 
 @pytest.mark.limits(LEFT_FOLDERS=0)

@@ -10,6 +10,8 @@ import pytest
 from actors import addresses, limits
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.job import Ending
+from actors.core.records.retention_policy import stays_when_overdue
+from actors.core.retention.new_ages import changed_policy
 from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
@@ -19,7 +21,7 @@ from actors.files.finished_sets import FinishedSets
 from actors.files.spare_sets import SpareSets
 from actors.homes.expiry import ExpiryHome
 from actors.model import keys
-from actors.model.codec import SCHEMA, encode
+from actors.model.codec import SCHEMA, decode, encode
 from actors.model.job_files import ArtifactRecord
 from actors.model.level import Level
 from tests.integration.node_process import Refused
@@ -107,11 +109,64 @@ def test_a_keep_and_an_admins_age_delete_on_time_and_say_so(node) -> None:
     node.pass_time(120)
     with pytest.raises(Refused, match=r"were deleted on 2027-02-14 at 08:02 UTC, at the end of"):
         node.call("GET", f"/jobs/{own}/files")
-    node.call("POST", "/cluster/retention", {"artifacts": "20d"})
+    node.call("POST", "/cluster/retention", {"artifacts": "6d"})
     node.pass_time(0)
     assert deletions(node) == [(own, "age"), (plain, "age")]
+    assert node.call("GET", "/attention")["items"] == []
     node.pass_time(DAY_S)
     assert node.stored("job") == []
+
+
+def doomed(node, query: str) -> set[tuple[str, str]]:
+    items = node.call("GET", f"/cluster/retention/preview?{query}")["items"]
+    return {(item["job"], item["kind"]) for item in items}
+
+
+def test_raising_the_default_ages_shortens_no_life(node) -> None:
+    old = trained(node)
+    node.pass_time(30 * DAY_S)
+    promised = trained(node)
+    assert not doomed(node, "artifacts=8d&finished=15d&logs=8d")
+    node.call("POST", "/cluster/retention", {"artifacts": "8d", "finished": "15d", "logs": "8d"})
+    later = trained(node)
+    node.call("POST", "/cluster/retention", {"artifacts": "9d"})
+    assert all(part["stays_longer"] for part in kept(node, promised).values())
+    assert not any(part["stays_longer"] for part in kept(node, later).values())
+    node.pass_time(100 * DAY_S)
+    assert results(node) == node.stored("job") == [old, promised]
+    assert deletions(node) == [(later, "age")]
+
+
+def test_the_preview_names_the_costly_results_that_a_lower_age_deletes(node) -> None:
+    old, protected, _ = trained(node), trained(node), left(node)
+    keep(node, protected)
+    node.pass_time(4 * DAY_S)
+    young = trained(node)
+    assert doomed(node, "logs=3d") == {(old, "logs")}
+    assert doomed(node, "artifacts=3d") == {(old, "artifacts")}
+    node.call("POST", "/cluster/retention", {"artifacts": "3d"})
+    node.pass_time(0)
+    assert results(node) == [protected, young]
+
+
+def test_beside_older_nodes_a_default_age_is_raised_only_without_costly_results(node) -> None:
+    state = node.node.state
+    node.do(node.node.commit, Txn((), ((keys.LEVEL, encode(Level(10))),)))
+
+    def schema_of_change() -> int:
+        return encode(changed_policy(state, {"logs_ms": 8 * DAY_S * 1000}, 1))[0]
+
+    left(node)
+    assert node.do(schema_of_change) == 6
+    trained(node)
+    assert node.do(schema_of_change) == 11
+
+
+def test_the_policy_and_the_deletions_of_0_7_0_still_open() -> None:
+    policy = decode("cluster", b"\x06" + msgspec.msgpack.encode(["retention", 1, 2, 3, 4]))
+    assert not stays_when_overdue(policy, "artifacts_ms", 0)
+    old = b"\x0a" + msgspec.msgpack.encode(["artifacts", "disk", 1, 2, "pc", True])
+    assert not decode("deleted", old).is_for_new_files
 
 
 def test_an_admins_age_for_records_leaves_the_artifacts_their_promise(node) -> None:
@@ -132,9 +187,11 @@ def test_only_the_time_in_which_the_node_is_up_ends_the_promise(small) -> None:
         send(small)
     small.pass_time(3 * HOUR_S)
     send(small)
-    with pytest.raises(Refused, match="because node n1 was short of disk space"):
+    with pytest.raises(Refused, match="didn't fit into the share for files of node n1"):
         small.call("GET", f"/jobs/{model}/files")
     assert small.call("GET", f"/jobs/{model}")["deleted"][0]["reason"] == "disk"
+    (item,) = small.call("GET", "/attention")["items"]
+    assert "raise storage.files.max_percent on node n1" in item["detail"]
 
 
 def test_overdue_results_stay_unless_they_end_the_shortage(small) -> None:
@@ -219,7 +276,7 @@ def test_cheap_results_go_first_and_then_those_of_the_name_with_the_most(node) -
 
 
 @pytest.mark.limits(RESULTS=1)
-def test_only_a_broken_promise_needs_attention(node) -> None:
+def test_the_losses_of_each_name_need_attention_for_a_day(node) -> None:
     overdue = trained(node, name="old")
     node.pass_time(2 * WEEK_S)
     sweep = []
@@ -227,9 +284,11 @@ def test_only_a_broken_promise_needs_attention(node) -> None:
         sweep.append(trained(node, name="sweep"))
         trim(node)
     assert deletions(node) == [(job_id, "limit") for job_id in (overdue, *sweep[:2])]
-    (item,) = node.call("GET", "/attention")["items"]
-    assert (item["id"], item["problem"]) == (sweep[1], "lost its artifacts early")
-    assert item["detail"].endswith("of results; jobs of this name have lost 2 results")
+    early, late = node.call("GET", "/attention")["items"]
+    assert (early["id"], early["problem"]) == (sweep[1], "lost its artifacts early")
+    assert early["detail"].endswith("; jobs of this name have lost 2 results")
+    assert (late["id"], late["problem"]) == (overdue, "lost its artifacts")
+    assert "a limit on the number" in late["detail"] and "jobctl job keep" in late["detail"]
     node.pass_time(DAY_S)
     assert node.call("GET", "/attention")["items"] == []
 
