@@ -854,6 +854,8 @@ LEFT_FOLDERS: Final = 700
 OVERDUE_RESULTS: Final = 500
 # The share of the Windows drive that those results may use under WSL, whose disk never shrinks.
 OVERDUE_DISK_PERCENT: Final = 10
+# The share of any node's disk from which `jobctl status` names the largest of those results.
+OVERDUE_NOTED_PERCENT: Final = 25
 # The search for such files. After that, the folder stays, and the job names the files found so far.
 LEFT_FILES_SEARCH_S: Final = 5
 # Kept folders that one node hashes at once. A request for a further folder gets Busy (429).

@@ -63,6 +63,7 @@ class NodeReport(NamedTuple):
     devices: NodeDevices = NodeDevices()
     gpu_workers: tuple[GpuWorker, ...] = ()
     waits: tuple[Wait, ...] = ()
+    overdue: str = ""
 
 
 class Detector(StoreActor):
@@ -196,6 +197,7 @@ class Detector(StoreActor):
             gpus=report.gpus,
             gpu_workers=report.gpu_workers,
             waits=report.waits,
+            overdue=report.overdue,
             script_slots=report.offers["js"].slots if "js" in report.offers else 0,
             offers=report.offers,
             pools=report.pools,

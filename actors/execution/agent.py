@@ -44,7 +44,7 @@ from actors.execution.supervisor_link import (
 )
 from actors.files.keeper import RunFileTask
 from actors.model import keys
-from actors.model.node import NodeProfile, NodeRecord
+from actors.model.node import WINDOWS_DRIVE_SCHEMA, NodeProfile, NodeRecord
 from actors.model.spec import KILL_GRACE_MS, pool_executor
 from actors.runtime import (
     After,
@@ -483,6 +483,8 @@ class NodeAgent(StoreActor):
                 places = {name: pool.place for name, pool in self._pools.items()}
                 devices = profile.devices if level_of(self.view) >= _DEVICES_SCHEMA else ()
                 profile = msgspec.structs.replace(profile, pools=places, devices=devices)
+                if level_of(self.view) < WINDOWS_DRIVE_SCHEMA:
+                    profile = msgspec.structs.replace(profile, is_on_windows_drive=False)
                 if self.clock.monotonic_s() - self._started_s < _STARTING_S:
                     profile = node_state.starting_profile(self.view, self._node, profile)
             said = msgspec.structs.replace(said, profile=profile)

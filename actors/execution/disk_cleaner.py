@@ -16,6 +16,7 @@ from typing import Final, NamedTuple
 from actors import limits
 from actors.core.storage.cleaning import (
     beyond_limits,
+    bulky_overdue,
     can_make_room,
     deletable,
     has_shrunk,
@@ -64,6 +65,7 @@ class DiskCleaner:
         self._ageing = Ageing(clock)
         self._turn = asyncio.Lock()
         self.deletable: tuple[DiskItem, ...] | None = None  # as in `Disks`
+        self.overdue: list[DiskItem] = []  # largest first, if they take much of the disk
 
     async def survey(self) -> Outcome:
         """List all items."""
@@ -120,11 +122,14 @@ class DiskCleaner:
             await self._clean(size_bytes)
 
     async def trim(self) -> None:
-        """Keep the overdue results within their limits."""
+        """Keep the overdue results within their limits, and note them if they are bulky."""
         async with self._turn:
             items, disks = await self._results(), await self._disks()
-            for why, some in beyond_limits(items, disks, self._ageing.now_ms()).items():
+            now_ms, left = self._ageing.now_ms(), set(items)
+            for why, some in beyond_limits(items, disks, now_ms).items():
                 await _release(items, some, why)
+                left.difference_update(some)
+            self.overdue = bulky_overdue(left, disks, now_ms)
 
     async def _disks(self, arriving_bytes: int = 0) -> Disks:
         disks = await asyncio.to_thread(self._measure)

@@ -10,6 +10,7 @@ from actors.model.gpu import Card
 from actors.model.resources import Resources
 
 SETTINGS_SCHEMA: Final = 8
+WINDOWS_DRIVE_SCHEMA: Final = 11
 
 
 class NodeProfile(msgspec.Struct, frozen=True, array_like=True):
@@ -24,6 +25,7 @@ class NodeProfile(msgspec.Struct, frozen=True, array_like=True):
     wait_ms: int = 0  # `node.wait_when_away`
     pools: dict[str, str] = {}  # the place of each pool in its configuration, held or not
     devices: tuple[str, ...] = ()  # as listed, connected or not
+    is_on_windows_drive: bool = False  # its data directory, under WSL
 
 
 class EndedChange(msgspec.Struct, frozen=True, array_like=True):

@@ -32,7 +32,7 @@ from actors.model.keeping import (
 from actors.model.leftovers import UNSAVED_SCHEMA
 from actors.model.login import Login
 from actors.model.module import Module
-from actors.model.node import SETTINGS_SCHEMA, NodeRecord
+from actors.model.node import SETTINGS_SCHEMA, WINDOWS_DRIVE_SCHEMA, NodeRecord
 from actors.model.notice import NOTICES_SCHEMA, StoredNotice
 from actors.model.origin import ORIGIN_SCHEMA
 from actors.model.pipeline import Definition, Pipeline
@@ -227,6 +227,8 @@ def _of_artifacts(record: ArtifactRecord) -> int:
 
 
 def _of_node(node: NodeRecord) -> int:
+    if node.profile and node.profile.is_on_windows_drive:
+        return WINDOWS_DRIVE_SCHEMA
     if node.settings:
         return SETTINGS_SCHEMA
     if node.profile and node.profile.devices:

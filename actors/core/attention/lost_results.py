@@ -1,4 +1,4 @@
-"""List the costly and the promised results that JobD has deleted unasked."""
+"""List the costly and the promised results that JobD has deleted unasked, or may soon."""
 
 from __future__ import annotations
 
@@ -6,6 +6,8 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from actors.core.attention.item import Item
+from actors.core.cluster.node_names import name_of
+from actors.core.cluster.peers import Peers
 from actors.core.health.losses import loss_of, remedy_for
 from actors.core.job.keeping import why_deleted
 from actors.core.store.view import View
@@ -42,3 +44,17 @@ class LostResults:
                 detail = f"{latest.detail}; jobs of this name have lost {len(losses)} results"
                 latest = latest._replace(detail=detail)
             yield latest
+
+
+def bulky_results(view: View, peers: Peers, own: str) -> Iterator[Item]:
+    """Yield the nodes that are up and have many overdue results. `own` describes this node's."""
+    for key, session in view.scan(keys.SESSIONS):
+        node = keys.last(key)
+        heartbeat = peers.heartbeat(node)
+        text = own if node == peers.node else heartbeat and heartbeat.overdue
+        if not text or session.record.state != "up":
+            continue
+        name = name_of(view, node)
+        remedy = f"keep or delete their jobs, which `jobctl node disk {name}` lists"
+        detail = f"{text}; JobD deletes some when it needs the room, so {remedy}"
+        yield Item(keys.node(node), name, "has many overdue results", detail, level="warning")

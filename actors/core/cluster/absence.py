@@ -45,6 +45,7 @@ def profile_of(
     job_types: Iterable[str],
     wait_ms: int,
     devices: tuple[str, ...] = (),
+    is_on_windows_drive: bool = False,
 ) -> NodeProfile:
     """Return a node's profile. It leaves out all measurements, so that it rarely changes."""
     return NodeProfile(
@@ -56,6 +57,7 @@ def profile_of(
         cards=tuple(map(_idle, cards)),
         wait_ms=wait_ms,
         devices=devices,
+        is_on_windows_drive=is_on_windows_drive,
     )
 
 

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from typing import Final
+
 from actors.core.cluster.heartbeat import DISK_LOW, DISK_SHORT
 from actors.core.placement import DISK_FULL, ENGINE_DISK_FULL
 from actors.core.storage.disk_users import DiskItem, Disks
 from actors.core.text.sizes import size_text
+
+_NAMED: Final = 3  # overdue results
 
 
 def disk_conditions(disks: Disks, node: str) -> dict[str, str]:
@@ -34,6 +39,14 @@ def disk_conditions(disks: Disks, node: str) -> dict[str, str]:
         size = size_text(disks.refused_bytes)
         found[DISK_SHORT] = f"it has refused {size} of files, for which it can't make room"
     return {name: f"{text}; see `jobctl node disk {node}`" for name, text in found.items()}
+
+
+def overdue_text(items: Sequence[DiskItem]) -> str:
+    """Describe a node's overdue results, which are sorted by size. Return "" if there are none."""
+    if not items:
+        return ""
+    size = size_text(sum(item.size_bytes for item in items))
+    return f"they take {size}, and the largest are {', '.join(map(_described, items[:_NAMED]))}"
 
 
 def _described(item: DiskItem) -> str:

@@ -36,7 +36,7 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     `linked` lists the nodes to which the sender can forward requests, and `pools` the pools that it
     holds. `details` has the messages of those `conditions` whose text varies. `busy_servers`
     says what its servers are doing, by attempt. `warm_servers` are idle, but keep their room from
-    the jobs that they interrupted.
+    the jobs that they interrupted. `overdue` describes its overdue results, if they are bulky.
     """
 
     node: str
@@ -63,6 +63,7 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     warm_servers: tuple[str, ...] = ()
     gpu_workers: tuple[GpuWorker, ...] = ()
     waits: tuple[Wait, ...] = ()
+    overdue: str = ""
 
     @property
     def all_offers(self) -> dict[str, Offer]:

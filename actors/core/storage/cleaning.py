@@ -98,6 +98,15 @@ def beyond_limits(
     return going
 
 
+def bulky_overdue(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> list[DiskItem]:
+    """Return the overdue results on the data disk, largest first, if they take much of it."""
+    overdue = [item for item in _overdue(items, now_ms).values() if disks.of(item) == disks.data]
+    noted_bytes = disks.data.total * limits.OVERDUE_NOTED_PERCENT // 100
+    if not 0 < noted_bytes <= sum(item.size_bytes for item in overdue):
+        return []
+    return sorted(overdue, key=lambda item: -item.size_bytes)
+
+
 def _overdue(items: Iterable[DiskItem], now_ms: int) -> dict[Result, DiskItem]:
     return {
         item.result: item

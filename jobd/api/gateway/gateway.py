@@ -125,7 +125,7 @@ class Gateway:
         self.modules = Modules(state, writer, clock=clock, check=own.check_module)
         self.apps = Apps(repeats, self._check_spec, own.rooms)
         self.pipelines = Pipelines(repeats, reads.wait)
-        self.retention = Retention(repeats, host)
+        self.retention = Retention(repeats, host, peers, own.overdue)
         self.kv = KeyValues(repeats)
         self.tokens = Tokens(repeats)
         self.logins = Logins(repeats)

@@ -111,5 +111,6 @@ class OwnNode(NamedTuple):
     identity_providers: ProviderPorts
     local_stops: Callable[[], LocalStops] = LocalStops
     has_ended_unrecorded: Callable[[str], bool] = lambda _: False
+    overdue: Callable[[], str] = str  # as in its heartbeats
     release: Release | None = None  # pip installs none
     resolve_refs: ResolveRefs | None = None

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 
 from actors import addresses
+from actors.core.attention.item import Item
+from actors.core.attention.lost_results import bulky_results
+from actors.core.cluster.peers import Peers
 from actors.core.records.retention_policy import same_policy
 from actors.core.retention.keep import end_keep, keep_job
 from actors.core.retention.new_ages import changed_policy
@@ -20,11 +23,19 @@ from jobd.api.gateway.repeats import Repeats
 class Retention:
     """Writes `cluster/retention` and `keep/`, and asks the evictor about the budget."""
 
-    def __init__(self, repeats: Repeats, host: LoopHost) -> None:
+    def __init__(
+        self, repeats: Repeats, host: LoopHost, peers: Peers, overdue: Callable[[], str]
+    ) -> None:
         self._state = repeats.state
         self._writer = repeats.writer
         self._clock = repeats.clock
         self._host = host
+        self._peers = peers
+        self._overdue = overdue
+
+    def bulky(self) -> Iterator[Item]:
+        """Yield the nodes on which overdue results take much of the disk."""
+        return bulky_results(self._state, self._peers, self._overdue())
 
     async def used_bytes(self) -> int:
         """Return how much of the budget the kept jobs and runs use."""

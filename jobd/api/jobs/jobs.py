@@ -65,6 +65,7 @@ from jobd.api.routing.submitter import permitted, submitter_of, with_origin
 from jobd.api.routing.waiter import wait_for_job
 from jobd.api.view_builders.jobs import detail_of, find_job
 from jobd.api.view_builders.kept import with_kept
+from jobd.api.view_builders.result_limits import with_result_limits
 from jobd.api.views.job_views import (
     Accepted,
     BatchItem,
@@ -310,6 +311,7 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
     detail = _with_local_end(call, _with_local_cancel(call, detail))
     if not call.query.output:
         detail = with_kept(call.gateway.view, detail, call.clock())
+        detail = with_result_limits(call.gateway.view, detail)
     if call.query.output and detail.tasks == 1 and (output := output_of(view, job_id, 0)):
         with suppress(UnicodeDecodeError):  # the output's own route returns any bytes
             detail = replace(detail, output_json=output.json.decode() if output.json else None)

@@ -70,6 +70,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += [each async for each in _of_usual_nodes(gateway, from_ms)]
     items += [each async for each in live.of_topics(gateway)]
     items += await _of_deletions(gateway, from_ms)
+    items += gateway.retention.bulky()
     items += [*gates, *live.of_pools(gateway)]
     try:
         items += [each async for each in live.of_maps(gateway, now_ms, from_ms)]

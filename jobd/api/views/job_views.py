@@ -225,7 +225,8 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     collect or replace although you might expect it. For a fan-out, both cover the first tasks.
 
     For a job with files, `kept` and `deleted` say which parts remain, and `is_kept` says that
-    somebody has asked to keep them. Only `GET /jobs/{id}` fills these fields.
+    somebody has asked to keep them. `result_limits` names the limits at which JobD may delete a
+    costly result although no disk is low. Only `GET /jobs/{id}` fills these fields.
 
     `commits` has the commit of each Git URL#REF in `files`. A step's commits are in its run.
 
@@ -257,6 +258,7 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     kept: list[KeptView] = []
     deleted: list[DeletedView] = []
     is_kept: bool = False
+    result_limits: list[str] = []
     copies: list[CheckpointCopyView] = []
     copy_problem: str | None = None
     output_json: str | None = None

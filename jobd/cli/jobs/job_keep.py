@@ -58,6 +58,8 @@ def kept_rows(session: Session, job: dict[str, Any]) -> dict[str, str]:
     rows = {f"{each['kind']}_deleted": each["detail"] for each in job.get("deleted", ())}
     for each in job.get("kept", ()):
         rows[f"{each['kind']}_kept"] = _terms(session, each, minute)
+    if limits := job.get("result_limits"):
+        rows["kept_within"] = "; ".join(limits)
     return rows
 
 
@@ -68,6 +70,7 @@ def kept_facts(session: Session, job: dict[str, Any]) -> Facts:
         kinds_by_terms.setdefault(_terms(session, part, day), []).append(part["kind"])
     return {
         "Kept": [f"{', '.join(kinds)} {terms}" for terms, kinds in kinds_by_terms.items()],
+        "Kept within": job.get("result_limits", []),
         "Deleted": [f"{part['kind']}: {part['detail']}" for part in job.get("deleted", ())],
     }
 

@@ -19,6 +19,7 @@ from actors.backends.disk_users.directories import OldLogs, OtherData
 from actors.backends.disk_users.engine import EngineData, Images, open_store, with_engine
 from actors.backends.disk_users.environments import Environments
 from actors.backends.disk_users.model_caches import ModelCaches
+from actors.core.cluster.disk_conditions import overdue_text
 from actors.core.files.volumes import CACHES
 from actors.core.job.work import load_job
 from actors.core.storage.disk_users import Disks, DiskUser, ResultOwner
@@ -141,6 +142,10 @@ class DiskSpace:
                 await logs.trim()
                 if round_ % _ROUNDS_PER_OVERDUE_CHECK == 0:
                     await self._cleaner.trim()
+
+    def overdue(self) -> str:
+        """Describe the overdue results if they take much of the disk, or else return ""."""
+        return overdue_text(self._cleaner.overdue)
 
     def close(self) -> None:
         """Stop cleaning."""

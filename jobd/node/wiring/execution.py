@@ -43,6 +43,7 @@ from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import IdleExit, LinkLost, Reach, SupervisorLink
 from actors.execution.trees import Trees
 from actors.execution.worker_counter import WorkerCounter
+from actors.folders.windows_drive import windows_drive
 from actors.model.gpu import Card
 from actors.model.node import NodeRecord
 from actors.model.spec import pool_executor
@@ -136,7 +137,7 @@ def start_agent(
     if devices := settings.container.devices:
         actors.spawn(addresses.DEVICES, lambda: DeviceWatch(partial(find_devices, devices)))
     actors.spawn(addresses.WORKER_COUNTER, lambda: WorkerCounter(state))
-    wait_ms = own.away_wait_ms
+    wait_ms, is_on_windows_drive = own.away_wait_ms, windows_drive(directory.path) is not None
     actors.spawn(
         addresses.AGENT,
         lambda: NodeAgent(
@@ -147,7 +148,9 @@ def start_agent(
             job_types=job_types,
             open_secret=vault.open,
             pools=settings.pools,
-            profile=lambda types: profile_of(capacity, offers, cards(), types, wait_ms, devices),
+            profile=lambda types: profile_of(
+                capacity, offers, cards(), types, wait_ms, devices, is_on_windows_drive
+            ),
             keep_folder=folders.leave_without_slot,
         ),
         addresses.EXECUTION,

@@ -78,6 +78,7 @@ def _own_node(parts: NodeParts, tunnels: Tunnels) -> OwnNode:
         new_authority=parts.tls.new_authority,
         check_module=check_module,
         files=parts.files,
+        overdue=parts.space.overdue,
         tunnels=tunnels,
         machine=parts.machine,
         identity_providers=identity_providers(),

@@ -9,7 +9,9 @@ import pytest
 
 from actors.backends.disk_users.cri_store import CriStore
 from actors.backends.disk_users.engine import EngineData
-from actors.core.cluster.disk_conditions import disk_conditions
+from actors.core.attention.lost_results import bulky_results
+from actors.core.cluster.disk_conditions import disk_conditions, overdue_text
+from actors.core.cluster.peers import Peers
 from actors.core.storage.disk_users import DiskItem, Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.state import State
@@ -21,6 +23,7 @@ from actors.runtime.hosts.clock import SystemClock
 from jobd.api.view_builders.disks import disk_report
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.wiring.disk_space import DiskSpace
+from tests.unit.jobs.given import NODE, Given
 
 
 def item(kind, name="a", size_bytes=10, **more):
@@ -254,3 +257,23 @@ def test_only_their_number_limits_overdue_results_on_a_disk_that_is_not_low():
 def test_a_missing_cache_says_which_caches_are_covered():
     (problem,) = Disk(500).prune(("cache", "home/huggingface")).problems
     assert "your own ~/.cache" in problem
+
+
+@pytest.mark.limits("OVERDUE_NOTED_PERCENT")
+def test_status_names_the_largest_overdue_results_once_they_take_a_quarter_of_the_disk():
+    given = Given()
+    disk = Disk(500, result("folder", size_bytes=200, is_costly=True), overdue("tune", 49))
+
+    def details():
+        asyncio.run(disk.cleaner.trim())
+        own = overdue_text(disk.cleaner.overdue)
+        return [item.detail for item in bulky_results(given.state, Peers(NODE), own)]
+
+    disk.left.append(overdue("train", 200))
+    assert details() == []
+    disk.left.append(overdue("test", 1))
+    (detail,) = details()
+    assert (
+        "250 B, and the largest are the checkpoint of train (200 B), the checkpoint of tune"
+        in detail
+    )

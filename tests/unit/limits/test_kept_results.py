@@ -24,6 +24,8 @@ from actors.model import keys
 from actors.model.codec import SCHEMA, decode, encode
 from actors.model.job_files import ArtifactRecord
 from actors.model.level import Level
+from actors.model.node import NodeProfile, NodeRecord
+from actors.model.resources import Resources
 from tests.integration.node_process import Refused
 from tests.unit.limits.kept import DAY_S, HOUR_S, half_failed, ran
 from tests.unit.limits.kept_files import send
@@ -162,7 +164,10 @@ def test_beside_older_nodes_a_default_age_is_raised_only_without_costly_results(
     assert node.do(schema_of_change) == 11
 
 
-def test_the_policy_and_the_deletions_of_0_7_0_still_open() -> None:
+def test_the_policy_the_deletions_and_the_profiles_of_0_7_0_still_open() -> None:
+    assert not msgspec.convert(
+        [1, [0, 0], [], {}, {}, [], 0, {}, []], NodeProfile
+    ).is_on_windows_drive
     policy = decode("cluster", b"\x06" + msgspec.msgpack.encode(["retention", 1, 2, 3, 4]))
     assert not stays_when_overdue(policy, "artifacts_ms", 0)
     old = b"\x0a" + msgspec.msgpack.encode(["artifacts", "disk", 1, 2, "pc", True])
@@ -499,6 +504,21 @@ def test_the_alert_about_a_short_disk_names_the_job_of_artifacts(node) -> None:
     disks = Disks(DiskUsage(used=945, total=1000, min_free_bytes=50), deletable=tuple(items))
     alert = disk_conditions(disks, "pc")["disk_short"]
     assert f"the artifacts of {job['name']} (job {job['id']}, " in alert
+
+
+def test_a_job_names_the_limits_that_could_delete_its_costly_result(node) -> None:
+    def named(job_id: str) -> str:
+        return "; ".join(node.call("GET", f"/jobs/{job_id}")["result_limits"])
+
+    model, on_time, cheap = trained(node), trained(node, keep="30d"), left(node)
+    assert "storage.files.max_percent" in named(model) and "Windows" not in named(model)
+    assert (named(on_time), named(cheap)) == ("the artifacts of 20,000 jobs and tasks", "")
+    profile = NodeProfile(1, Resources(), (), is_on_windows_drive=True)
+    wsl = keys.node(node.node.peers.node), encode(NodeRecord("pc", profile=profile))
+    node.do(node.node.commit, Txn((), (wsl,)))
+    assert "10% of the Windows drive of node pc" in named(model)
+    keep(node, model)
+    assert named(model) == ""
 
 
 def test_using_a_job_without_artifacts_points_to_its_folder(node) -> None:

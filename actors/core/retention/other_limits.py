@@ -1,0 +1,38 @@
+"""Name the limits at which a costly result may go although no disk is low."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from actors import limits
+from actors.core.cluster.node_names import name_of
+from actors.core.store.level import level_of
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.node import WINDOWS_DRIVE_SCHEMA
+
+
+def limits_on(view: View, kind: str, nodes: Iterable[str], *, stays_longer: bool) -> Iterator[str]:
+    """Yield the limits on one kind of a job's files, which these nodes have."""
+    if stays_longer:
+        if kind == "artifacts":
+            yield "each node's share for files (storage.files.max_percent)"
+        yield from _shares_of_disks(view, nodes)
+        yield f"{limits.OVERDUE_RESULTS:,} overdue results on a node"
+    if kind == "artifacts":
+        yield f"the artifacts of {limits.RESULTS:,} jobs and tasks"
+        return
+    yield f"{limits.LEFT_FOLDERS:,} folders on a node"
+    # A folder or a checkpoint goes with its job's record.
+    yield f"the budget for finished jobs, and {limits.OVERDUE_RECORDS:,} overdue jobs"
+
+
+def _shares_of_disks(view: View, nodes: Iterable[str]) -> Iterator[str]:
+    share = f"{limits.OVERDUE_DISK_PERCENT}% of"
+    if level_of(view) < WINDOWS_DRIVE_SCHEMA:  # the nodes can't record their drives yet
+        yield f"{share} the disk of a node that runs under WSL or an older version"
+        return
+    for node in nodes:
+        entry = view.get(keys.node(node))
+        if entry and entry.record.profile and entry.record.profile.is_on_windows_drive:
+            yield f"{share} the Windows drive of node {name_of(view, node)}"

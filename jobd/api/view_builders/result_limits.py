@@ -1,0 +1,32 @@
+"""Add the limits that could delete a job's costly results to its details."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from actors.core.job.artifacts import recorded_work
+from actors.core.job.work import load
+from actors.core.retention.other_limits import limits_on
+from actors.core.store.view import View
+from actors.model import keys
+from jobd.api.views.job_views import JobDetail
+
+
+def with_result_limits(view: View, job: JobDetail) -> JobDetail:
+    """Add the limits on the files that `kept` lists, unless a user keeps them for good."""
+    files = [part for part in job.kept if part.until and part.kind not in ("logs", "record")]
+    if not files or not (any(part.stays_longer for part in files) or _was_costly(view, job.id)):
+        return job
+    named = (
+        limit
+        for part in files
+        for limit in limits_on(view, part.kind, part.nodes, stays_longer=part.stays_longer)
+    )
+    return replace(job, result_limits=list(dict.fromkeys(named)))
+
+
+def _was_costly(view: View, job_id: str) -> bool:
+    if (artifacts := view.get(keys.artifacts(job_id, 0))) and artifacts.record.is_costly:
+        return True
+    work = load(view, job_id, 0)
+    return work is not None and bool(recorded_work(view, keys.attempt(job_id, 0, work.record.n)))
