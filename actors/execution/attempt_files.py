@@ -1,4 +1,4 @@
-"""A slot's progress with the files of one attempt. `Workspaces` does the work.
+"""A slot's progress with the files of one attempt. `WorkingDirectories` does the work.
 
     claim -> move -> enter -> prepare -> start
     exit -> collect -> keep -> finish -> acknowledge, discard
@@ -40,7 +40,7 @@ from actors.core.spec.upload_folders import with_upload_folders
 from actors.core.store.view import View
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import ExitRecord, WorkerFiles
-from actors.execution.workspaces import Workspaces
+from actors.execution.working_directories import WorkingDirectories
 from actors.files.keeper import RunFileTask
 from actors.files.node_files import NodeFiles
 from actors.model import keys
@@ -72,8 +72,10 @@ def needs_directory(spec: JobSpec) -> bool:
 class AttemptFiles:
     """The files of one attempt. A step's method yields its request, unless that is under way."""
 
-    def __init__(self, workspaces: Workspaces, view: View, attempt: str, spec: JobSpec) -> None:
-        self._workspaces = workspaces
+    def __init__(
+        self, directories: WorkingDirectories, view: View, attempt: str, spec: JobSpec
+    ) -> None:
+        self._directories = directories
         self._view = view
         self._attempt = attempt
         self._spec = without_worker_files(spec)
@@ -91,7 +93,7 @@ class AttemptFiles:
         self.may_have_run: bool | None = None  # None until `look` has been answered
         self._unmoved: str | None = None  # like `_problem`, for fetching the saved state
         if spec.checkpoint is not None:
-            workspaces.folders.kept.in_slots[attempt] = self
+            directories.folders.kept.in_slots[attempt] = self
         if spec.checkpoint is not None and not needs_directory(spec):
             self._problem, self.may_have_run = "", True
 
@@ -147,14 +149,14 @@ class AttemptFiles:
 
     def prepare(self, *, adopts: bool, is_held: bool) -> Iterator[Effect]:
         """Enter the job folder, then fetch the files and lay them out."""
-        attempt, spec, folders = self._attempt, self._spec, self._workspaces.folders
+        attempt, spec, folders = self._attempt, self._spec, self._directories.folders
         if self._unmoved is None and not adopts and awaited_by(self._view, attempt):
             return self._ask("move", lambda _: folders.moves.bring(attempt))
         if self._asked == "move":  # it has arrived, and the replaced state is being deleted
             return iter(())
         if self._must_enter:
             return self._ask("enter", lambda _: folders.enter(attempt, is_held or adopts))
-        work = self._workspaces.adopt if adopts else self._workspaces.prepare
+        work = self._directories.adopt if adopts else self._directories.prepare
 
         async def prepare(files: NodeFiles) -> tuple[str, tuple[str, ...]]:
             problem = await work(attempt, spec, files)
@@ -168,7 +170,7 @@ class AttemptFiles:
     def supply_worker(self, supervisor: str) -> Iterator[Effect]:
         """Lay out the files of the attempt's new worker, and then hand them over."""
         if self._for_worker is None:
-            work = partial(self._workspaces.prepare_worker, self._attempt, self._of_worker)
+            work = partial(self._directories.prepare_worker, self._attempt, self._of_worker)
             yield from self._ask("worker", work)
         else:
             self.may_have_run = True
@@ -176,14 +178,14 @@ class AttemptFiles:
 
     def look(self) -> Iterator[Effect]:
         """Find out whether an earlier node process may have started the attempt."""
-        return self._ask("look", partial(self._workspaces.may_have_run, self._attempt))
+        return self._ask("look", partial(self._directories.may_have_run, self._attempt))
 
     def given_to(self, launch: Launch) -> Launch:
         """Return the launch with the attempt's files, or a refusal if they are missing."""
         if refusal := self._unmoved or self._problem:
             return Launch(argv=("",), refusal=refusal)
         if needs_directory(self._spec):
-            launch = self._workspaces.given_to(launch, self._attempt, self._spec)
+            launch = self._directories.given_to(launch, self._attempt, self._spec)
         if self._spec.checkpoint is None or not self._checkpoint:
             return launch
         launch = replace(launch, notes=self._notes)
@@ -194,7 +196,7 @@ class AttemptFiles:
 
         async def work(files: NodeFiles) -> None:
             if is_running:
-                await self._workspaces.folders.copies.run(self._attempt, self._spec, files)
+                await self._directories.folders.copies.run(self._attempt, self._spec, files)
 
         if is_running != self._is_copying and keeps_copies(self._view, self._spec):
             self._is_copying = is_running
@@ -219,11 +221,11 @@ class AttemptFiles:
     def collect(self, ending: Ending) -> Iterator[Effect]:
         """Check the datasets, then store the artifacts, and upload them after a success."""
         if self._changed is None:
-            check = partial(self._workspaces.check_datasets, self._attempt, self._spec)
+            check = partial(self._directories.check_datasets, self._attempt, self._spec)
             return self._ask("check", check)
         has_succeeded = ending.outcome == "succeeded" and not self._changed
         asked = (self._attempt, self._with_upload_folders(), has_succeeded)
-        work = partial(self._workspaces.artifacts.collect, *asked, is_stopping=self._is_stopping)
+        work = partial(self._directories.artifacts.collect, *asked, is_stopping=self._is_stopping)
         return self._ask("collect", work)
 
     def _with_upload_folders(self) -> JobSpec:
@@ -267,7 +269,7 @@ class AttemptFiles:
 
     def keep(self, exit_: ExitRecord, ending: Ending) -> Iterator[Effect]:
         """Mark the folders, so that a client that sees the finish also finds them."""
-        leave = partial(self._workspaces.folders.leave, self._attempt, self._spec, exit_, ending)
+        leave = partial(self._directories.folders.leave, self._attempt, self._spec, exit_, ending)
         self.may_have_run = True
         return self._ask("keep", lambda _: leave())
 
@@ -285,11 +287,11 @@ class AttemptFiles:
 
         async def discard(files: NodeFiles) -> None:
             if exit_ is not None and exit_.reason == "spawn":
-                await self._workspaces.leave_datasets(self._attempt, self._spec)
-            await self._workspaces.discard(self._attempt, stays, files)
+                await self._directories.leave_datasets(self._attempt, self._spec)
+            await self._directories.discard(self._attempt, stays, files)
             if self._spec.checkpoint is not None:
-                await self._workspaces.folders.kept.trim_if_due()
+                await self._directories.folders.kept.trim_if_due()
 
         if self._spec.checkpoint is not None:
-            self._workspaces.folders.kept.in_slots.pop(self._attempt, None)
+            self._directories.folders.kept.in_slots.pop(self._attempt, None)
         return self._ask("discard", discard)

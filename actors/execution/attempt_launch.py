@@ -21,7 +21,7 @@ from actors.core.security.job_token import job_token
 from actors.core.spec.job_types import JobType
 from actors.core.store.view import View
 from actors.core.supervisor.launch import Launch
-from actors.execution.workspaces import Workspaces
+from actors.execution.working_directories import WorkingDirectories
 from actors.model import keys
 from actors.model.gpu import Card
 from actors.model.job import Attempt
@@ -39,14 +39,14 @@ class LaunchBuilder:
         open_secret: Callable[[str], str],
         job_types: Mapping[str, JobType[Any, Any]],
         cards: Callable[[], Iterable[Card]],
-        workspaces: Workspaces | None,
+        directories: WorkingDirectories | None,
     ) -> None:
         self._view = view
         self._node_name = node_name
         self._open_secret = open_secret
         self._job_types = job_types
         self._cards = cards
-        self._workspaces = workspaces
+        self._directories = directories
 
     def build(
         self,
@@ -100,8 +100,8 @@ class LaunchBuilder:
             made = replace(made, environment=environment)
         if entry is not None:
             made = with_reuse(made, self._view, spec, entry.record.principal, gpus)
-            if self._workspaces is not None and is_call(spec):
-                top = str(self._workspaces.store.path(attempt))
+            if self._directories is not None and is_call(spec):
+                top = str(self._directories.store.path(attempt))
                 made = with_value_folders(made, self._view, spec, entry.record, top)
             if spec.durable:
                 made = with_calls(made, self._view, job_id, spec, entry.record.fails)

@@ -48,7 +48,7 @@ from actors.execution.attempt_launch import LaunchBuilder
 from actors.execution.attempt_secrets import AttemptSecrets
 from actors.execution.run_log import Archive, Archived
 from actors.execution.supervisor_link import Follow, HeldNow, Unfollow
-from actors.execution.workspaces import Workspaces
+from actors.execution.working_directories import WorkingDirectories
 from actors.model import keys
 from actors.model.end_cause import Interruption
 from actors.model.gpu import Card, GpuGrant
@@ -147,18 +147,18 @@ class ExecutorSlot(LoopActor):
         open_secret: Callable[[str], str],
         job_types: Mapping[str, JobType[Any, Any]] = JOB_TYPES,
         cards: Callable[[], Iterable[Card]] = tuple,
-        workspaces: Workspaces | None = None,
+        directories: WorkingDirectories | None = None,
         is_worker: Callable[[], bool] = bool,
         local_stops: Callable[[], LocalStops] = LocalStops,
     ) -> None:
         super().__init__()
-        self._launches = LaunchBuilder(view, name, open_secret, job_types, cards, workspaces)
+        self._launches = LaunchBuilder(view, name, open_secret, job_types, cards, directories)
         self._is_cut_off = False
         self._machine_stops = False
         self._view = view
         self._open_secret = open_secret
         self._cards = cards
-        self._workspaces = workspaces
+        self._directories = directories
         self._is_worker = is_worker
         self._local_stops = local_stops
         self._index = index
@@ -204,7 +204,7 @@ class ExecutorSlot(LoopActor):
         assert entry is not None, "an attempt has its spec"
         self._spec = entry.record
         self._secrets = AttemptSecrets(self._view, self.attempt, self._spec, self._open_secret)
-        has_job_folder = self._spec.checkpoint is not None and self._workspaces is not None
+        has_job_folder = self._spec.checkpoint is not None and self._directories is not None
         if has_job_folder or needs_directory(self._spec):
             self._files = self._new_files()
         self._supervisor = addresses.supervisor(entry.record.executor)
@@ -212,8 +212,8 @@ class ExecutorSlot(LoopActor):
 
     def _new_files(self) -> AttemptFiles:
         assert self._spec is not None, "Begin brought the spec"
-        assert self._workspaces is not None, "a node that runs jobs with files has a disk"
-        return AttemptFiles(self._workspaces, self._view, self.attempt, self._spec)
+        assert self._directories is not None, "a node that runs jobs with files has a disk"
+        return AttemptFiles(self._directories, self._view, self.attempt, self._spec)
 
     @handles(HeldNow)
     def held_now(self, message: HeldNow, context: Context) -> Effects:

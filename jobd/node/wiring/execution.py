@@ -59,7 +59,7 @@ from jobd.node.wiring.containers import ContainerClient
 from jobd.node.wiring.extras import ExtraClient
 from jobd.node.wiring.gpus import start_gpus
 from jobd.node.wiring.local_stops import local_stops, start_local_stops
-from jobd.node.wiring.workspaces import start_workspaces
+from jobd.node.wiring.working_directories import start_working_directories
 
 _log: Final = logging.getLogger(__name__)
 _POOL_RUNNER: Final = "actors.backends.job_supervisor.pools.runner:Pools"
@@ -99,7 +99,9 @@ def start_execution(
         open_secret=vault.open,
         job_types=job_types,
         is_worker=peers.is_worker,
-        workspaces=start_workspaces(actors, state, peers, data, settings, vault, folders, trees),
+        directories=start_working_directories(
+            actors, state, peers, data, settings, vault, folders, trees
+        ),
     )
     return assemble(
         actors.spawn,

@@ -18,7 +18,7 @@ from jobd.node.wiring.local_stops import has_ended_unrecorded, local_stops
 from jobd.node.wiring.parts import NodeParts
 from jobd.node.wiring.port_keys import join_keys
 from jobd.node.wiring.tunnels import open_tunnels, running_image
-from jobd.node.wiring.workspaces import ref_resolver
+from jobd.node.wiring.working_directories import ref_resolver
 from jobd.release.installed import own_release
 from jobd.tunnel.tunnels import Tunnels
 

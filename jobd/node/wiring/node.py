@@ -65,7 +65,7 @@ from jobd.node.wiring.reports import description_of, expose_metrics, heartbeat_r
 from jobd.node.wiring.servers import server_probe
 from jobd.node.wiring.topics import start_topics
 from jobd.node.wiring.upgrades import NodeUnderChange
-from jobd.node.wiring.workspaces import membership_of, open_folders
+from jobd.node.wiring.working_directories import membership_of, open_folders
 from jobd.tunnel.door import TunnelDoor
 from jobd.upgrade.machine import LocalMachine
 

@@ -30,7 +30,7 @@ from actors.model.ids import make_id
 from actors.model.job import Job
 from actors.model.spec import Checkpoint, JobSpec
 from tests.unit.files.nodes import MIB, cluster, on_loop, pass_time
-from tests.unit.files.workspaces import LEAVES, Bench
+from tests.unit.files.working_directories import LEAVES, Bench
 
 HOUR_S = 3600
 

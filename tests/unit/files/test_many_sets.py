@@ -15,7 +15,7 @@ from actors.model.codec import encode
 from actors.model.file_set import FileSet
 from tests.support.waiting import eventually
 from tests.unit.files.nodes import cluster, on_loop, pass_time, upkeep
-from tests.unit.files.workspaces import UPLOADS, bench
+from tests.unit.files.working_directories import UPLOADS, bench
 
 
 def record(node, count):

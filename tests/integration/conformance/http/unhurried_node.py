@@ -14,8 +14,8 @@ def refuse_download(*_):
 
 
 limits.REFUSED_BURST = limits.REQUESTS_BURST = 10_000_000  # type: ignore[misc]
-from jobd.node.wiring import execution, workspaces  # noqa: E402 - they may copy the limits
+from jobd.node.wiring import execution  # noqa: E402 - they copy limits
 
-workspaces.download = refuse_download
+working_directories.download = refuse_download
 execution.may_hold_attempts = lambda _: True
 main()

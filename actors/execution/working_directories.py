@@ -50,7 +50,7 @@ _log: Final = logging.getLogger(__name__)
 _TICK_S: Final = 0.011  # of the clock for the times of files
 
 
-class Workspaces:
+class WorkingDirectories:
     """The files of this node's attempts. `chunks` is the directory of its chunk store."""
 
     def __init__(

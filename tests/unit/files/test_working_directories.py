@@ -20,7 +20,7 @@ from actors.model.spec import JobSpec
 from tests.support.small_disk import shrink_disk
 from tests.support.waiting import eventually
 from tests.unit.files.nodes import MIB, damage, on_loop, pass_time
-from tests.unit.files.workspaces import LEAVES, UPLOADS, attempt, bench
+from tests.unit.files.working_directories import LEAVES, UPLOADS, attempt, bench
 
 
 def needing(**source):
@@ -110,7 +110,7 @@ async def test_the_archive_from_a_pool_is_looked_for_in_a_thread(tmp_path, monke
             return has_archive(name)
 
         monkeypatch.setattr(it.directories, "has_archive", watched)
-        collect = partial(it.workspaces.artifacts.collect, attempt(0), spec, True, it.files)
+        collect = partial(it.directories.artifacts.collect, attempt(0), spec, True, it.files)
         assert await it.prepare(0, spec) == ""
         assert await collect() == Collected()
         archive = it.directories.path(attempt(0)) / ARCHIVE
@@ -132,7 +132,7 @@ async def test_slow_downloads_delay_only_other_downloads(tmp_path):
         await eventually(lambda: len(it.files.holdings._in_use) == len(specs))
         assert (await it.run(0)).artifacts.files == 1
         assert await it.prepare(99, UPLOADS) == ""
-        await it.workspaces.discard(attempt(0), False, it.files)
+        await it.directories.discard(attempt(0), False, it.files)
         await eventually(lambda: len(it.network.waiting) == limits.FILE_DOWNLOADS)
         it.network.is_open.set()
         assert set(await slow) == {""}
@@ -210,10 +210,10 @@ async def test_work_on_many_empty_files_stops_when_it_is_cancelled(tmp_path, mon
         work, call = {
             "fill": (lambda: it.prepare(0, spec), "mkdir"),
             "collect": (
-                lambda: it.workspaces.artifacts.collect(attempt(0), spec, True, it.files),
+                lambda: it.directories.artifacts.collect(attempt(0), spec, True, it.files),
                 "scandir",
             ),
-            "discard": (lambda: it.workspaces.discard(attempt(0), False, it.files), "unlink"),
+            "discard": (lambda: it.directories.discard(attempt(0), False, it.files), "unlink"),
         }[step]
         calls, is_cancelled, original = [], threading.Event(), getattr(os, call)
 

@@ -15,14 +15,14 @@ from actors.core.files.listing import digest_of
 from actors.execution.folder_service.kept import Membership
 from actors.execution.git_files import GitFiles
 from actors.execution.trees import Trees
-from actors.execution.workspaces import Workspaces
+from actors.execution.working_directories import WorkingDirectories
 from actors.folders.packing import Packed
 from actors.model import keys
 from actors.model.job_files import Artifacts, Upload
 from actors.model.spec import JobSpec
 from actors.store.replica_messages import SubmitTxn
 from jobd.config import Config
-from jobd.node.wiring.workspaces import open_folders
+from jobd.node.wiring.working_directories import open_folders
 from tests.support.waiting import eventually
 from tests.unit.files.nodes import cluster
 
@@ -68,7 +68,7 @@ class Bench:
         member = Membership(node.name, node.state, lambda: True, self._submit)
         self.folders = open_folders(member, node.files, node.host, node.peers, directory, Config())
         self.kept = self.folders.kept
-        self.workspaces = Workspaces(
+        self.directories = WorkingDirectories(
             self.directories,
             directory,
             self.network.download,
@@ -84,13 +84,13 @@ class Bench:
         return self.node.host.ask(addresses.REPLICA, SubmitTxn(txn))
 
     def prepare(self, number, spec):
-        return self.workspaces.prepare(attempt(number), spec, self.files)
+        return self.directories.prepare(attempt(number), spec, self.files)
 
     async def run(self, number, spec=LEAVES):
         """Prepare an attempt, let it leave a file, and collect that."""
         assert await self.prepare(number, spec) == ""
         (self.directories.path(attempt(number)) / "files/out").write_text(str(number))
-        return await self.workspaces.artifacts.collect(attempt(number), spec, True, self.files)
+        return await self.directories.artifacts.collect(attempt(number), spec, True, self.files)
 
     async def store(self, *entries, data=b""):
         def make(store):

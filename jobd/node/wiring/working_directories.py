@@ -44,7 +44,7 @@ from actors.execution.move_keeper import MoveKeeper
 from actors.execution.moves import Moves
 from actors.execution.state_copies import StateCopies
 from actors.execution.trees import Trees
-from actors.execution.workspaces import Workspaces
+from actors.execution.working_directories import WorkingDirectories
 from actors.files.node_files import NodeFiles
 from actors.homes.expiry import ExpiryHome
 from actors.model import keys
@@ -114,7 +114,7 @@ def _volumes(sockets: Sequence[str], data: Path) -> KeptVolumes:
     return DockerVolumes(address, data, measure_engine)
 
 
-def start_workspaces(
+def start_working_directories(
     actors: PinnedActors,
     view: View,
     peers: Peers,
@@ -123,7 +123,7 @@ def start_workspaces(
     vault: Vault,
     folders: AttemptFolders,
     trees: Trees,
-) -> Workspaces:
+) -> WorkingDirectories:
     """Spawn the actors that delete old records and directories, and return the slots' service."""
     directories = WorkDirectories(data / WORK_ROOT)
     actors.spawn(addresses.EXPIRY, lambda: ExpiryHome(view, peers))
@@ -132,7 +132,7 @@ def start_workspaces(
     allowed = Allowed(parse_networks(settings.download_networks), _KEY)
     open_objects = partial(_open_objects, settings.s3, vault)
     git = GitFiles(view, partial(fetch_commit, allowed), directories.scratch)
-    return Workspaces(
+    return WorkingDirectories(
         directories,
         data / FILES,
         partial(download, allowed),
