@@ -14,7 +14,7 @@ def refuse_download(*_):
 
 
 limits.REFUSED_BURST = limits.REQUESTS_BURST = 10_000_000  # type: ignore[misc]
-from jobd.node.wiring import execution  # noqa: E402 - they copy limits
+from jobd.node.wiring import execution, working_directories  # noqa: E402 - they copy limits
 
 working_directories.download = refuse_download
 execution.may_hold_attempts = lambda _: True
