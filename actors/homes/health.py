@@ -20,7 +20,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.health.assess import assess
 from actors.core.health.gates import assess_gate, gates_of
 from actors.core.health.losses import LOSSES, assess_losses
-from actors.core.health.nodes import assess_node, node_problems
+from actors.core.health.nodes import NodeProblem, assess_node, node_problems
 from actors.core.health.references import REFERRED_KINDS
 from actors.core.health.subjects import DEFINED_KINDS
 from actors.core.health.usual_nodes import put_usual, refreshed
@@ -62,6 +62,10 @@ class _Look(msgspec.Struct, frozen=True):
     pass
 
 
+def _conditions_of(problems: Mapping[str, NodeProblem]) -> set[tuple[str, str]]:
+    return {(subject, problem.condition) for subject, problem in problems.items()}
+
+
 class HealthWatch(StoreActor):
     """One per node. `rooms` returns the live nodes, and `conditions` this node's conditions."""
 
@@ -99,7 +103,7 @@ class HealthWatch(StoreActor):
         self._unscanned, self._unread = self._stored_keys(), deque[str]()
         self._unchecked = self._definitions()
         self._unrefreshed: Iterator[str] = iter(())
-        self._node_problems: dict[str, str] = {}
+        self._node_problems: dict[str, NodeProblem] = {}
         if self.view.count("deleted"):
             self._due.set(LOSSES, 0)
 
@@ -208,7 +212,7 @@ class HealthWatch(StoreActor):
 
     def _due_subjects(self, now_ms: int) -> list[str]:
         problems = node_problems(self.view, self._peers, self._conditions(), now_ms)
-        for subject in problems.keys() ^ self._node_problems.keys():
+        for subject, _ in _conditions_of(problems) ^ _conditions_of(self._node_problems):
             self._due.set(subject, 0)
         self._node_problems = problems
         return self._due.pop(now_ms, _SUBJECTS_PER_TURN)
@@ -238,7 +242,7 @@ class HealthWatch(StoreActor):
 
     def _assess(self, subject: str, rooms: Sequence[NodeRoom], now_ms: int) -> HealthRecord | None:
         if subject.startswith(keys.NODES):
-            return assess_node(self.view, subject, self._node_problems.get(subject, ""), now_ms)
+            return assess_node(self.view, subject, self._node_problems.get(subject), now_ms)
         if subject == LOSSES:
             return assess_losses(self.view, now_ms)
         if subject.startswith(keys.STEPS):

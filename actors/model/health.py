@@ -11,6 +11,8 @@ from actors import limits
 HEALTH_SCHEMA: Final = 7
 SEPARATE_SCHEMA: Final = 8
 SEEN_SCHEMA: Final = 9
+SKIPPED_SCHEMA: Final = 11
+SKIPPED: Final = "skipped"  # the finding and the news of scheduled times without a run
 MOVED: Final = "moved"  # the finding and the news of work that has left its usual node
 
 
@@ -71,6 +73,15 @@ class Announced(msgspec.Struct, frozen=True, array_like=True):
     breaks: int = 0
 
 
+class SkippedDays(msgspec.Struct, frozen=True, array_like=True):
+    """The nominal times of a schedule that got no run, oldest first."""
+
+    times: tuple[int, ...] = ()
+    counted: tuple[int, int] = (0, 0)  # when the newest was skipped, and its nominal time
+    noted_ms: int = 0  # when that time was added
+    told: tuple[str, ...] = ()  # the destinations that have heard of all these times
+
+
 class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """health/<subject>: a subject is healthy while it has no `problem`."""
 
@@ -90,6 +101,7 @@ class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     failed_events: dict[str, int] = {}  # how many it has counted, by `<definition>@<since_ms>`
     move: HealthFinding | None = None  # the latest move away from its usual node
     told_of_move: tuple[str, ...] = ()  # the destinations that have heard of it
+    skipped: SkippedDays | None = None
 
     def is_separate(self, finding: HealthFinding | None) -> bool:
         """Return whether a finding is the newest separate failure."""
@@ -97,6 +109,6 @@ class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
 
 
 class SeenJobs(msgspec.Struct, frozen=True, array_like=True):
-    """seen/jobs: the latest jobs whose failure somebody has watched, oldest first."""
+    """seen/jobs: the latest jobs and runs whose failure somebody has watched, oldest first."""
 
     ids: tuple[str, ...]

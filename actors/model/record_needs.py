@@ -16,7 +16,14 @@ from actors.model.content import Content
 from actors.model.dataset import Dataset
 from actors.model.deploy import IMPORTS_SCHEMA, Deploy
 from actors.model.file_set import TIMES_SCHEMA, FileSet, FileTimes
-from actors.model.health import HEALTH_SCHEMA, SEEN_SCHEMA, SEPARATE_SCHEMA, HealthRecord, SeenJobs
+from actors.model.health import (
+    HEALTH_SCHEMA,
+    SEEN_SCHEMA,
+    SEPARATE_SCHEMA,
+    SKIPPED_SCHEMA,
+    HealthRecord,
+    SeenJobs,
+)
 from actors.model.hook import Delivery, HookRecord
 from actors.model.invite import Invite
 from actors.model.job import IGNORED_JSON_SCHEMA, Attempt, FreshStart, Job, Output, Permit, Task
@@ -177,6 +184,8 @@ def _of_group(group: Group) -> int:
 
 
 def _of_health(health: HealthRecord) -> int:
+    if health.skipped:
+        return SKIPPED_SCHEMA
     if health.move or health.told_of_move:
         return USUAL_SCHEMA
     if health.separate or health.failed_events:

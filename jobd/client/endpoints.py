@@ -97,6 +97,7 @@ class Ops:
     start_job_next = Endpoint("POST /jobs/{id}/next", "safe")
     hold_job = Endpoint("POST /jobs/{id}/hold", "safe")
     mark_job_seen = Endpoint("POST /jobs/{id}/seen", "safe")
+    mark_run_seen = Endpoint("POST /runs/{id}/seen", "safe")
     release_job = Endpoint("POST /jobs/{id}/release", "safe")
     update_job = Endpoint("POST /jobs/{id}/update", "safe")
     keep_job = Endpoint("POST /jobs/{id}/keep", "safe")

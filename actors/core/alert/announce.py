@@ -25,7 +25,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.alert.message import FAILED, Notice, may_have_arrived
-from actors.core.alert.news import failures_for, news_for, owes_recovery
+from actors.core.alert.news import failures_for, news_for, owes_recovery, skipped_news
 from actors.core.health.record import record_health
 from actors.core.health.subjects import subject_name
 from actors.core.store.txn import Txn, at
@@ -33,7 +33,7 @@ from actors.core.store.view import View
 from actors.core.trigger.deliveries import OwnMessage, enqueue_own, room_of
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.health import MOVED, Announced, HealthRecord
+from actors.model.health import MOVED, SKIPPED, Announced, HealthRecord
 from actors.model.hook import ALERT_NEWS, Delivery, HookRecord
 from actors.model.keys import Key
 
@@ -60,6 +60,7 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
     announced: dict[str, dict[str, Announced]] = {subject: {} for subject in known}
     untold: dict[str, dict[str, int]] = {subject: {} for subject in known}
     told_of_move: dict[str, tuple[str, ...]] = dict.fromkeys(known, ())
+    told_of_days: dict[str, tuple[str, ...]] = dict.fromkeys(known, ())
     messages: dict[str, list[OwnMessage]] = {}
     for destination, hook in destinations(view).items() if known else ():
         name, secret = destination.split("/")
@@ -67,8 +68,17 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
         for subject, health in known.items():
             last = health.announced.get(destination)
             last = last if last is not None and last.at_ms >= hook.created_ms else None
-            if has_room and (news := news_for(view, hook, subject, health, last, now_ms)):
+            news = news_for(view, hook, subject, health, last, now_ms) if has_room else None
+            if news:
                 notices.append(_notice(view, subject, health, last := news))
+            recovers = news is not None and news.news == "recovered"
+            if health.skipped and destination in health.skipped.told:
+                told_of_days[subject] += (destination,)
+            elif has_room and (
+                days := skipped_news(view, hook, subject, health, recovers=recovers, now_ms=now_ms)
+            ):
+                notices.append(Notice(subject, subject_name(view, subject), SKIPPED, days))
+                told_of_days[subject] += (destination,)
             if last is not None:
                 announced[subject][destination] = last
             if destination in health.told_of_move:
@@ -92,7 +102,11 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
             messages.setdefault(name, []).append(message)
     updated = {
         key: replace(
-            health, announced=announced[key], untold=untold[key], told_of_move=told_of_move[key]
+            health,
+            announced=announced[key],
+            untold=untold[key],
+            told_of_move=told_of_move[key],
+            skipped=health.skipped and replace(health.skipped, told=told_of_days[key]),
         )
         for key, health in known.items()
     }

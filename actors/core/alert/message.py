@@ -17,10 +17,11 @@ from actors.core.health.losses import LOSSES
 from actors.core.health.results import listed
 from actors.core.python.app_name import APP
 from actors.core.spec.quantity import duration_text
-from actors.model.health import MOVED, HealthFinding, SeparateFailure
+from actors.model.health import MOVED, SKIPPED, HealthFinding, SeparateFailure
 from actors.model.hook import Delivery
 
 FAILED: Final = "failed"  # the news of separate failures
+_BESIDE_STATE: Final = (FAILED, MOVED, SKIPPED)
 _FOLLOW_UP: Final = "An earlier message was not confirmed, so you may know this already."
 _VERBS: Final = {
     "cancelled": "was cancelled",
@@ -124,7 +125,7 @@ def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
 def _latest_notices(deliveries: Iterable[Delivery]) -> tuple[list[Notice], bool]:
     """Merge the notices about each subject, and return whether some may have arrived before.
 
-    A subject has at most one notice for its state, one for a move, and one for all its failures.
+    A subject has at most one notice each for its state, a move, its skipped days and its failures.
     """
     latest: dict[tuple[str, str], Notice] = {}
     unconfirmed: set[tuple[str, str]] = set()
@@ -138,7 +139,7 @@ def _latest_notices(deliveries: Iterable[Delivery]) -> tuple[list[Notice], bool]
                 if unsent := _unsent_failure(state):
                     kept = replace(state, news=FAILED, failures=1, separate=(unsent,))
                     latest[of_failures] = _merged(latest.get(of_failures), kept)
-            key = (notice.subject, notice.news) if notice.news in (FAILED, MOVED) else of_state
+            key = (notice.subject, notice.news) if notice.news in _BESIDE_STATE else of_state
             latest[key] = _merged(latest.get(key), notice)
             if may_have_arrived(delivery):
                 unconfirmed.add(key)

@@ -1,7 +1,8 @@
 """Decide whether a destination has news about a subject.
 
 Rules:
-- A destination hears once of a break and once of the recovery, apart from reminders.
+- A destination hears once of a break and once of the recovery, apart from reminders. A pause ends
+  the reminders.
 - A subject that breaks `ALERT_FLAP_BREAKS` times, each soon after a recovery, is flapping. Its
   recovery is reported only once it has lasted for `ALERT_FLAP_S`.
 - A watched job or run doesn't recover, but ends. An alert ignores those that ended before it
@@ -13,6 +14,7 @@ Rules:
   `apply`, or the schedule itself, may repair it.
 - A schedule's next success makes up for a run by hand or a retry, so a destination that has heard
   of such a failure also hears of the recovery. It still hears of a break that comes first.
+- A destination hears once of a schedule's skipped days, with the recovery or without a break.
 """
 
 from __future__ import annotations
@@ -24,9 +26,11 @@ from actors import limits
 from actors.core.health.assess import FAILURES, schedule_of
 from actors.core.health.losses import LOSSES
 from actors.core.health.setup import SETUP_PROBLEMS
+from actors.core.health.skipped_days import backfill_advice, skipped_days
+from actors.core.health.subjects import pause_revision
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.health import Announced, HealthRecord, SeparateFailure
+from actors.model.health import SKIPPED, Announced, HealthFinding, HealthRecord, SeparateFailure
 from actors.model.hook import HookRecord
 
 _WATCHED: Final = (keys.JOBS, keys.RUNS, keys.STEPS)
@@ -58,6 +62,7 @@ def news_for(
     if before is not None and before.news == "broken" and (before.breaks or not health.problem):
         if health.problem is not None:
             is_due = 0 < hook.alert.remind_ms <= now_ms - before.at_ms
+            is_due = is_due and not pause_revision(view, subject)
             return Announced("broken", now_ms, before.breaks) if is_due else None
         if before.breaks < limits.ALERT_FLAP_BREAKS:
             return Announced("recovered", now_ms, before.breaks)
@@ -70,10 +75,27 @@ def news_for(
     if health.problem.state in SETUP_PROBLEMS and is_young:
         return None
     is_reminded = 0 < hook.alert.remind_ms <= now_ms - health.problem.at_ms
-    if health.is_separate(health.problem) and not is_reminded:
+    if health.is_separate(health.problem) and (not is_reminded or pause_revision(view, subject)):
         return None
     breaks = before.breaks if before is not None and now_ms - before.at_ms < flap_ms else 0
     return Announced("broken", now_ms, breaks + 1)
+
+
+def skipped_news(
+    view: View, hook: HookRecord, subject: str, health: HealthRecord, *, recovers: bool, now_ms: int
+) -> HealthFinding | None:
+    """Return a schedule's skipped days, once they are final. An older node can't note who knows."""
+    is_final = health.problem is None or health.problem.state == "missed"
+    is_due = is_final and health.skipped is not None and health.skipped.noted_ms >= hook.created_ms
+    schedule = schedule_of(view, subject) if is_due or recovers else None
+    if schedule is None:
+        return None
+    days = health.skipped or skipped_days(view, keys.last(subject), schedule, health, now_ms)
+    if days is None or not days.times:
+        return None
+    return HealthFinding(
+        SKIPPED, days.noted_ms, backfill_advice(keys.last(subject), schedule, days)
+    )
 
 
 def failures_for(hook: HookRecord, health: HealthRecord, untold: int) -> Sequence[SeparateFailure]:
@@ -93,5 +115,6 @@ def may_have_news(subject: str, health: HealthRecord) -> bool:
     if subject == LOSSES:
         return health.last is not None
     is_open = any(each.news == "broken" for each in health.announced.values())
-    has_findings = bool(health.problem or health.separate or health.move)
+    has_skipped_days = health.skipped is not None and bool(health.skipped.times)
+    has_findings = bool(health.problem or health.separate or health.move or has_skipped_days)
     return is_open or has_findings or subject.startswith(_WATCHED)

@@ -13,7 +13,7 @@ from actors.core.health.apps import app_of
 from actors.core.health.empty_results import empty_upload
 from actors.core.health.origin import origin_of
 from actors.core.health.results import is_inconclusive, result_of
-from actors.core.health.subjects import subject_name
+from actors.core.health.subjects import notifies, subject_name
 from actors.core.job.display_name import display_name
 from actors.core.job.starter import starter_of
 from actors.core.python.map_progress import map_of
@@ -52,7 +52,8 @@ class PastFailures:
             return
         subject, origin = self._subject(work, spec), origin_of(view, key, work.cause)
         is_item = isinstance(work, Job) and map_of(work)
-        if spec and not spec.notify and (is_item or (not subject and is_seen(view, key))):
+        asks_to_notify = notifies(view, work) if isinstance(work, Run) else spec and spec.notify
+        if not asks_to_notify and (is_item or self._is_dealt_with(key, origin.input)):
             return
         # A schedule soon forgets which of its runs were started by hand, unlike its health record.
         is_separate = origin.is_separate or key in self._failures
@@ -72,12 +73,17 @@ class PastFailures:
             if each.record.state == "delivered":
                 self._successes[subject, f"event {each.record.event.id}"] = each.record.last_ms
         for i, failure in enumerate(health.separate):
-            if failure.finding.at_ms > self._from_ms:
-                key = failure.finding.work or f"{subject}/{i}"
+            key = failure.finding.work or f"{subject}/{i}"
+            is_recent = failure.finding.at_ms > self._from_ms
+            if is_recent and not self._is_dealt_with(key, failure.input):
                 same_input = (subject, failure.input) if failure.input else (key,)
                 same_work = self._same_as_success(key) or (same_input,)
                 found = _Failure(subject, "", failure.input, failure.finding, same_work)
                 self._failures.setdefault(key, found)
+
+    def _is_dealt_with(self, key: str, own_input: str) -> bool:
+        """An event or a backfill's day is still unprocessed, even if you have watched it fail."""
+        return not own_input and is_seen(self._view, key)
 
     def _same_as_success(self, key: str) -> tuple[object, ...]:
         """Let a repeat repair work that has succeeded, but was recorded for its empty upload."""

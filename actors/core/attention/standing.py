@@ -3,15 +3,38 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Final
 
 from actors.core.attention.item import Item
+from actors.core.health.assess import schedule_of
 from actors.core.health.empty_results import empty_artifacts
+from actors.core.health.skipped_days import backfill_advice, skipped_days
 from actors.core.health.subjects import subject_name
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthRecord
 from actors.model.hook import Delivery, HookRecord
 from actors.model.trigger import TriggerRecord
+
+_SKIPS_DAYS: Final = ("missed", "skipped", "stuck", "overdue")
+
+
+def standing_items(view: View, subject: str, health: HealthRecord, now_ms: int) -> list[Item]:
+    """Return a subject's problem and its skipped days, as one item if they have one cause."""
+    problem = standing_problem(view, subject, health)
+    name, schedule = keys.last(subject), schedule_of(view, subject)
+    days = skipped_days(view, name, schedule, health, now_ms) if schedule else None
+    if schedule is None or days is None:
+        return [problem] if problem else []
+    if not days.times:  # a backfill has made up for a missed run
+        is_made_up = problem is not None and problem.problem == "missed"
+        return [problem] if problem and not is_made_up else []
+    advice = backfill_advice(name, schedule, days)
+    if problem and problem.problem in _SKIPS_DAYS:
+        return [problem._replace(detail=f"{problem.detail}; {advice}")]
+    skipped = "skipped a day" if len(days.times) == 1 else f"skipped {len(days.times)} days"
+    item = Item(subject, name, skipped, advice, days.counted[0], "warning")
+    return [problem, item] if problem else [item]
 
 
 def standing_problem(view: View, subject: str, health: HealthRecord) -> Item | None:
@@ -22,9 +45,10 @@ def standing_problem(view: View, subject: str, health: HealthRecord) -> Item | N
         return None
     of_object = "/".join(subject.split("/")[:2])  # a node has a subject for each condition
     name, state = subject_name(view, subject), problem.state.replace("_", " ")
-    since_ms = health.since_ms or problem.at_ms
-    failures = health.failures if problem == health.last else 0
-    return Item(of_object, name, state, problem.detail, since_ms, "error", problem.work, failures)
+    item = Item(of_object, name, state, problem.detail, work=problem.work)
+    if problem == health.last:  # the latest of its failures
+        return item._replace(since_ms=problem.at_ms, failures=health.failures)
+    return item._replace(since_ms=health.since_ms or problem.at_ms)
 
 
 def empty_success(view: View, subject: str, health: HealthRecord, from_ms: int) -> Item | None:

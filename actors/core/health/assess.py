@@ -8,7 +8,7 @@ Rules:
   excuses a run only for `HEALTH_AWAY_S`, or nightly sleep would hide a hang for ever.
 - A run that couldn't start counts as a failure, and so does a delivery that was given up. A run
   that was missed during an outage counts only if no other run has taken its place, or will within
-  `HEALTH_NEXT_RUN_S`.
+  `HEALTH_NEXT_RUN_S`. Either way, `skipped_days.py` remembers a day without a run.
 - A failure is a problem until the next success. A delay is a problem while it lasts.
 - Separate failures (`origin.py`) are also listed and counted, and no success takes them back. Work
   with its own input neither repairs nor replaces the failure of a schedule's regular run.
@@ -37,6 +37,7 @@ from actors.core.health.empty_results import empty_upload
 from actors.core.health.origin import REGULAR, Origin, origin_of
 from actors.core.health.results import is_inconclusive, listed, result_of, with_log
 from actors.core.health.setup import setup_problem
+from actors.core.health.skipped_days import INTENDED, skipped_days
 from actors.core.health.work_index import SubjectWork
 from actors.core.placement import NodeRoom
 from actors.core.recurrence.times import due_ms
@@ -47,6 +48,7 @@ from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from actors.model.health import (
     SEPARATE_SCHEMA,
+    SKIPPED_SCHEMA,
     HealthFinding,
     HealthRecord,
     SeparateFailure,
@@ -59,7 +61,6 @@ from actors.model.schedule import Schedule
 from actors.model.trigger import TriggerRecord
 
 FAILURES: Final = frozenset(("failed", "expired", "missed", "skipped"))
-_INTENDED: Final = ("paused", "changed", "duplicate")
 _NEW_SUBJECTS: Final = (keys.HOOKS, keys.APPS)
 _LATE: Final = ("catchup", "starting_deadline")
 _COMMIT_MS: Final = 60_000  # by which a failure's time may precede results that were counted first
@@ -117,6 +118,10 @@ def assess(
     else:
         health = with_problem(health, health.last if health.failures else None, now_ms)
     health = _with_move(view, subject, health)
+    if schedule is not None and level_of(view) >= SKIPPED_SCHEMA:
+        started = (*work.open.values(), *(entry.record for entry in work.finished.values()))
+        days = skipped_days(view, keys.last(subject), schedule, health, now_ms, started)
+        health = replace(health, skipped=days)
     return None if health == blank else health
 
 
@@ -321,7 +326,7 @@ def _has_taken_a_day(work: Job | Run, now_ms: int) -> bool:
 
 def _missed(schedule: Schedule) -> Iterator[HealthFinding]:
     for fire in schedule.recent:
-        if fire.outcome != "missed" or fire.reason in _INTENDED:
+        if fire.outcome != "missed" or fire.reason in INTENDED:
             continue
         runs_soon = 0 < schedule.next_ms <= fire.at_ms + limits.HEALTH_NEXT_RUN_S * 1000
         is_replaced = fire is not schedule.recent[-1] or schedule.queued or runs_soon

@@ -48,7 +48,8 @@ def delay_of(
             away_ms = limits.HEALTH_AWAY_S * 1000
             stuck_ms = max([work.since_ms, *_sessions_ms(view, nodes, is_up=False)]) + away_ms
             if now_ms >= stuck_ms:
-                detail = f"it has waited {duration_text(away_ms)} for a node that is away"
+                names = " or ".join(sorted(name_of(view, node) for node in nodes))
+                detail = f"it has waited {duration_text(away_ms)} for node {names}, which is away"
                 return HealthFinding("stuck", stuck_ms, detail, key)
     if long_wait := _long_usual_wait(view, key, work, now_ms):
         return long_wait

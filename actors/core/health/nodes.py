@@ -3,24 +3,35 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final
+from typing import Final, NamedTuple
 
 from actors import limits
 from actors.core.cluster.absence import patience_ms
 from actors.core.cluster.adoption import is_replaced
-from actors.core.cluster.heartbeat import DISK_LOW, NOT_READY
+from actors.core.cluster.heartbeat import DISK_LOW, DISK_SHORT, NOT_READY
 from actors.core.cluster.peers import Peers
 from actors.core.health.assess import with_problem
+from actors.core.placement import DISK_FULL, ENGINE_DISK_FULL, READ_ONLY
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthFinding, HealthRecord
 
+DISK_PROBLEMS: Final = (READ_ONLY, DISK_FULL, ENGINE_DISK_FULL, DISK_SHORT)  # the worst first
 _HARMLESS: Final = (DISK_LOW, NOT_READY)
 _LOST: Final = "lost"
 
 
-def node_problems(view: View, peers: Peers, own: Mapping[str, str], now_ms: int) -> dict[str, str]:
-    """Return the message of each problem by its subject. A silent node keeps its conditions."""
+class NodeProblem(NamedTuple):
+    """A condition of a node."""
+
+    condition: str
+    message: str
+
+
+def node_problems(
+    view: View, peers: Peers, own: Mapping[str, str], now_ms: int
+) -> dict[str, NodeProblem]:
+    """Return each problem by its subject. A silent node keeps its conditions."""
     found = {}
     for key, session in view.scan(keys.SESSIONS):
         if is_replaced(view, node := keys.last(key)):
@@ -28,25 +39,49 @@ def node_problems(view: View, peers: Peers, own: Mapping[str, str], now_ms: int)
         beat = peers.heartbeat(node)
         reported = own if node == peers.node else beat.details if beat else None
         conditions = dict(reported or {})
+        stored = _stored_problems(view, node)
         if reported is None or NOT_READY in reported:
-            for at, entry in view.scan(keys.health(f"{keys.node(node)}/")):
-                if entry.record.problem is not None and keys.last(at) != _LOST:
-                    conditions[keys.last(at)] = entry.record.problem.detail
+            conditions |= {
+                each.state: each.detail for each in stored.values() if each.state != _LOST
+            }
         if session.record.state != "up" and node in peers.voters():
             grace_ms = max(limits.HEALTH_VOTER_AWAY_S * 1000, patience_ms(view, node))
             if now_ms >= session.record.since_ms + grace_ms:
                 conditions[_LOST] = "this voter is offline; see `jobctl cluster`"
         for name, message in conditions.items():
-            if name not in _HARMLESS:
-                found[f"{keys.node(node)}/{name}"] = message
+            if name not in (*_HARMLESS, *DISK_PROBLEMS):
+                found[f"{keys.node(node)}/{name}"] = NodeProblem(name, message)
+        if disk := _disk_problem(conditions):
+            # It keeps its subject while it gets worse or better, so it breaks and recovers once.
+            name = next((name for name in stored if name in DISK_PROBLEMS), disk.condition)
+            found[f"{keys.node(node)}/{name}"] = disk
     return found
 
 
-def assess_node(view: View, subject: str, message: str, now_ms: int) -> HealthRecord | None:
-    """Return the health for one condition. It keeps its first message, whose numbers may vary."""
+def _stored_problems(view: View, node: str) -> dict[str, HealthFinding]:
+    """Return a node's recorded problems, by the last part of their subjects."""
+    records = view.scan(keys.health(f"{keys.node(node)}/"))
+    return {keys.last(key): entry.record.problem for key, entry in records if entry.record.problem}
+
+
+def _disk_problem(conditions: Mapping[str, str]) -> NodeProblem | None:
+    """Return a lack of space as one problem. A short disk's message says what you could delete."""
+    worst = next((name for name in DISK_PROBLEMS if name in conditions), None)
+    if worst is None:
+        return None
+    return NodeProblem(worst, conditions.get(DISK_SHORT, conditions[worst]))
+
+
+def assess_node(
+    view: View, subject: str, found: NodeProblem | None, now_ms: int
+) -> HealthRecord | None:
+    """Return the health for one problem. A condition keeps its first message, as numbers vary."""
     if view.get(keys.session(subject.split("/")[1])) is None:
         return None
     stored = view.get(keys.health(subject))
     health = stored.record if stored is not None else HealthRecord()
-    problem = health.problem or HealthFinding(keys.last(subject), now_ms, message)
-    return with_problem(health, problem if message else None, now_ms)
+    if found is None:
+        return with_problem(health, None, now_ms)
+    if health.problem is not None and health.problem.state == found.condition:
+        return health
+    return with_problem(health, HealthFinding(found.condition, now_ms, found.message), now_ms)

@@ -8,11 +8,14 @@ from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
 from actors.core.health.apps import app_of
 from actors.core.job.starter import runs_around, starter_of
-from actors.core.store.view import View
+from actors.core.store.view import Entry, View
+from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from actors.model.job import Job
 from actors.model.run import Run
+from actors.model.schedule import Schedule
 from actors.model.spec import JobSpec
+from actors.model.trigger import TriggerRecord
 
 DEFINED_KINDS: Final = ("schedule", "trigger", "pipeline", "hook")
 
@@ -25,6 +28,19 @@ def subject_name(view: View, subject: str) -> str:
     if subject.startswith((keys.RUNS, keys.STEPS)) and (run := view.get(keys.run(name))):
         return run.record.pipeline
     return name_of(view, name) if subject.startswith(keys.NODES) else name
+
+
+def pause_revision(view: View, subject: str) -> int:
+    """Return the revision of a paused subject's last change, or 0 if anything still starts it."""
+    name = keys.last(subject)
+    starters: list[Entry[Schedule | TriggerRecord]] = [
+        entry
+        for key in (keys.schedule(name), keys.trigger(name))
+        if (entry := view.get(key)) is not None and subject_of(view, key) == subject
+    ]
+    if not all(entry.record.paused for entry in starters):
+        return 0
+    return max((entry.revision for entry in starters), default=0)
 
 
 def subjects_of_job(view: View, key: str, job: Job, spec: JobSpec) -> tuple[str, ...]:

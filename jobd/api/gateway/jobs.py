@@ -313,12 +313,13 @@ class Jobs:
             await self._writer.catch_up()  # it is about the tasks, too, which no check names
         return await self._writer.write(decide, frees=True)
 
-    async def mark_seen(self, job_id: str) -> int:
-        """Note that somebody has watched a job fail, and return the revision. Raises NotFound."""
+    async def mark_seen(self, key: str) -> int:
+        """Note that somebody has watched work fail, and return the revision. Raises NotFound."""
 
         def decide() -> Txn | int:
-            self.find(job_id)
-            return mark_seen(self._state, job_id, self._clock.now_ms()) or self._state.revision
+            if self._state.get(key) is None:
+                raise NotFound(f"there is no {keys.kind(key)} {keys.last(key)}")
+            return mark_seen(self._state, key, self._clock.now_ms()) or self._state.revision
 
         return await self._writer.write(decide)
 

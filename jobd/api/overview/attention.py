@@ -12,13 +12,15 @@ from actors import limits
 from actors.core.attention.failures import PastFailures
 from actors.core.attention.item import Item
 from actors.core.attention.lost_results import LostResults
+from actors.core.attention.pauses import is_paused, is_settled_by_pause
 from actors.core.attention.standing import (
     empty_success,
     failing_delivery,
     rejected_request,
-    standing_problem,
+    standing_items,
 )
 from actors.core.attention.unpinned import placement_item
+from actors.core.health.nodes import DISK_PROBLEMS
 from actors.core.history.history_port import ListJobs
 from actors.core.store.view import walk
 from actors.errors import Unavailable
@@ -50,25 +52,31 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
 
     The list has every problem that alerts report, the failures of the last day that no retry has
     repaired, the runs that need approval, and the problems of nodes, pools, topics and the queue.
+    It also has the days that a schedule has skipped, and leaves out paused definitions.
     """
     gateway, now_ms = call.gateway, call.clock()
     from_ms = now_ms - limits.ATTENTION_S * 1000
-    failures = PastFailures(gateway.view, from_ms)
-    items = [each async for each in _read_health(gateway, failures)]
+    view = gateway.view
+    failures = PastFailures(view, from_ms)
+    items = [each async for each in _read_health(gateway, failures, now_ms)]
     is_whole = await _read_jobs(gateway, failures, now_ms, from_ms)
     gates = [each async for each in _read_runs(gateway, failures)]
     is_whole &= await _read_history(gateway, failures, from_ms)
-    failing = {each.subject for each in items if each.failures}
-    items += (each for each in failures.items() if each.subject not in failing)
-    known = {key for each in items for key in (each.subject, each.work)}
+    failing = {each.subject for each in items if each.failures and not is_paused(view, each)}
+    past = [each for each in failures.items() if each.subject not in failing]
+    known = {key for each in (*items, *past) for key in (each.subject, each.work)}
     lost = {each.subject for each in items if each.problem == "lost"}
     items += (each for each in live.of_nodes(gateway) if each.subject not in lost)
     items += [each async for each in _of_hooks(gateway, from_ms) if each.subject not in known]
-    items += [each async for each in live.of_queue(gateway, now_ms) if each.subject not in known]
+    has_disk_item = any(each.problem.replace(" ", "_") in DISK_PROBLEMS for each in items)
+    queued = live.of_queue(gateway, now_ms, has_disk_item=has_disk_item)
+    items += [each async for each in queued if each.subject not in known]
     items += [each async for each in _of_webhooks(gateway, from_ms)]
     items += [each async for each in _of_artifacts(gateway, from_ms)]
     items += [each async for each in _of_usual_nodes(gateway, from_ms)]
     items += [each async for each in live.of_topics(gateway)]
+    items = [each for each in items if not is_paused(view, each)]
+    items += (each for each in past if not is_settled_by_pause(view, each))
     items += await _of_deletions(gateway, from_ms)
     items += gateway.retention.bulky()
     items += [*gates, *live.of_pools(gateway)]
@@ -82,11 +90,17 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
 
 @ROUTES.add("POST", "/jobs/{id}/seen", "run", "Mark a job as seen", status=204)
 async def mark_job_seen(call: Call[ChangeQuery, None]) -> Reply:
-    """Keep a plain job's failure out of `GET /attention`. `jobctl run` does this when it shows one.
+    """Keep the failure of a job that you have started by hand out of `GET /attention`.
 
-    It has no effect until all nodes have been upgraded.
+    `jobctl` does this when it shows the failure. It has no effect while a node is older than 0.6.0.
     """
-    return Reply(revision=await call.gateway.jobs.mark_seen(call.path("id")))
+    return Reply(revision=await call.gateway.jobs.mark_seen(keys.job(call.path("id"))))
+
+
+@ROUTES.add("POST", "/runs/{id}/seen", "run", "Mark a run as seen", status=204)
+async def mark_run_seen(call: Call[ChangeQuery, None]) -> Reply:
+    """Keep the failure of a run that you have started by hand out of `GET /attention`."""
+    return Reply(revision=await call.gateway.jobs.mark_seen(keys.run(call.path("id"))))
 
 
 async def _read_jobs(gateway: Gateway, failures: PastFailures, now_ms: int, from_ms: int) -> bool:
@@ -120,12 +134,14 @@ async def _read_runs(gateway: Gateway, failures: PastFailures) -> AsyncIterator[
             yield item
 
 
-async def _read_health(gateway: Gateway, failures: PastFailures) -> AsyncIterator[Item]:
+async def _read_health(
+    gateway: Gateway, failures: PastFailures, now_ms: int
+) -> AsyncIterator[Item]:
     """Read the recorded failures, and yield the problems that last."""
     async for key, entry in paced(walk(gateway.view, keys.HEALTH)):
         subject = key.removeprefix(keys.HEALTH)
         failures.add_recorded(subject, entry.record)
-        if item := standing_problem(gateway.view, subject, entry.record):
+        for item in standing_items(gateway.view, subject, entry.record, now_ms):
             yield item
 
 

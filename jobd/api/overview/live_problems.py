@@ -13,6 +13,7 @@ from actors.core.consumer.consumer import consumers_of
 from actors.core.job.display_name import display_name
 from actors.core.job.notices import job_notices
 from actors.core.job.work import is_queued
+from actors.core.placement import DISK_FULL
 from actors.core.python.map_progress import MAP, has_failed_items, map_of
 from actors.core.scheduling.stalls import BEHIND_WAITERS
 from actors.core.store.view import Entry, View, walk
@@ -30,14 +31,7 @@ from jobd.api.view_builders.runs import run_view
 from jobd.api.views.topic_views import TopicView
 
 _NAMES: Final = 20  # explaining a job and counting a map are slow
-_NEVER_STARTS: Final = (
-    "no_node",
-    "executor",
-    "pool_unknown",
-    "pool_unfit",
-    "disk_full",
-    BEHIND_WAITERS,
-)
+_NEVER_STARTS: Final = ("no_node", "executor", "pool_unknown", "pool_unfit", BEHIND_WAITERS)
 
 
 async def newest_jobs(gateway: Gateway, query: JobList, now_ms: int) -> list[tuple[str, Job]]:
@@ -135,8 +129,9 @@ def _warnings(view: View, job_id: str, job: Job) -> str:
     return "; ".join(notice.line for notice in shown if notice.code != "left_usual_node")
 
 
-async def of_queue(gateway: Gateway, now_ms: int) -> AsyncIterator[Item]:
+async def of_queue(gateway: Gateway, now_ms: int, *, has_disk_item: bool) -> AsyncIterator[Item]:
     """Yield the unfinished jobs with warnings, and the oldest of each name if it can't start."""
+    obstacles = _NEVER_STARTS if has_disk_item else (*_NEVER_STARTS, DISK_FULL)
     oldest: dict[str, tuple[str, Job]] = {}
     for state in ("running", "waiting", "pending"):
         for key, job in await newest_jobs(gateway, JobList(state=[state]), now_ms):
@@ -147,7 +142,7 @@ async def of_queue(gateway: Gateway, now_ms: int) -> AsyncIterator[Item]:
     for key, job in sorted(oldest.values(), key=lambda each: each[0])[:_NAMES]:
         with suppress(NotFound):
             reasons = explanation_of(gateway, keys.last(key))["reasons"]
-            if never := [each["message"] for each in reasons if each["code"] in _NEVER_STARTS]:
+            if never := [each["message"] for each in reasons if each["code"] in obstacles]:
                 yield Item(
                     key, display_name(job), "cannot start", never[0], job.since_ms, "warning"
                 )

@@ -51,7 +51,9 @@ def status_screen(status: _Item, overview: Overview) -> list[str]:
     user = overview.user and f"signed in as {overview.user}"
     jobs = tally({state: status["jobs"].get(state, 0) for state in _UNFINISHED})
     upcoming = [f"{fire['schedule']} {relative(fire['due_at'])}" for fire in overview.upcoming]
-    problems = sections(warnings(_own_problems(status)), _attention(overview.attention))
+    problems = sections(
+        warnings(_own_problems(status, overview.attention)), _attention(overview.attention)
+    )
     if not problems and overview.attention.is_known:
         problems = [f"{mark('ok')} Nothing needs attention"]
     return sections(
@@ -69,9 +71,10 @@ def status_screen(status: _Item, overview: Overview) -> list[str]:
     )
 
 
-def _own_problems(status: _Item) -> list[str]:
+def _own_problems(status: _Item, attention: Attention) -> list[str]:
     problems = []
-    if cause := status.get("read_only"):
+    listed = {(item["name"], item["problem"]) for item in attention.items}
+    if (cause := status.get("read_only")) and (status["name"], "read only") not in listed:
         problems.append(f"{status['name']} is read-only: {cause}")
     if isolated_ms := status.get("isolated_ms"):
         duration = span(isolated_ms / 1000)

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Final
 
 import click
 
-from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import (
@@ -36,6 +35,7 @@ from jobd.cli.jobs.run_spec import (
     spec_to_run,
     without_manual_trigger,
 )
+from jobd.cli.jobs.seen import mark_seen
 from jobd.cli.jobs.starting import print_started, resuming, see_job_end
 from jobd.cli.jobs.submission import Spec, submit_spec
 from jobd.cli.jobs.typed_line import TypedLine
@@ -47,7 +47,7 @@ from jobd.cli.specs.run_command import RunCommand
 from jobd.cli.specs.spec_command import ARGV, TYPED
 from jobd.cli.specs.working_directory import settle, settle_document, warn_of_local_volumes
 from jobd.client.endpoints import Ops
-from jobd.client.retry import outlasting, without_waiting
+from jobd.client.retry import outlasting
 
 _RUN_EXAMPLES: Final = {
     "Run a command on any node.": "jobctl run -- uname -a",
@@ -230,9 +230,8 @@ def _finish(
         raise stay.arrival.error
     if request.form != "table" and not request.streams:
         print_one(request.form, ended, name=f"job/{ended['id']}")
-    if is_run and ended["state"] in ("failed", "expired"):
-        with suppress(JobdError), without_waiting():  # else it is merely listed too
-            client.call(Ops.mark_job_seen(ended["id"]))
+    if is_run:
+        mark_seen(client, ended, Ops.mark_job_seen(ended["id"]))
     return code
 
 

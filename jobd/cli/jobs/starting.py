@@ -19,6 +19,8 @@ from jobd.cli.jobs.follow import end_open_line, follow_log, wait_for
 from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.jobs.narrator import Narrator
+from jobd.cli.jobs.seen import mark_seen
+from jobd.client.endpoints import Ops
 
 
 def after_job_start(
@@ -54,6 +56,7 @@ def stay_with_job(
         ended, stay = see_job_end(client, job_id, follow=follow, purpose=purpose)
     if form != "table" and not follow:
         print_one(form, ended, name=f"job/{job_id}")
+    mark_seen(client, ended, Ops.mark_job_seen(job_id))
     return end_job(client, ended, stay._replace(caveat=caveat))
 
 

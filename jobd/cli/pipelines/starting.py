@@ -10,9 +10,11 @@ from jobd.cli.base.drawing.words import joined
 from jobd.cli.base.output import note, print_one
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.stdio import outlive_output
+from jobd.cli.jobs.seen import mark_seen
 from jobd.cli.jobs.starting import after_job_start, print_started
 from jobd.cli.pipelines.run_ending import end_run
 from jobd.cli.pipelines.run_follow import see_run_end
+from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation, as_it_is, json_body
 
 
@@ -72,4 +74,5 @@ def stay_with_run(
         print_one(form, ended, name=f"run/{run_id}")
     elif not (follow or is_watched()):
         note(f"run/{run_id} {ended['state']}")
+    mark_seen(client, ended, Ops.mark_run_seen(run_id))
     raise SystemExit(end_run(client, ended))

@@ -6,6 +6,7 @@ from typing import Final
 
 from prometheus_client import CollectorRegistry, Counter, Histogram
 
+from actors.core.schedule.overlap import WAITING_FOR_NODE
 from actors.model.event import Event
 
 _LATENESS_S: Final = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60)
@@ -22,6 +23,8 @@ _REASONS: Final = (
     "input",
     "inputs",
     "no_template",
+    "node_away",
+    "overlap",
     "paused",
     "pipeline",
     "starting_deadline",
@@ -40,7 +43,7 @@ class ScheduleMetrics:
         )
         self._missed = Counter(
             "jobd_schedule_missed",
-            "Missed scheduled runs, by reason",
+            "Scheduled runs that were missed or skipped, by reason",
             ["reason"],
             registry=registry,
         )
@@ -52,6 +55,9 @@ class ScheduleMetrics:
         self._lateness.observe(seconds)
 
     def observe_event(self, event: Event) -> None:
-        """Count the fires that an event says were missed; many that nobody counted are one."""
+        """Count the fires that an event says got no run; many that nobody counted are one."""
         if event.type == "jobd:schedule:missed":
             self._missed.labels(event.data["reason"]).inc(max(1, event.data["count"]))
+        elif event.type == "jobd:schedule:skipped_overlap":
+            is_away = event.data["reason"].startswith(WAITING_FOR_NODE)
+            self._missed.labels("node_away" if is_away else "overlap").inc()

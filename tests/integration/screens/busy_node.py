@@ -80,11 +80,13 @@ def _define(node: NodeProcess) -> None:
         on_terminal(node, line)
     node.call("PUT", "/kv/settings/last-loaded-day", b"2026-12-31")
     until(lambda: node.call("GET", "/hooks/page-the-on-call-engineer")["failure"])
-    on_terminal(node, "trigger run monthly-revenue-report --wait", code=1)
+    on_terminal(node, "trigger run monthly-revenue-report")  # unwatched, so it needs attention
+    on_terminal(node, "wait monthly-revenue-report", code=1)
 
 
 def _run_pipelines(node: NodeProcess) -> None:
-    on_terminal(node, "pipeline trigger etl --wait", code=1)
+    on_terminal(node, "pipeline trigger etl")
+    on_terminal(node, "wait etl", code=1)
     on_terminal(node, "pipeline trigger deploy")
     until(lambda: node.call("GET", "/runs?pipeline=deploy")["items"][0]["gates"])
 

@@ -160,6 +160,7 @@ SCOPE_OF: Final = {
         *("hold_job", "release_job", "start_job_next", "update_job"),
         "cancel_run",
         "mark_job_seen",
+        "mark_run_seen",
         "commit_batch",
         "fire_schedule",
         "fire_trigger",

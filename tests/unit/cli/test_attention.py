@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import json
+from concurrent.futures import ThreadPoolExecutor
+from itertools import product
 
 import pytest
 
 from actors import limits
+from actors.core import schedule
 from actors.core.store.txn import Txn
 from actors.errors import NotFound
 from actors.model import keys
@@ -15,7 +18,9 @@ from actors.model.event import Event
 from actors.model.health import Announced, HealthFinding, HealthRecord, SeparateFailure
 from actors.model.hook import Delivery
 from actors.model.level import Level
+from tests.integration.node_process import until
 from tests.unit.memory.health import record_health
+from tests.unit.rules.work import open_tasks, settle
 
 JOB = {"name": "train", "type": "command", "cmd": "true"}
 DAY_MS = 86_400_000
@@ -120,6 +125,87 @@ def test_a_job_that_was_seen_is_listed_only_if_it_notifies(site):
     for spec in ({}, {"name": "loud", "notify": True}):
         site.call("POST", f"/jobs/{site.run(1, **spec)}/seen")
     assert site.listed() == [("job/loud", "failed", 1)]
+
+
+def failing_in_front_of_you(site, jobctl, *words):
+    """Run a command that waits, and let its job fail."""
+
+    def fail():
+        [(job, _)] = until(lambda: site.served.do(open_tasks, site.node))
+        site.served.do(site.node.run, job, code=3)
+        site.served.do(settle, site.node)
+
+    with ThreadPoolExecutor() as pool:
+        failing = pool.submit(fail)
+        assert jobctl(*words).code in (1, 3)
+        failing.result()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("flag", ["--follow", "--wait"])
+@pytest.mark.parametrize("kind", ["trigger", "schedule", "pipeline"])
+def test_a_start_that_you_saw_fail_is_not_listed(site, jobctl, kind, flag):
+    start = define(site, kind)
+    failing_in_front_of_you(site, jobctl, "start", "train", flag)
+    assert site.listed() == []
+    fail_once(site, start)
+    assert site.listed() == [(f"{kind}/train", "failed", 1)]
+
+
+def define(site, kind):
+    """Save a definition, and return the path that starts it."""
+    if kind == "pipeline":
+        site.pipeline("train", schedule={"every": "1h"})
+        return "/pipelines/train/trigger"
+    site.call(
+        "POST", "/jobs", JOB | {"trigger": "manual" if kind == "trigger" else {"every": "1h"}}
+    )
+    return f"/{kind}s/train/fire"
+
+
+def fail_once(site, start=""):
+    """Let a run fail: one by hand, or else the schedule's next."""
+    if start:
+        site.call("POST", start, {})
+    else:
+        site.node.clock.time_ms += 3_600_000
+        due = schedule.due(site.node.state, "schedule/train", now_ms=site.node.clock.time_ms)
+        site.served.do(site.node.commit, due)
+    [(job, _)] = site.served.do(open_tasks, site.node)
+    site.served.do(site.node.run, job, code=3)
+    site.served.do(settle, site.node)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("kind", "by_hand"), [("trigger", True), *product(["schedule", "pipeline"], [True, False])]
+)
+def test_a_pause_takes_a_definition_off_the_list(site, jobctl, kind, by_hand):
+    start, failed = define(site, kind), [(f"{kind}/train", "failed", 1)]
+    fail_once(site, start if by_hand else "")
+    assert site.listed() == failed
+    jobctl("pause", "train", code=0)
+    assert site.listed() == []
+    assert "train" not in jobctl("status", code=0).text
+    jobctl("resume", "train", code=0)
+    assert site.listed() == failed
+
+
+@pytest.mark.parametrize("kind", ["schedule", "pipeline"])
+def test_a_run_by_hand_that_fails_during_a_pause_is_listed(site, jobctl, kind):
+    start = define(site, kind)
+    fail_once(site)
+    jobctl("pause", "train", code=0)
+    fail_once(site, start)
+    assert site.listed() == [(f"{kind}/train", "failed", 1)]
+
+
+def test_a_failing_schedule_has_the_time_of_its_latest_failure(site):
+    define(site, "schedule")
+    for _ in range(2):
+        fail_once(site)
+        [item] = site.items()
+        assert item["since"] == site.call("GET", f"/jobs/{keys.last(item['work'])}")["finished_at"]
 
 
 def test_a_cluster_with_an_older_node_stores_no_mark(site):

@@ -204,6 +204,14 @@ async def mark_job_seen(a: Node, b: Node) -> None:
 
 
 @case
+async def mark_run_seen(a: Node, b: Node) -> None:
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    await b.ask("mark_run_seen", id=(run_id := await begun(a)))
+    b.replica.catch_up()
+    assert b.state.get(keys.SEEN_JOBS).record.ids == (run_id,)
+
+
+@case
 async def release_job(a: Node, b: Node) -> None:
     await b.ask("release_job", id=(job_id := await on_hold(a, b)))
     b.replica.catch_up()

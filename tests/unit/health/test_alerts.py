@@ -10,12 +10,15 @@ from actors import limits
 from actors.core.alert.announce import announce
 from actors.core.alert.body import write_alert
 from actors.core.alert.message import messages_by_recipients
+from actors.core.cluster.peers import Peers
+from actors.core.health.nodes import assess_node, node_problems
 from actors.core.trigger.deliveries import RETRIES_MS
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.event import Event
 from actors.model.health import HealthFinding, HealthRecord
 from tests.unit.health.watched import Alerted
+from tests.unit.jobs.given import NODE
 
 BROKEN, RECOVERED = "Schedule nightly failed", "Schedule nightly has recovered"
 BOTH = "Schedule nightly failed and has recovered. The problem was: exit code 11."
@@ -27,6 +30,30 @@ def test_after_ignores_a_single_failure_and_its_recovery() -> None:
 
 def test_remind_repeats_the_message() -> None:
     assert Alerted(remind_ms=4 * 3_600_000).titles(*[1] * 10) == [BROKEN] * 3
+
+
+def test_a_pause_ends_the_reminders() -> None:
+    world = Alerted(remind_ms=3_600_000)
+    assert world.titles(1) == [BROKEN]
+    world.define(paused=True)
+    world.wait(7_200_000)
+    assert not world.deliver()
+
+
+def test_a_disk_that_fills_up_breaks_and_recovers_once() -> None:
+    world, peers, titles, states = Alerted(), Peers(NODE), [], []
+    short = {"disk_short": "you could delete a model"}
+    full = short | {"disk_full": "it needs more to start jobs"}
+    for own in short, full, full | {"read_only": "no space left"}, full, short, {}:
+        problems = node_problems(world.state, peers, own, world.now)
+        stored = (key.removeprefix(keys.HEALTH) for key, _ in world.state.scan("health/node/"))
+        [subject] = {*problems, *stored}
+        health = assess_node(world.state, subject, problems.get(subject), world.now)
+        world.commit(announce(world.state, {subject: health}, world.now))
+        states.append(health.problem and (health.problem.state, health.problem.detail))
+        titles += [message.title for message in world.deliver()]
+    assert titles == ["Node pc is unhealthy (disk short)", "Node pc has recovered (disk short)"]
+    assert states[2] == ("read_only", "you could delete a model")
 
 
 @pytest.mark.slow

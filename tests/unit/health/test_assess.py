@@ -172,7 +172,7 @@ def test_a_node_may_sleep_for_a_night_but_not_for_days() -> None:
     world.finish(attempt)
     world.lose_node()
     assert not any(world.wait() for _ in range(24))
-    assert world.wait() == "stuck: it has waited 1d for a node that is away"
+    assert world.wait() == "stuck: it has waited 1d for node pc, which is away"
 
 
 @pytest.mark.parametrize("is_only_node", [False, True])

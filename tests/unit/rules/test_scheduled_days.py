@@ -1,0 +1,256 @@
+"""JobD never skips a scheduled day without telling you.
+
+A daily schedule lives through three bad days. The oracle knows only the calendar, the dates of the
+jobs that ran, and the text of `jobctl status` and the alerts: each day has either run, or both name
+it in a command that runs it.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from datetime import UTC, date, datetime, timedelta
+from itertools import product
+from typing import get_args, get_type_hints
+from zoneinfo import ZoneInfo
+
+import pytest
+from prometheus_client import CollectorRegistry
+
+from actors.core import schedule
+from actors.core.alert.announce import sent_together
+from actors.core.alert.message import message_of
+from actors.core.store.txn import Txn
+from actors.core.trigger import Sent, sent
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.recurrence import Catchup, Overlap
+from actors.model.session import Session
+from jobd.node.telemetry.schedule_metrics import ScheduleMetrics
+from tests.unit.memory.health import record_health
+from tests.unit.rules.work import JOB, open_tasks, set_level, settle
+
+pytestmark = pytest.mark.slow
+ZONE = "Pacific/Auckland"  # where the run's day isn't that of UTC
+HOUR_MS = 3_600_000
+COMMAND = re.compile(r"`jobctl (schedule backfill etl --from (\S+) --to (\S+))`")
+
+KINDS = ("job", "pipeline")
+CATCHUPS = get_args(get_type_hints(Catchup)["mode"])
+# Whether the controllers decide, whether jobs run, and whether the node counts as up.
+TROUBLES = {
+    "worker away": (True, False, False),
+    "worker's disk full": (True, False, True),
+    "voter down, or its disk full": (False, False, True),
+}
+UPGRADES = ("never", "before", "after")  # of the last node of 0.7.0, relative to the trouble
+
+
+class Cluster:
+    """Plays the controllers and the slots of a node that has the schedule `etl` and an alert."""
+
+    def __init__(self, served, jobctl, kind="job", **policies):
+        self.served, self.node, self.jobctl = served, served.node, jobctl
+        self.alerts, self.ran = [], []
+        set_level(served, SCHEMA)
+        self.call("PUT", "/secrets/url", b"json://phone.invalid")
+        self.call("PUT", "/hooks/phone", {"alert": {"to": {"secret": "url"}}})
+        when = {"cron": "0 3 * * *", "timezone": ZONE} | policies
+        if kind == "job":
+            self.call("POST", "/jobs", JOB | {"name": "etl", "trigger": when})
+        else:
+            self.call(
+                "PUT", "/pipelines/etl", {"name": "etl", "schedule": when, "jobs": {"a": JOB}}
+            )
+        self.node.clock.time_ms = self.node.state.get(keys.schedule("etl")).record.next_ms
+        self.first = self.today
+        self.pass_hours(12)
+
+    def call(self, method, path, body=None):
+        headers = {"Content-Type": "application/octet-stream"} if isinstance(body, bytes) else {}
+        answer = self.served.api(method, path, body, headers=headers)
+        assert answer.status < 300, answer.body
+        return answer.json if answer.body else None
+
+    @property
+    def today(self):
+        return (
+            datetime.fromtimestamp(self.node.clock.time_ms / 1000, UTC)
+            .astimezone(ZoneInfo(ZONE))
+            .date()
+        )
+
+    def pass_hours(self, hours, *, decides=True, runs=True):
+        for _ in range(hours // 12):
+            if decides:
+                self.look(runs=runs)
+            self.node.clock.time_ms += 12 * HOUR_MS
+
+    def suffer(self, trouble, days=3):
+        decides, runs, is_up = TROUBLES[trouble]
+        if not is_up:
+            lost = Session("lost", 1, self.node.clock.time_ms, self.node.name)
+            put = keys.session(self.node.name), encode(lost)
+            self.served.do(self.node.commit, Txn((), (put,)))
+        self.pass_hours(24 * days, decides=decides, runs=runs)
+        self.served.do(self.node.open_session)
+
+    def look(self, *, runs=True):
+        while True:
+            tasks = self.served.do(self._decide)
+            if not (runs and tasks):
+                break
+            self.served.do(self.node.run, tasks[0][0])
+            self.ran.append(date.fromisoformat(self.call("GET", f"/jobs/{tasks[0][0]}")["date"]))
+        self.served.do(self._deliver)
+
+    def _decide(self):
+        node = self.node
+        settle(node)
+        while txn := schedule.due(node.state, keys.schedule("etl"), now_ms=node.clock.time_ms):
+            node.commit(txn)
+            settle(node)
+        record_health(node)
+        return open_tasks(node)
+
+    def _deliver(self):
+        state, now_ms = self.node.state, self.node.clock.time_ms
+        for key, entry in list(state.scan(keys.DELIVERIES)):
+            if state.get(key).record.state == "pending":
+                parts = sent_together(state, key, entry.record)
+                for part in parts:
+                    self.node.commit(sent(state, part, Sent(200, "", 1), now_ms=now_ms))
+                self.alerts.append(" ".join(message_of(parts.values()).lines))
+
+    def status(self):
+        return self.jobctl("status", "-o", "wide", code=0).text
+
+    def without_a_run(self):
+        return days_between(self.first, self.today) - set(self.ran)
+
+    def counted_as_missed(self):
+        metrics = ScheduleMetrics(registry := CollectorRegistry())
+        for event in self.node._events:
+            metrics.observe_event(event)
+        samples = (sample for family in registry.collect() for sample in family.samples)
+        return sum(each.value for each in samples if each.name == "jobd_schedule_missed_total")
+
+
+def days_between(first, last):
+    return {first + timedelta(days) for days in range((last - first).days + 1)}
+
+
+def named_in(text):
+    ranges = [map(date.fromisoformat, found[1:]) for found in COMMAND.findall(text)]
+    return {day for ends in ranges for day in days_between(*ends)}
+
+
+def cases():
+    """Every pair of values, or with `JOBD_TEST_SEEDS` every combination."""
+    dimensions = KINDS, get_args(Overlap), CATCHUPS, TROUBLES, UPGRADES
+    left = list(product(*dimensions))
+    if os.environ.get("JOBD_TEST_SEEDS"):
+        return left
+    chosen, covered = [], set()
+
+    def new_pairs(case):
+        return set(product(enumerate(case), repeat=2)) - covered
+
+    while new_pairs(best := max(left, key=lambda case: len(new_pairs(case)))):
+        covered |= new_pairs(best)
+        chosen.append(best)
+    return chosen
+
+
+@pytest.mark.parametrize(("kind", "overlap", "catchup", "trouble", "upgrade"), cases())
+def test_each_day_runs_or_is_named_with_its_backfill(
+    served, jobctl, kind, overlap, catchup, trouble, upgrade
+):
+    cluster = Cluster(served, jobctl, kind, overlap=overlap, catchup={"mode": catchup})
+    set_level(served, SCHEMA if upgrade == "before" else 10)
+    cluster.suffer(trouble)
+    if upgrade == "after":
+        set_level(served, SCHEMA)
+    cluster.look()
+    skipped, status = cluster.without_a_run(), cluster.status()
+
+    assert named_in(status) == skipped
+    assert status.count("/etl ") == bool(skipped), "one cause has one row"
+    if upgrade != "never":  # older nodes can't store who has been told
+        assert [named_in(alert) for alert in cluster.alerts if named_in(alert)] == [skipped] * bool(
+            skipped
+        )
+    if overlap != "cancel_previous":  # its jobs were created, and count as cancelled
+        assert cluster.counted_as_missed() == len(skipped)
+
+    for command, *_ in COMMAND.findall(status):
+        jobctl(*shlex.split(command), code=0)
+    cluster.look()
+    assert sorted(cluster.ran) == sorted(days_between(cluster.first, cluster.today))
+    assert "etl" not in cluster.status().partition("\n\n")[0]
+
+
+@pytest.mark.parametrize("level", [10, SCHEMA])
+def test_the_recovery_names_the_days_and_status_keeps_them_for_a_day(served, jobctl, level):
+    cluster = Cluster(served, jobctl)
+    set_level(served, level)
+    cluster.suffer("worker away")
+    assert f"for node {cluster.node.name}, which is away" in cluster.alerts[0]
+    cluster.look()
+    skipped = cluster.without_a_run()
+    cluster.pass_hours(12)
+    [recovery] = [alert for alert in cluster.alerts if "has recovered" in alert]
+    assert named_in(recovery) == named_in(cluster.status()) == skipped != set()
+    cluster.pass_hours(12)
+    assert not named_in(cluster.status())
+
+
+@pytest.mark.parametrize("trouble", TROUBLES)
+def test_a_long_absence_forgets_no_day(served, jobctl, trouble):
+    cluster = Cluster(served, jobctl)
+    cluster.suffer(trouble, days=20)
+    cluster.look()
+    assert named_in(cluster.status()) == cluster.without_a_run() == named_in(cluster.alerts[-1])
+
+
+@pytest.mark.limits("SKIPPED_DAYS")
+def test_only_the_last_year_is_listed(served, jobctl):
+    cluster = Cluster(served, jobctl)
+    cluster.suffer("voter down, or its disk full", days=400)
+    cluster.look()
+    assert sorted(named_in(cluster.status())) == sorted(cluster.without_a_run())[-366:]
+
+
+def test_a_partial_backfill_leaves_the_other_days(served, jobctl):
+    cluster = Cluster(served, jobctl)
+    cluster.suffer("voter down, or its disk full", days=4)
+    cluster.look()
+    middle = str(sorted(cluster.without_a_run())[1])
+    jobctl("schedule", "backfill", "etl", "--from", middle, "--to", middle, code=0)
+    cluster.look()
+    status = cluster.status()
+    assert len(COMMAND.findall(status)) == 2
+    assert named_in(status) == cluster.without_a_run()
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_days_of_a_pause_are_your_choice_unlike_those_before(served, jobctl, kind):
+    cluster = Cluster(served, jobctl, kind)
+    cluster.suffer("voter down, or its disk full")
+    cluster.look()
+    before = cluster.without_a_run()
+    jobctl("pause", "etl", code=0)
+    cluster.pass_hours(72)
+    jobctl("resume", "etl", code=0)
+    cluster.pass_hours(24)
+    assert named_in(" ".join(cluster.alerts)) == before < cluster.without_a_run()
+    assert not named_in(cluster.status())
+
+
+def test_a_frequent_schedule_has_no_days(served, jobctl):
+    cluster = Cluster(served, jobctl, cron="0 3,15 * * *")
+    cluster.suffer("voter down, or its disk full")
+    cluster.look()
+    assert cluster.counted_as_missed()
+    assert not named_in(" ".join([cluster.status(), *cluster.alerts]))
