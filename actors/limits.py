@@ -224,6 +224,10 @@ NOTICES: Final = 16
 NOTICE_PLACES: Final = 3
 # Attempts that a job or a task lists. Older attempts appear only in the events.
 ATTEMPT_SUMMARIES: Final = 8
+# Notices that a job supervisor reports about one attempt. Further notices appear only in its log.
+ATTEMPT_NOTICES: Final = 8
+# How many of those may have the same code. Further notices with that code appear only in the log.
+ATTEMPT_NOTICES_PER_CODE: Final = 3
 # How often a job is requeued after losing its node. A further loss counts as a failure.
 REQUEUES: Final = 3
 # The longest grace period that a job gets while its machine shuts down.

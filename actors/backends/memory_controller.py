@@ -5,10 +5,14 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
+from actors.model.notice import Notice
+
 CGROUP_ROOT: Final = Path("/sys/fs/cgroup")
-MEMORY_NOT_LIMITED: Final = (
+MEMORY_NOT_LIMITED: Final = Notice(
+    "memory_not_enforced",
     "`resources.memory` is reserved but not enforced, because the kernel's memory controller is "
-    "off; add `cgroup_enable=memory` to the node's kernel command line, and reboot"
+    "off",
+    "add `cgroup_enable=memory` to the node's kernel command line, and reboot",
 )
 
 

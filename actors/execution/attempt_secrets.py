@@ -73,6 +73,7 @@ class AttemptSecrets:
         if artifacts is None and ending.left is None and not exit_.output_size:
             return ending  # the node has read nothing that the job wrote
         safe = {exit_.detail, exit_.output_error, *(artifacts.paths if artifacts else ())}
+        safe.update(*exit_.notices)
 
         def kept(text: str) -> str:
             if text in safe:

@@ -23,6 +23,7 @@ from actors.core.security.request_target import escaped, located, request_target
 from actors.core.security.url_policy import Url, parse_url
 from actors.errors import InvalidInput
 from actors.limits import SCRIPT_ANSWER_BYTES, SCRIPT_REDIRECTS, SCRIPT_REQUEST_MS
+from actors.model.notice import Notice
 
 _REDIRECTS: Final = (301, 302, 303, 307, 308)
 _OF_ORIGIN: Final = ("authorization", "cookie", "host", "proxy-authorization")
@@ -58,7 +59,8 @@ class Response(NamedTuple):
     redirected: bool
     headers: dict[str, str]
     cookies: list[str]
-    warnings: list[str]  # for the job's log
+    warnings: list[str]  # mere notes for the job's log
+    notices: list[Notice]
     body_error: str  # thrown when the script reads the body
     body: str | None  # as text or base64, as requested; None if it is not text
     is_utf8: bool = True  # the text's UTF-8 equals the bytes that arrived
@@ -140,7 +142,7 @@ async def _follow(
 
 
 def _first_hop(wanted: Request, upload: AsyncIterator[bytes] | None) -> tuple[_Hop, list[str]]:
-    """Return what to send, and a warning for each header that can't be sent as it was given."""
+    """Return what to send, and a note on each header that can't be sent as it was given."""
     url = parse_url(wanted.url)
     target = request_target(url.text) if wanted.is_standard else escaped(request_target(url.text))
     body = None
@@ -182,9 +184,11 @@ def _head(
     for name, value in response.headers.items():
         values.setdefault(name.lower(), []).append(_header_text(value))
     unknown = Decoder(_codings(response)).unknown
+    notices = []
     if unknown and not response.content.at_eof():
-        warning = f"a response is compressed with {unknown}, which JobD can't decompress"
-        warnings = [*warnings, f"{warning}. Ask for gzip in the header accept-encoding."]
+        text = f"a response is compressed with {unknown}, which JobD can't decompress"
+        remedy = "ask for gzip in the header accept-encoding"
+        notices.append(Notice("undecoded_response", text, remedy))
     return Response(
         status=response.status,
         status_text=_header_text(response.reason or ""),
@@ -193,6 +197,7 @@ def _head(
         headers={name: ", ".join(texts) for name, texts in values.items()},
         cookies=values.get("set-cookie", []),
         warnings=warnings,
+        notices=notices,
         body_error="",
         body="",
     )

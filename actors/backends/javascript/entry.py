@@ -10,17 +10,21 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-_NO_EFFECT: Final = (
+from actors.model.notice import Notice
+
+_NO_EFFECT: Final = Notice(
+    "missing_entry",
     "this job had no effect: its top-level code logged nothing and called nothing, and it has no"
-    " function `run` or `main`. Code with imports or exports must export that function."
+    " function `run` or `main`",
+    "Code with imports or exports must export that function.",
 )
 
 
 class Verdict(NamedTuple):
-    """Why the job fails, or a warning for its log. Both are empty if all is well."""
+    """Why the job fails, or a notice about it. Both are empty if all is well."""
 
     error: str = ""
-    warning: str = ""
+    notice: Notice | None = None
 
 
 def without_entry(exported: Sequence[str], *, had_effect: bool, registered: bool) -> Verdict:
@@ -32,13 +36,13 @@ def without_entry(exported: Sequence[str], *, had_effect: bool, registered: bool
     if registered:
         return Verdict()
     if not exported:
-        return Verdict() if had_effect else Verdict(warning=_NO_EFFECT)
+        return Verdict() if had_effect else Verdict(notice=_NO_EFFECT)
     names = ", ".join(f"`{name}`" for name in exported)
     other = "" if "." in exported[0] else f", or set `function: {exported[0]}` in the job's spec"
-    text = (
-        f"the module exports {names}, but no function `run` or `main`."
-        f" Export a function named `run`{other}."
-    )
+    text = f"the module exports {names}, but no function `run` or `main`"
+    remedy = f"Export a function named `run`{other}."
     if had_effect:
-        return Verdict(warning=f"only the top-level code ran: {text}")
-    return Verdict(error=f"nothing ran: {text}")
+        return Verdict(
+            notice=Notice("missing_entry", f"only the top-level code ran: {text}", remedy)
+        )
+    return Verdict(error=f"nothing ran: {text}. {remedy}")

@@ -38,12 +38,13 @@ from actors.backends.javascript.module_set import ModuleSet
 from actors.backends.javascript.native.operations import Operations
 from actors.backends.javascript.quickjs import QuickJS
 from actors.backends.javascript.time_zones import zone_abbreviation, zone_offset
+from actors.backends.notice_lines import marked_line
 
 NEVER: Final = float("inf")
 _JOBS: Final = 1000  # of promises, between two looks at the outbox
 _FLUSH_S: Final = 0.05
 _PIECE_BYTES: Final = 1024 * 1024  # of a message
-_STREAMS: Final[dict[str, Literal[1, 2]]] = {"o": 1, "e": 2, "j": 2}  # j: JobD's warnings
+_STREAMS: Final[dict[str, Literal[1, 2]]] = {"o": 1, "e": 2, "j": 2}  # j: JobD's own lines
 _EFFECTS: Final = frozenset("oerct")  # the messages of the job's log lines, calls and timers
 _SHAPES: Final = re.sub(rb"[^0.]", b" ", bytes.maketrans(b"123456789", b"000000000"))
 _LONG_INTEGER: Final = b" " + b"0" * 16  # in a text whose bytes are replaced by their shapes
@@ -184,13 +185,13 @@ class Script:
 
     def _finished(self, output: str) -> Ended:
         if self._exported is not None:
-            error, warning = without_entry(
+            error, notice = without_entry(
                 self._exported, had_effect=self._had_effect, registered=self._registered
             )
             if error:
                 return Ended("failed", error)
-            if warning:
-                self._log(_STREAMS["e"], f"warning: {warning}\n".encode())
+            if notice:
+                self._log(_STREAMS["j"], marked_line(notice))
         for start in range(0, len(output), _PIECE_BYTES):
             self._send(Output(output[start : start + _PIECE_BYTES].encode()))
         return Ended("done")

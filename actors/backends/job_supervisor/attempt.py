@@ -2,7 +2,8 @@
 
 The runner calls `started`, `wrote` and `ended`, or only `failed`. It calls `starting` before
 `started` if the next job supervisor must know that the attempt may have started, and `call` for the
-job's requests to its node. The runner of a pool calls `waiting` until the attempt starts.
+job's requests to its node. The runner of a pool calls `waiting` until the attempt starts. Whatever
+the user should act on goes to `warn`, and mere facts go to `note` or `log_note`.
 
 Invariants
 1. The first cause of termination wins. No limit applies once there is a cause or a result.
@@ -26,12 +27,14 @@ from actors.backends.job_supervisor.complaints import complain_of
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.output import find_output
 from actors.backends.job_supervisor.spool import Spawned, left_directory
-from actors.core.python.durable import SUSPENSIONS
+from actors.backends.notice_lines import MARK, split_notices
+from actors.core.python.durable import SUSPENSIONS, WARNING
 from actors.core.security.masking import secret_part, secrets_of, with_texts
 from actors.core.security.redact import Redactor
 from actors.core.security.secret_forms import Masker, forms_of
 from actors.core.supervisor.isolation import with_isolation_note
 from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.log_record import STDERR
 from actors.core.supervisor.supervisor_protocol import (
     NOT_STARTED_IN_TIME,
     Answer,
@@ -42,7 +45,16 @@ from actors.core.supervisor.supervisor_protocol import (
     encode_frame,
 )
 from actors.errors import Busy, TooLarge
-from actors.limits import ATTEMPT_CALL_BYTES, ATTEMPT_CALLS, OUTPUT_BYTES, POOL_TEXT_CHARS
+from actors.limits import (
+    ATTEMPT_CALL_BYTES,
+    ATTEMPT_CALLS,
+    ATTEMPT_NOTICES,
+    ATTEMPT_NOTICES_PER_CODE,
+    DETAIL_BYTES,
+    OUTPUT_BYTES,
+    POOL_TEXT_CHARS,
+)
+from actors.model.notice import Notice
 
 NEVER: Final = float("inf")
 _OPEN_LINE_S: Final = 0.1  # a line without its end is shown this long after its first byte
@@ -61,6 +73,9 @@ class Listener(Protocol):
 
     def started(self, attempt: Attempt, spawned: Spawned, now_ms: int) -> None:
         """Note that it runs."""
+
+    def warned(self, attempt: Attempt) -> None:
+        """Note that it has a new notice."""
 
     def called(self, call: Call) -> None:
         """Ask the node for what it calls for; `answered` of the attempt gets the answer."""
@@ -129,6 +144,7 @@ class Attempt:
         self._held_back_at = NEVER  # what may be the start of a secret waits for a pause
         self._check_at = NEVER
         self.kill_reason = ""
+        self.notices: tuple[Notice, ...] = ()
         self._notes: list[str] = []
         self._last_call = 0
         self._open_calls: dict[int, _OpenCall] = {}
@@ -239,6 +255,16 @@ class Attempt:
         """Log what it wrote to stdout or stderr."""
         if self.crash:
             return
+        if stream != STDERR or MARK not in data:
+            self._log_output(stream, data, flags)
+            return
+        for part in split_notices(data):
+            if isinstance(part, Notice):
+                self.warn(part)
+            else:
+                self._log_output(stream, part, flags)
+
+    def _log_output(self, stream: int, data: bytes, flags: int) -> None:
         now = time.monotonic()
         self._heard_at = now
         seq = self.log.chunks.next_seq
@@ -291,10 +317,38 @@ class Attempt:
         self.timeout_at = self._idle_s = self._check_at = NEVER
         self._start_by = self._give_up_at = NEVER
 
+    def warn(self, notice: Notice) -> None:
+        """Add a notice to the exit record, and to the log unless the job ignores its code."""
+        notice = Notice(notice.code, self._storable(notice.text), self._storable(notice.remedy))
+        if self.crash or notice in self.notices:
+            return
+        alike = [earlier for earlier in self.notices if earlier.code == notice.code]
+        if len(self.notices) < ATTEMPT_NOTICES and len(alike) < ATTEMPT_NOTICES_PER_CODE:
+            self.notices += (notice,)
+            self._listener.warned(self)
+        if notice.code not in self.launch.ignore:
+            self.log.note(f"{WARNING}{notice.line}", _now_ms())
+            self._listener.wrote(self, time.monotonic())
+
+    def _storable(self, text: str) -> str:
+        """Mask a text before it is shortened, so that no part of a secret remains."""
+        return " ".join(self.masked(text).splitlines())[:DETAIL_BYTES]
+
+    def add_detail(self, text: str) -> None:
+        """Add a sentence about the end to the exit record only."""
+        self._notes.append(text)
+
     def note(self, text: str) -> None:
         """Add a sentence about the end to the log and to the exit record."""
-        self._notes.append(text)
+        self.add_detail(text)
         self.log_note(text)
+
+    def lost_process(self, shortage: str) -> None:
+        """Note that a process was killed for lack of memory, although that didn't end the job."""
+        text = f"a process of the job was killed, because {shortage}"
+        self.add_detail(text)
+        remedy = "check the job's results, and raise `resources.memory`"
+        self.warn(Notice("process_out_of_memory", text, remedy))
 
     def log_note(self, text: str, flags: int = 0) -> None:
         """Add a sentence to the log only."""
@@ -353,6 +407,7 @@ class Attempt:
             lacks_state=lacks_state,
             warning=warning,
             new_worker=self.new_worker,
+            notices=self.notices,
         )
         self._report(self._with_output(exit_record))
 

@@ -72,6 +72,7 @@ class Attempts:
         """Continue an earlier instance's attempt. If its launch is a refusal, end it as lost."""
         attempt = self._hold(key, launch)
         attempt.may_have_run = True
+        attempt.notices = self._spool.notices_of(key)
         attempt.guard(attempt.log.chunks.resume)
         if not attempt.crash:
             attempt.guard(self._resume, attempt, launch)
@@ -223,6 +224,10 @@ class Attempts:
         self._due_at = min(self._due_at, attempt.due())
         self._on_started(attempt.key, spawned.pid, spawned.start_ticks, now_ms, attempt.container)
         self._shells.started(attempt)
+
+    def warned(self, attempt: Attempt) -> None:
+        """Record the attempt's notices for a later instance."""
+        self._spool.keep_notices(attempt.key, attempt.notices)
 
     def called(self, call: Call) -> None:
         """Pass an attempt's call to the node."""

@@ -29,6 +29,7 @@ import msgspec
 
 from actors.backends.job_supervisor.endpoint import seat_in, seat_suffix
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.model.notice import Notice
 
 FILE_BYTES: Final = 256 * 1024  # or twice what is held, if that is more
 _PREFIX: Final = ".journal"
@@ -52,6 +53,7 @@ class Entry(msgspec.Struct, array_like=True):
     boot_id: str = ""
     spawned: Spawned | None = None
     exit: ExitRecord | None = None
+    notices: tuple[Notice, ...] = ()  # so far, for an instance that continues the attempt
 
 
 _ENCODER: Final = msgspec.json.Encoder()

@@ -44,6 +44,7 @@ from actors.backends.job_supervisor.journal import (
 from actors.core.supervisor.log_record import Torn, decode_record, line_count
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 
 __all__ = [
     "CHUNK_SUFFIX",
@@ -274,6 +275,16 @@ class Spool:
         entry = self._journal.held[attempt]
         entry.spawned = spawned
         self._journal.change(entry)
+
+    def keep_notices(self, attempt: str, notices: tuple[Notice, ...]) -> None:
+        """Keep its notices so far, from the next `write` on."""
+        entry = self._journal.held[attempt]
+        entry.notices = notices
+        self._journal.change(entry)
+
+    def notices_of(self, attempt: str) -> tuple[Notice, ...]:
+        """Return the notices that were kept for it."""
+        return self._journal.held[attempt].notices
 
     def record(self, attempt: str, exit_record: ExitRecord) -> None:
         """Keep its exit record, from the next `write` on."""

@@ -16,8 +16,10 @@ from collections.abc import Callable
 from typing import Any, NoReturn
 
 from actors.backends.fork_server.failure import report_failure
+from actors.backends.notice_lines import report
 from actors.backends.python.unwinding import flush_output
-from actors.core.python.durable import RECORDED_CALLS, REPLAY, WARNING, refuse, running, suspension
+from actors.core.python.durable import RECORDED_CALLS, REPLAY, refuse, running, suspension
+from actors.model.notice import Notice
 
 
 class _Attempt:
@@ -46,7 +48,7 @@ class _Attempt:
         if name not in (self._function, *self.repeated):
             self.repeated.append(name)
             cause = "is called directly, so it runs again on every replay of this durable function"
-            sys.stderr.write(f"{WARNING}{name}() {cause}; to run it once, {remedy}\n")
+            report(Notice("repeated_call", f"{name}() {cause}", f"to run it once, {remedy}"))
 
     def masked(self, text: str) -> str:
         from actors.core.security.secret_forms import masked

@@ -8,8 +8,10 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
+from actors.backends.notice_lines import report
 from actors.core.python.durable import WARNING
 from actors.core.python.variables import DISCARDED
+from actors.model.notice import Notice
 
 _NAMED: Final = 3
 
@@ -33,7 +35,7 @@ class SentFiles:
                         self._folders.append(entry.path)
 
     def report_changes(self) -> str:
-        """Log and return a warning about the changes since the last report, if there are any."""
+        """Report any changes since the last report, and return the phrase for the job's detail."""
         if not self._versions:
             return ""
         now = {path: _version(path) for path in self._suspects()}
@@ -42,13 +44,13 @@ class SentFiles:
         self._versions |= now
         names = sorted(repr(path.removeprefix(f"{self._folders[0]}/")) for path in changed)
         more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
-        warning = (
-            f"{WARNING}the function changed only a temporary copy of {', '.join(names[:_NAMED])}"
-            f"{more}; to keep changes, return a jobd.File or use `artifacts`"
+        notice = Notice(
+            "discarded_changes",
+            f"the function changed only a temporary copy of {', '.join(names[:_NAMED])}{more}",
+            "to keep changes, return a jobd.File or use `artifacts`",
         )
-        with suppress(OSError):
-            os.write(2, f"{warning}\n".encode())
-        return warning
+        report(notice)
+        return f"{WARNING}{notice.message}"
 
     def _suspects(self) -> Iterable[str]:
         return self._versions

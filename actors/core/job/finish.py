@@ -362,7 +362,15 @@ def _of_success(view: View, work: Work, ending: Ending, node: str) -> Change:
 
 def _storable(view: View, ending: Ending) -> Ending:
     output = storable_output(view, ending.output)
+    if ending.notices:
+        ending = replace(ending, notices=_storable_notices(view, ending.notices))
     return replace(ending, reason=brief(ending.reason), detail=brief(ending.detail), output=output)
+
+
+def _storable_notices(view: View, notices: tuple[Notice, ...]) -> tuple[Notice, ...]:
+    if level_of(view) < NOTICES_SCHEMA:
+        return ()
+    return tuple(Notice(code, brief(text), brief(remedy)) for code, text, remedy in notices)
 
 
 def _with_metrics(view: View, record: Job | Task, ending: Ending) -> Job | Task:
@@ -452,7 +460,7 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
         percent=ending.percent if cause else 0,
         lacks_state=ending.lacks_state and level_of(view) >= PARTIAL_SCHEMA,
         image=ending.used_image if level_of(view) >= USED_IMAGE_SCHEMA else None,
-        notices=ending.notices if ending.notices and level_of(view) >= NOTICES_SCHEMA else (),
+        notices=ending.notices,
     )
 
 

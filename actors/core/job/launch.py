@@ -28,13 +28,13 @@ from actors.core.job.stop_reasons import (
     split_eviction,
 )
 from actors.core.job.work import load, waits_since_ms
-from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS, TIMEOUT_IS_FINAL
+from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS, TIMEOUT_IS_FINAL, WARNING
 from actors.core.python.failures import split_reason
 from actors.core.python.variables import LOCAL_PROJECTS, PROJECT, PROJECT_ORIGIN
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
-from actors.core.spec.shebang import ignored_line_warning
+from actors.core.spec.shebang import ignored_line_notice
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.launch import InPool, Launch, PoolDataset, SecretValues, Volume
@@ -119,6 +119,7 @@ def launch(
             gpus=tuple(gpus),
             gpu_indexes=gpu_indexes,
             interactive=spec.interactive,
+            ignore=spec.ignore,
         )
         own = job_type.keys_of(spec)
         context = LaunchContext(spec, own, job_type.rules, open_secret, job_id, n, node)
@@ -330,6 +331,7 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
         max_rss_bytes=exit_.max_rss_bytes,
         used_image=(exit_.used_image or UsedImage(exit_.image)) if exit_.image else None,
         has_saved=exit_.has_saved,
+        notices=exit_.notices,
         ran_ms=max(exit_.ended_ms - exit_.started_ms, 0) if spec.placement.pool else None,
     )
     if exit_.reason == "lost":
@@ -405,5 +407,8 @@ def _with_output(
         return replace(failed, reason=reason, detail=detail, output=output)
     if output is not None and exit_.output_ignores_json:
         output = replace(output, ignores_json=True)
-    detail = "; ".join(filter(None, (detail, failed.detail, ignored_line_warning(spec))))
+    detail = "; ".join(filter(None, (detail, failed.detail)))
+    if notice := ignored_line_notice(spec):
+        detail = "; ".join(filter(None, (detail, f"{WARNING}{notice.message}")))
+        failed = replace(failed, notices=(*failed.notices, notice))
     return replace(failed, outcome="succeeded", detail=detail, output=output, data=data)

@@ -4,4 +4,114 @@ from __future__ import annotations
 
 from typing import Final
 
-CODES: Final[dict[str, str]] = {}
+_ANY_PROCESS: Final = {
+    "ignored_shebang": (
+        "JobD 0.3.0 or earlier stored this spec, so `/bin/sh` runs its script instead of the "
+        "interpreter in the `#!` line."
+    ),
+    "memory_not_enforced": (
+        "The node's kernel can't limit memory, so the job may use more than `resources.memory`."
+    ),
+    "process_out_of_memory": (
+        "The kernel killed one of the job's processes for lack of memory, but the job didn't fail "
+        "because of it. Its results may be incomplete."
+    ),
+    "files_left_in_pool": (
+        "Some files of the job's folder or checkpoint couldn't be copied out of its pool, so "
+        "neither a download nor the next attempt gets them."
+    ),
+}
+_PYTHON: Final = {
+    "other_python_version": (
+        "The job runs with another version of Python than your project uses on your machine."
+    ),
+    "requirements_conflict": (
+        "`requirements.txt` contradicts the dependencies that the project's package declares. The "
+        "job gets the versions in `requirements.txt`."
+    ),
+    "dependencies_skipped": (
+        "The dependencies that the project's package declares couldn't be installed, so an import "
+        "may fail."
+    ),
+    "uv_settings_ignored": (
+        "A variable makes uv ignore the project's settings, such as its package indexes."
+    ),
+    "project_not_built": (
+        "The project's own package couldn't be built. Its modules can be imported, but its "
+        "commands and compiled extensions are missing."
+    ),
+    "discarded_changes": "A function changed its copy of a sent file, and that copy is deleted.",
+    "repeated_call": (
+        "A durable function called a step or a server directly. JobD doesn't record such a call, "
+        "so every replay repeats it."
+    ),
+    "regenerated_attribute": (
+        "An argument or a result has an attribute that isn't a field, so its receiver gets a new "
+        "value for that attribute."
+    ),
+    "unset_fields_become_set": (
+        "The receiver of a pydantic model can't tell which of its fields were unset, which changes "
+        "the result of `exclude_unset`."
+    ),
+}
+_CONTAINERS: Final = {
+    "uncollectable_artifact": (
+        "An artifact's path is in a part of the container from which JobD can't copy files."
+    ),
+    "hidden_sent_files": "A volume covers some of the sent files, so the job doesn't see them.",
+    "not_kept_for_resume": (
+        "A resumable container works in a directory that its next attempt won't get back."
+    ),
+    "image_files_not_updated": (
+        "A resumed job has a newer image, but its folder keeps other versions of some of that "
+        "image's files. The job may run old code."
+    ),
+    "resumed_as_other_user": (
+        "A resumed container runs as another user, who may be unable to change the saved files."
+    ),
+}
+_JAVASCRIPT: Final = {
+    "missing_entry": (
+        "The script has no function `run` or `main`, and it either did nothing or exports other "
+        "functions, which JobD didn't call."
+    ),
+    "entry_guessed": (
+        "The script declares `run` or `main` and hasn't called it, so JobD calls it. The key "
+        "`function` confirms that you want this."
+    ),
+    "entry_not_called": (
+        "The script handled an error and ended before it had called `run` or `main`, so that "
+        "function never ran."
+    ),
+    "entry_runs_twice": "The script called `run` or `main` after JobD had already called it.",
+    "result_not_json": "The function's result has no JSON form, so the job has no output.",
+    "lossy_json": (
+        "A value such as `NaN` or a promise lost its content when JobD converted it to JSON."
+    ),
+    "rounded_integer": (
+        "The script read an integer that a JavaScript number can't hold exactly, such as a long id."
+    ),
+    "ignored_locale": (
+        "JobD's engine lacks the locale or an option that the script asked for, so text is "
+        "formatted or sorted in another way than in Node.js."
+    ),
+    "nonstandard_call": (
+        "The script relies on a call of a web API that fails or has another result in Node.js and "
+        "in browsers."
+    ),
+    "ignored_fetch_option": "A request has an option that JobD doesn't support.",
+    "undecoded_response": (
+        "A response has a compression or an encoding that JobD couldn't decode, so the script got "
+        "wrong text."
+    ),
+    "broken_registration": (
+        "The script registered a function that it doesn't have, so the registration's jobs fail."
+    ),
+    "doubtful_registration": (
+        "The script registered a function for a topic or an event that may never start it."
+    ),
+    "finished_registration": (
+        "The script's registration has already started as many jobs as its limit allows."
+    ),
+}
+CODES: Final[dict[str, str]] = _ANY_PROCESS | _PYTHON | _CONTAINERS | _JAVASCRIPT

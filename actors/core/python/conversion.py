@@ -21,6 +21,7 @@ import msgspec
 from msgspec import inspect as types
 
 from actors.core.python.difference import differences
+from actors.core.python.notice_warning import NoticeWarning
 from actors.core.python.other_types import (
     binary_bytes,
     describes_itself,
@@ -36,6 +37,7 @@ from actors.core.python.tags import kind_of
 from actors.core.python.unset_fields import UNSET, Form, mark_unset, restore_unset, without_marks
 from actors.core.python.variables import MARK_UNSET
 from actors.limits import CONTENT_BYTES
+from actors.model.notice import Notice
 
 _KEYS: Final = (types.AnyType, types.StrType, types.LiteralType)
 _SCALARS: Final = (*_KEYS, types.NoneType, types.BoolType, types.IntType, types.FloatType)
@@ -117,11 +119,13 @@ class _ByMsgspec(Conversion):
                     f"{name}{found.path} {found.change}; make it a field or a parameter with its "
                     "exact type, or send plain JSON"
                 )
-            warnings.warn(
+            notice = Notice(
+                "regenerated_attribute",
                 f"the attribute {found.state.rpartition('.')[2]} is generated again when its "
-                "object travels to or from a job; to keep its value, make it a field",
-                stacklevel=1,
+                "object travels to or from a job",
+                "to keep its value, make it a field",
             )
+            warnings.warn(NoticeWarning(notice), stacklevel=1)
         return plain
 
     def _load(self, text: str) -> Any:

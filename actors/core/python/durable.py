@@ -35,7 +35,7 @@ class DurableAttempt(Hashable, Protocol):
         """Raise TypeError in any thread or process but the function's own."""
 
     def warn_of_repeat(self, name: str, remedy: str) -> None:
-        """Say once in the job's log that a call isn't recorded."""
+        """Report once that a call isn't recorded."""
 
     def masked(self, text: str) -> str:
         """Return a text without the job's secrets."""

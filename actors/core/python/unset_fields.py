@@ -12,7 +12,9 @@ import warnings
 from collections.abc import Iterator
 from typing import Any, Final, Literal, get_origin
 
+from actors.core.python.notice_warning import NoticeWarning
 from actors.core.python.set_order import paired_parts
+from actors.model.notice import Notice
 
 UNSET: Final = "jobd.unset"
 # How unset fields are encoded: so that any release reads them, as a list, by leaving them out, or
@@ -36,11 +38,13 @@ def mark_unset(plain: Any, value: Any, form: Form, *, keeps_tags: bool) -> bool:
             dumped[UNSET] = [_key_of(name, model, dumped) for name in unset]
             continue
         if generated := [name for name in unset if not _is_restored(model, name)]:
-            warnings.warn(
+            notice = Notice(
+                "unset_fields_become_set",
                 f"in a job, these unset fields of {type(model).__name__} will count as set: "
-                f"{', '.join(generated)}; if you rely on exclude_unset, send that dump instead",
-                stacklevel=1,
+                f"{', '.join(generated)}",
+                "if you rely on exclude_unset, send that dump instead",
             )
+            warnings.warn(NoticeWarning(notice), stacklevel=1)
         for name in unset:
             is_kept = keeps_tags and get_origin(fields[name].annotation) is Literal
             if not is_kept and name not in generated:

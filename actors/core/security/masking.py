@@ -13,6 +13,7 @@ from typing import Any, Final, TypeVar
 import msgspec
 
 from actors.core.supervisor.launch import Launch
+from actors.model.notice import Notice
 
 _Record = TypeVar("_Record", bound=msgspec.Struct)
 
@@ -54,6 +55,8 @@ def with_texts(record: _Record, change: Callable[[str], str]) -> _Record:
                 return value and change(value)
             case msgspec.Struct():
                 return with_texts(value, change)
+            case Notice(code, text, remedy):
+                return Notice(code, changed(text), changed(remedy))
             case tuple():
                 return tuple(map(changed, value))
         assert value is None or isinstance(value, int | float | bytes), "it may contain texts"

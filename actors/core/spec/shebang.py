@@ -12,6 +12,7 @@ import textwrap
 from collections.abc import Sequence
 from typing import Final
 
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
 _SHELL: Final = ("/bin/sh", "-c")
@@ -49,15 +50,16 @@ def script_in(argv: Sequence[str], *, keeps_shell: bool = False) -> str | None:
     return None
 
 
-def ignored_line_warning(spec: JobSpec) -> str:
-    """Return a warning if `sh` takes a `#!` line for a comment, as in specs that 0.3.0 stored."""
+def ignored_line_notice(spec: JobSpec) -> Notice | None:
+    """Return a notice if `sh` takes a `#!` line for a comment, as in specs that 0.3.0 stored."""
     own = spec.backend
     argv = (*spec.argv, *(own.get("entrypoint") or ()), *(own.get("command") or ()))
     if argv[:-1] != _SHELL or script_argv(argv[-1]) == argv:
-        return ""
-    return (
-        "warning: /bin/sh ran the script and ignored its #! line; apply the spec again, with the "
-        "script as its `shell` or `command`"
+        return None
+    return Notice(
+        "ignored_shebang",
+        "/bin/sh ran the script and ignored its #! line",
+        "apply the spec again, with the script as its `shell` or `command`",
     )
 
 

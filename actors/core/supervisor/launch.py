@@ -253,6 +253,7 @@ class Launch(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     notes: tuple[str, ...] = ()  # sentences for the start of the log
     isolation: Isolation | None = None
     packages: Packages | None = None
+    ignore: tuple[str, ...] = ()  # the codes of the notices that stay out of the log
 
     @property
     def secret_files(self) -> dict[str, str]:

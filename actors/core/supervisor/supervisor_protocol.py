@@ -38,6 +38,7 @@ from actors.errors import InvalidInput, TooLarge
 from actors.limits import ENVELOPE_BYTES
 from actors.model.end_cause import CTRL_C_TEXT
 from actors.model.gpu import GpuWorker
+from actors.model.notice import Notice
 from actors.model.used_image import UsedImage
 
 VERSION: Final = 1
@@ -76,6 +77,7 @@ CAPABILITIES: Final = (
     "build",
     "lost_files",
     "warm_up",
+    "notices",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer
@@ -126,6 +128,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     used_image: UsedImage | None = None  # more about `image`, if that is known
     new_worker: str | None = None  # if it started a reused worker: why, or "" for the first
     output_ignores_json: bool = False  # the lines before its output are JSON too
+    notices: tuple[Notice, ...] = ()
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):

@@ -122,6 +122,9 @@ class Holder:
     def noted(self, key, text):
         self.notes[key].append(text)
 
+    def left_behind(self, key, text):
+        self.noted(key, text)
+
     def ended(self, key, end):
         self.ends[key] = end
 

@@ -229,7 +229,7 @@ def test_a_resume_as_another_user_gets_a_warning_whose_remedy_works(node, tmp_pa
     jobctl("run", "--resume", "users", "--build", ".", "--send", "Dockerfile", code=1)
     before, denied, _ = newest_log(node).partition("Permission denied")
     assert denied
-    assert "`--user 0`" in before
+    assert "`--user 0` [resumed_as_other_user]" in before
 
     jobctl("run", "--resume", "users", "--user", "0", code=3)
     assert "--user" not in newest_log(node)

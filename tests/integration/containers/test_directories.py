@@ -92,6 +92,7 @@ def test_a_volume_is_searched_and_gets_no_sent_files(node, build):
     keys = {"volumes": ["results:/app/out"], "artifacts": ["out"]}
     job_id = succeeded(node, own_command(node, "echo 1 >>out/w", files=files, **keys))
     assert "volumes hide these sent files: /app/out, /app/out/w" in log_of(node, job_id)
+    assert "[hidden_sent_files]" in log_of(node, job_id)
     job_id = succeeded(node, own_command(node, "echo 2 >>out/w", **keys, **RESUMABLE))
     assert artifacts(node, job_id) == {"out/w": b"1\n2\n"}
 
@@ -136,6 +137,7 @@ def test_a_path_that_cannot_be_collected_is_named_before_the_work(node):
     job_id = succeeded(node, submit(node, line, artifacts=["/dev/shm/w", "/out", "/jobd/work/x"]))
     before = log_of(node, job_id).partition("working")[0]
     assert "can't collect /dev/shm/w" in before
+    assert "[uncollectable_artifact]" in before
     assert ("can't collect /out" in before) != ("out/w" in artifacts(node, job_id))
     assert artifacts(node, job_id)["x"] == b"1\n"
 
@@ -172,6 +174,7 @@ class TestResume:
         assert files == expected
         assert "kept the job's own away/x, own," in log
         assert "new version of sent," in log
+        assert log.count("[image_files_not_updated]") == 2
         times = [(self.folder / "files" / path).stat().st_mtime for path in ("run.sh", "lib/code")]
         assert times[0] < times[1], "or Python would use its old bytecode"
 

@@ -151,7 +151,9 @@ def resume(project: Project) -> None:
     project.edit("bad")
     assert project.in_jobd("--resumable") == project.in_docker()
     warning = project.shape.resume_warning
-    assert warning in project.log_before_work()
+    log = project.log_before_work()
+    assert warning in log
+    assert ("[not_kept_for_resume]" in log) == bool(warning)
     project.edit("two")
     expected = project.in_docker(resumes=not warning)
     assert warning or "ran bad" in expected.files["history"]

@@ -126,7 +126,7 @@ def test_a_package_follows_its_version_and_never_runs_an_outdated_extension(proj
         project.write({"shop/__init__.py": f"__version__ = '{version}'", "requirements.txt": ""})
         assert project.run(show).text == f"{version}\n"
     project.write({"setup.py": "raise SystemExit('no compiler')"})
-    assert "can't be built" in project.run("true").err
+    assert "[project_not_built]" in project.run("true").err
     project.write({"shop/fast.so": ""})
     assert "uv failed" in project.jobctl("run", "--project=.", *project.flags, "true").err
 

@@ -119,17 +119,17 @@ def test_each_job_is_told_of_a_conflict_and_gets_the_listed_version(project, fil
     project.write(files("app", ["cv<2"]))
     for _ in range(2):
         assert _with_list(project, "cv==2")["cv"] == "2 pypi"
-        assert "requirements.txt conflicts" in project.log
+        assert "[requirements_conflict]" in project.log
     assert "No solution" not in project.log
 
 
 def test_a_dependency_that_was_unavailable_is_installed_later(project):
     project.write(dynamic_package("app", ["late"]))
     assert "late" not in _with_list(project, "cv")
-    assert "can't be installed" in project.log
+    assert "[dependencies_skipped]" in project.log
     publish(project.root, "late", "1")
     assert "late" in project.in_job()
-    assert "can't be installed" not in project.log
+    assert "[dependencies_skipped]" not in project.log
 
 
 def test_a_pip_that_was_unavailable_is_installed_on_first_use(project):
@@ -165,6 +165,13 @@ def test_each_job_is_told_of_a_python_that_the_node_cannot_get(project, kind):
     for _ in range(2):
         assert _with_list(project, "cv", type=kind) == {"cv": "2 pypi"}
         assert f"uses Python 3.99, but the job gets {_OWN_PYTHON}." in project.log
+        assert "[other_python_version]" in project.log
+
+
+def test_a_job_is_told_that_uv_ignores_the_settings_of_its_project(project):
+    project.write({"uv.toml": "index-strategy = 'unsafe-best-match'"})
+    _with_list(project, "cv", {"UV_NO_CONFIG": "1", "UV_DEFAULT_INDEX": f"{project.url}/pypi"})
+    assert "[uv_settings_ignored]" in project.log
 
 
 def test_the_programs_of_packages_survive_a_move_of_the_data_directory(

@@ -42,9 +42,7 @@ def names(node: NodeProcess) -> set[str]:
 def test_a_module_that_only_registers(node: NodeProcess) -> None:
     job = ended(node, ONLY_REGISTERS)
     assert job["state"] == "succeeded", job["detail"]
-    assert (
-        "failure-monitor will fail: the code defines no function" in lines(node, job, "stderr")[1]
-    )
+    assert "failure-monitor will fail: the code defines no function" in lines(node, job, "jobd")[1]
     assert "minute-ticker" not in names(node)
     trigger = node.call("GET", "/triggers/failure-monitor")
     assert trigger["event"]["types"] == ["jobd:job:failed", "order:created"]
@@ -67,7 +65,7 @@ def test_a_fire_does_not_register_while_it_loads(node: NodeProcess, export: str)
         {export} function tick(ctx) {{ return [ctx.context.n, ctx.env.A] }}
     """
     job = ended(node, code, environment={"A": "b"})
-    assert lines(node, job, "stderr") == []
+    assert lines(node, job, "jobd") == []
     assert outputs(node, name, 1) == [[7, "b"]]
     schedule = node.call("GET", f"/schedules/{name}")
     assert (schedule["state"], schedule["registered_by"]) == ("finished", job["id"])
@@ -95,10 +93,10 @@ def test_one_that_has_reached_its_limit_says_so(node: NodeProcess) -> None:
     code = "jobd.register({ name: 'one', function: 'f', events: 'one', limit: 1 }); function f() {}"
     for context in ("", "context: 2, "):  # new content starts over
         changed = code.replace("limit", f"{context}limit")
-        assert lines(node, ended(node, changed), "stderr") == []
+        assert lines(node, ended(node, changed), "jobd") == []
         node.call("POST", "/events", {"type": "one"})
         until(lambda: node.call("GET", "/triggers/one")["finished"])
-        assert "reached its limit" in lines(node, ended(node, changed), "stderr")[0]
+        assert "[finished_registration]" in lines(node, ended(node, changed), "jobd")[0]
 
 
 def test_it_is_deleted_after_its_ttl(node: NodeProcess) -> None:

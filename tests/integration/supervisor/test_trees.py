@@ -153,6 +153,7 @@ def test_out_of_memory_is_told_from_a_kill(tmp_path: Path) -> None:
         end = await node.run(Launch(argv=spared.argv, memory_bytes=48 << 20), "spared")
         assert (end.reason, end.code) == ("exit", 0)
         assert "a process of the job was killed, because it needed more than its " in end.detail
+        assert [notice.code for notice in end.notices] == ["process_out_of_memory"]
         assert end.detail in text_of(tmp_path, "spared", stream=0).decode()
         end = await node.run(shell("kill -9 $$", memory_bytes=48 << 20), "self")
         assert (end.reason, end.signal) == ("signal", 9)

@@ -11,6 +11,8 @@ from typing import Any, NamedTuple
 from actors.backends.javascript.messages import Answer, Call, Ended, FromWorker, Log, Output, Run
 from actors.backends.javascript.script import Script
 from actors.backends.job_supervisor.scripts.requests import Requests
+from actors.backends.notice_lines import split_notices
+from actors.model.notice import Notice
 
 MEMORY = 64 * 1024 * 1024
 _WAIT_S = 30
@@ -99,7 +101,10 @@ def ran_online(code: str, *, memory_bytes: int = MEMORY, **given: Any) -> Ran:
 def _closed(script: Script, end: Ended, sent: list[FromWorker]) -> Ran:
     script.close()
     output = b"".join([each.piece for each in sent if isinstance(each, Output)])
-    log = b"".join([each.text for each in sent if isinstance(each, Log)]).decode()
+    parts = split_notices(b"".join([each.text for each in sent if isinstance(each, Log)]))
+    log = "".join(
+        f"warning: {part.line}\n" if isinstance(part, Notice) else part.decode() for part in parts
+    )
     return Ran(end, json.loads(output) if output else None, log, sent)
 
 

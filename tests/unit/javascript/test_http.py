@@ -244,7 +244,7 @@ def test_cache_modes_reach_the_caches_on_the_way(server):
 @BOTH
 def test_a_wrong_content_length_does_not_cut_the_body(server, fetch):
     code = "await get(url, { method: 'PUT', body: 'é', headers: { 'content-length': 1 } })"
-    assert "warning: the header content-length" in run(server, code, fetch).log
+    assert "JobD: the header content-length" in run(server, code, fetch).log
     assert server.seen[0].body == "é".encode()
 
 
@@ -273,7 +273,7 @@ def test_an_option_that_asks_for_nothing_has_no_warning(server, options):
         ("jobd.http.fetch", "{}", "compressed with br"),
     ],
 )
-def test_what_cannot_be_done_as_asked_warns_once(server, fetch, options, warning):
+def test_what_cannot_be_done_as_asked_is_told_once(server, fetch, options, warning):
     server.answers["/"] = response(200, b"a", b"Content-Encoding: br")
     result = run(server, f"await get(url, {options}); await get(url, {options})", fetch)
     assert (result.end.how, result.log.count(warning)) == ("done", 1)

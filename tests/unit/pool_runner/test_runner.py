@@ -200,3 +200,11 @@ def test_the_log_is_exact_wherever_supervisors_are_killed(tmp_path, monkeypatch,
         assert logged(tmp_path, stream) == data.replace(SECRET.encode(), b"***")
     assert asked == sorted(asked)
     assert asked[-1] > 0
+
+
+def test_files_that_stay_in_the_pool_become_a_notice(tmp_path):
+    supervisor = Supervisor(tmp_path)
+    supervisor.runner.left_behind(KEY, f"its folder can't be kept: {SECRET}")
+    supervisor.runner.ended(KEY, End("exit", code=0))
+    (notice,) = supervisor.listener.ended.call_args.args[1].notices
+    assert notice[:2] == ("files_left_in_pool", "its folder can't be kept: ***")

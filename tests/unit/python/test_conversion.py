@@ -346,7 +346,7 @@ class Traced(BaseModel):
 
 @pytest.mark.parametrize("value", [_holder(uuid4), Traced(), _changed(Dated(), state="1999")])
 def test_an_attribute_that_each_instance_generates_only_gets_a_warning(value):
-    with pytest.warns(UserWarning, match="state is generated again"):
+    with pytest.warns(UserWarning, match=r"state is generated again.*\[regenerated_attribute]"):
         _received(type(value), value)
 
 

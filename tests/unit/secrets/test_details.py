@@ -115,6 +115,8 @@ def filled(kind, where, texts):
         case inspect.StructType():
             fields = kind.fields
             return kind.cls(**{f.name: filled(f.type, f"{where}.{f.name}", texts) for f in fields})
+        case inspect.NamedTupleType():
+            return kind.cls(*(filled(f.type, f"{where}.{f.name}", texts) for f in kind.fields))
         case inspect.UnionType():
             return filled(kind.types[0], where, texts)
         case inspect.VarTupleType():
@@ -140,9 +142,20 @@ def filled(kind, where, texts):
                 ".artifacts.set",
                 ".artifacts.node",
                 ".left.files.node",
+                ".notices.code",
             },
         ),
-        (ExitRecord, {".kill_reason", ".obstacle", ".image", ".used_image.digest", ".output_path"}),
+        (
+            ExitRecord,
+            {
+                ".kill_reason",
+                ".obstacle",
+                ".image",
+                ".used_image.digest",
+                ".output_path",
+                ".notices.code",
+            },
+        ),
     ],
 )
 def test_every_text_of_a_record_is_masked_except_for_codes_that_no_job_chooses(record, codes):

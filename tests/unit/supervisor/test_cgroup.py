@@ -114,7 +114,7 @@ def test_a_command_is_told_that_its_memory_has_no_limit(tmp_path, monkeypatch, c
         os.close(call.args[0])
     attempt.log.close(0)
     log = b"".join(path.read_bytes() for path in chunks_behind(tmp_path, 0))
-    assert (b"cgroup_enable=memory" in log) == (controllers == "cpu")
+    assert (b"and reboot [memory_not_enforced]" in log) == (controllers == "cpu")
 
 
 @pytest.mark.parametrize(("controllers", "limit"), [("cpu", 0), ("cpu memory", 1)])
@@ -133,7 +133,7 @@ def test_a_container_is_told_that_its_memory_has_no_limit(
         attempt, engine, images, None, strays, listener, lambda f: f(), None, tmp_path
     ).run()
     assert engine.handle().create.call_args.args[0].memory_bytes == limit
-    assert ("cgroup_enable=memory" in str(listener.noted.call_args)) == (not limit)
+    assert ("memory_not_enforced" in str(listener.warned.call_args)) == (not limit)
 
 
 def test_hybrid(tmp_path: Path) -> None:

@@ -109,7 +109,8 @@
     try {
       output = asJson(result);
     } catch (error) {
-      host.warnOnce(`the function's result can't be the job's output: ${error.message}`);
+      const text = `the function's result can't be the job's output: ${error.message}`;
+      host.notice("result_not_json", text, "return a value that JSON.stringify accepts");
     }
     if (hasFinished) host.send("d", output ?? "");
   };

@@ -1,7 +1,7 @@
 // JSON as it passes between a script and JobD: inputs, outputs, calls and the log.
 //
 // The engine's own JSON rounds large integers and writes a Map, a Set or an Error as `{}`. Here
-// such values keep their content, and where that is impossible the job's log has a warning.
+// such values keep their content, and where that is impossible the job has a notice.
 (host) => {
   "use strict";
   const { Error, Map, RegExp, Set } = globalThis;
@@ -10,6 +10,7 @@
   const { isFinite } = Number;
   const { toStringTag } = Symbol;
   const ESCAPES = /\\(?:\\|ud[89a-f][0-9a-f]{2})/g; // of a backslash, or of half a surrogate pair
+  const CONVERT = "convert it to a JSON value yourself";
   host.json = { parse, rawJSON, stringify };
   host.integers = undefined; // until `web/integers.js` is loaded
 
@@ -18,7 +19,8 @@
     if (!text?.includes("\\ud")) return text;
     return text.replace(ESCAPES, (escape) => {
       if (escape === "\\\\") return escape;
-      lost("a string was cut inside a character such as an emoji; the remaining half becomes U+FFFD");
+      const problem = "a string was cut inside a character such as an emoji; the remaining half becomes U+FFFD";
+      lost("lossy_json", problem, "cut [...text] instead of the string");
       return "\ufffd";
     });
   };
@@ -45,12 +47,12 @@
     return [...value.keys()].every((key) => typeof key === "string") ? fromEntries(value) : [...value];
   };
 
-  // Return the JSON of a value, as `JSON.stringify` does. `lost` is told of content that is lost.
-  host.toJson = (whole, lost = host.warnOnce) => {
+  // Return the JSON of a value, as `JSON.stringify` does. `lost` gets a notice about lost content.
+  host.toJson = (whole, lost = host.notice) => {
     let made; // each object's plain form is made once, so that a cycle is noticed
     function replace(key, value) {
       if (typeof value === "number") {
-        if (!isFinite(value)) lost(`${value} becomes null in JSON`);
+        if (!isFinite(value)) lost("lossy_json", `${value} becomes null in JSON`, CONVERT);
         else if (host.integers !== undefined) return host.integers.exact(this, key, value, lost);
       }
       if (typeof value === "bigint") return rawJSON(`${value}`);
@@ -59,7 +61,7 @@
       if (kind === undefined && !(value instanceof Error)) return value;
       const plain = made?.get(value) ?? plainOf(value);
       if (plain !== undefined) (made ??= new Map()).set(value, plain);
-      else if (keys(value).length === 0) lost(`a ${kind} becomes {} in JSON`);
+      else if (keys(value).length === 0) lost("lossy_json", `a ${kind} becomes {} in JSON`, kind === "Promise" ? "await it" : CONVERT);
       return plain ?? value;
     }
     try {
@@ -67,7 +69,7 @@
     } catch (error) {
       if (made === undefined) throw error;
       const text = stringify(whole);
-      lost(`a Map, Set or Error becomes {} because its content is not JSON: ${error.message}`);
+      lost("lossy_json", `a Map, Set or Error becomes {} because its content is not JSON: ${error.message}`, CONVERT);
       return wellFormed(text, lost);
     }
   };

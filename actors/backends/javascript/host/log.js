@@ -3,7 +3,7 @@
   "use strict";
   const { Error, RegExp, String } = globalThis;
   const CAUSES = 5; // that are shown of an error
-  const warned = { __proto__: null };
+  const said = { __proto__: null };
 
   const show = (value, causes = CAUSES) => {
     if (typeof value === "string") return value;
@@ -29,8 +29,13 @@
   };
   host.log = (...values) => host.send("o", host.line(values)); // to stdout
   host.warn = (...values) => host.send("e", host.line(values)); // to stderr
-  host.warnOnce = (text) => {
-    if (!warned[text]) host.send("j", `warning: ${text}`);
-    warned[text] = true;
+
+  const sayOnce = (line) => {
+    if (!said[line]) host.send("j", line);
+    said[line] = true;
   };
+  // Log a fact on which nobody needs to act.
+  host.note = (text) => sayOnce(`JobD: ${text}`);
+  // Report a notice about the job, in the form of `actors/backends/notice_lines.py`.
+  host.notice = (code, text, remedy) => sayOnce(`\x1ewarning: ${text};\x1f ${remedy} [${code}]\x1e`);
 }

@@ -81,7 +81,7 @@
       default: {
         const made = keep(Array.isArray(value) ? new Array(value.length) : {});
         if (tag(value) !== "Object" && tag(value) !== "Array" && tag(value) in globalThis)
-          host.warnOnce(`structuredClone can't copy a ${tag(value)}, and returns a plain object`);
+          host.notice("nonstandard_call", `structuredClone can't copy a ${tag(value)}, and returns a plain object`, "copy it yourself");
         for (const key of Object.keys(value)) {
           const item = copy(value[key], seen);
           if (key !== "__proto__") made[key] = item;

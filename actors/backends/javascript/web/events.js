@@ -105,7 +105,7 @@
   const callPlainHandler = (target, event) => {
     const name = `on${event.type}`;
     if (typeof target[name] !== "function" || Object.prototype.__lookupSetter__.call(target, name)) return;
-    host.warnOnce(`dispatchEvent calls ${name}, which browsers and Node.js don't; use addEventListener instead`);
+    host.notice("nonstandard_call", `dispatchEvent calls ${name}, which browsers and Node.js don't`, "use addEventListener instead");
     target[name](event);
   };
 
@@ -188,7 +188,8 @@
     }
     static timeout(given) {
       const ms = given > 0 ? Number(given) : 0;
-      if (!(given >= 0)) host.warnOnce(`AbortSignal.timeout(${given}) aborts at once; pass a number of milliseconds`);
+      if (!(given >= 0))
+        host.notice("nonstandard_call", `AbortSignal.timeout(${given}) aborts at once`, "pass a number of milliseconds");
       const signal = makeSignal();
       const timedOut = () =>
         abort(signal, new DOMException("The operation was aborted due to timeout", "TimeoutError"));

@@ -3,7 +3,7 @@
   "use strict";
   const { Body, Content, contentOf, isA } = host.web("body");
   const { send, warnOfIgnored } = host.web("http");
-  const { warnOnce } = host;
+  const { note, notice } = host;
   const METHODS = /^(delete|get|head|options|post|put)$/i; // the standard capitalizes only these
   // The options that a request shows, with their defaults.
   const OPTIONS = {
@@ -133,17 +133,18 @@
     }
   }
 
-  // Return a request as `send` takes it, and warn where the node can't follow the standard.
+  // Return a request as `send` takes it, and say where the node can't follow the standard.
   const outgoing = (request) => {
     const { method, redirect, cache } = request;
     if (method !== method.toUpperCase())
-      warnOnce(`the method ${method} is sent as ${method.toUpperCase()}`);
-    if (cache === "only-if-cached") warnOnce("fetch has no cache, so it asks the server");
+      note(`the method ${method} is sent as ${method.toUpperCase()}`);
+    if (cache === "only-if-cached")
+      notice("ignored_fetch_option", "fetch has no cache, so it asks the server", "remove the option cache");
     const headers = { ...CACHE_HEADERS[cache] };
     for (const name of request.headers.keys()) {
       headers[name] = request.headers.get(name);
       if (!headers[name].isWellFormed()) throw new TypeError(`the header ${name} contains half a character`);
-      if (/[^\0-\x7f]/.test(headers[name])) warnOnce(`the header ${name} is sent as UTF-8`);
+      if (/[^\0-\x7f]/.test(headers[name])) note(`the header ${name} is sent as UTF-8`);
     }
     return {
       url: request.url.replace(/#.*/, ""),

@@ -1,7 +1,7 @@
 // The HTTP requests of a script: `send`, on which both kinds of fetch rest, and `jobd.http.fetch`.
 (host) => {
   "use strict";
-  const { fromJson, toJson, warnOnce } = host;
+  const { fromJson, note, notice, toJson } = host;
   const { bytesOf } = host.web("bytes");
   const LATER_MS = 100; // so that the signal comes first
   const REDIRECTS = ["follow", "error", "manual"];
@@ -9,7 +9,8 @@
 
   const warnOfIgnored = (caller, options, names) => {
     for (const name of names) {
-      if (!USUAL.includes(options[name])) warnOnce(`${caller} ignores the option ${name}`);
+      if (!USUAL.includes(options[name]))
+        notice("ignored_fetch_option", `${caller} ignores the option ${name}`, "remove it");
     }
   };
 
@@ -19,7 +20,7 @@
     if (signal?.aborted) throw signal.reason;
     const request = { ...given };
     if (!REDIRECTS.includes(request.redirect)) {
-      warnOnce(`redirect is "follow", "error" or "manual", not "${request.redirect}"`);
+      notice("ignored_fetch_option", `redirect can't be "${request.redirect}"`, 'use "follow", "error" or "manual"');
       request.redirect = "follow";
     }
     const due = host.dues?.get(signal) ?? Infinity; // it takes the place of the default timeout
@@ -28,7 +29,8 @@
     const source = new (host.web("exchange").Exchange)(signal, upload);
     const answer = await source.send(request);
     if (answer.is_streamed) answer.source = source;
-    answer.warnings?.forEach(warnOnce);
+    answer.warnings?.forEach(note);
+    answer.notices?.forEach((fields) => notice(...fields));
     // A job supervisor of 0.1.0 has none of the later fields, and it follows every redirect.
     answer.redirected ??= answer.url !== request.url;
     if (answer.redirected && request.redirect !== "follow")
@@ -78,7 +80,7 @@
     try {
       return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
     } catch {
-      warnOnce("a response is not UTF-8 text, so its `body` is inexact; call its `bytes()` instead");
+      notice("undecoded_response", "a response is not UTF-8 text, so its `body` is inexact", "call its `bytes()` instead");
       return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
     }
   };

@@ -21,9 +21,11 @@
     if (byValue?.size > MOST_NUMBERS) byValue = undefined;
     if (!isRounding && String(value) !== source) {
       isRounding = true;
-      host.warnOnce(
+      host.notice(
+        "rounded_integer",
         `the integer ${source} is too large for JavaScript, which reads it as ${value}. It stays` +
-          " exact if you pass it on as JSON, but not in other text or arithmetic. Prefer strings for such ids.",
+          " exact if you pass it on as JSON, but not in other text or arithmetic",
+        "Prefer strings for such ids.",
       );
     }
     return value;
@@ -36,7 +38,11 @@
     if (source !== undefined && +source === value) return rawJSON(source);
     const only = byValue === undefined ? null : byValue.get(value);
     if (only === null && isRounding)
-      lost("a large integer was rounded, because it was copied out of its object and can't be told from others");
+      lost(
+        "rounded_integer",
+        "a large integer was rounded, because it was copied out of its object and can't be told from others",
+        "pass on its whole object, or use strings for such ids",
+      );
     return only ? rawJSON(only) : value;
   };
 
@@ -50,7 +56,7 @@
       if (!isRounding || Array.isArray(replacer)) return stringify(whole, replacer, space);
       function replace(key, value) {
         const replaced = typeof replacer === "function" ? replacer.call(this, key, value) : value;
-        return exact(this, key, replaced, host.warnOnce);
+        return exact(this, key, replaced, host.notice);
       }
       return stringify(whole, replace, space);
     },

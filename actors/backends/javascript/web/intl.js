@@ -61,10 +61,13 @@
 
   const NEEDED = { toLocaleString: "all", toLocaleDateString: "date", toLocaleTimeString: "time" };
 
+  const warnOf = (text) =>
+    host.notice("ignored_locale", text, "if the difference matters, use a library, or run Node.js as a command");
+
   // Only three languages have their own rules for the case of letters, all of them about the dot of i.
   const changeCase = (method, text, locales, plain) => {
     const language = listOf(locales)[0]?.split("-")[0].toLowerCase();
-    if (language === "lt") host.warnOnce(`String.prototype.${method} ignores the rules of Lithuanian`);
+    if (language === "lt") warnOf(`String.prototype.${method} ignores the rules of Lithuanian`);
     if (language !== "tr" && language !== "az") return plain;
     if (method === "toLocaleUpperCase") return text.replaceAll("i", "İ").toUpperCase();
     return text.replace(/İ|I\u0307/g, "i").replaceAll("I", "ı").toLowerCase();
@@ -77,13 +80,13 @@
     const [a, b] = [one.toLowerCase(), other.toLowerCase()];
     if (a !== b && a < b === plain < 0 && !/[\xc0-\u1fff]/.test(a + b)) return plain;
     hasWarnedOfOrder = true;
-    host.warnOnce("String.prototype.localeCompare compares code points, so B comes before a, and z before ä");
+    warnOf("String.prototype.localeCompare compares code points, so B comes before a, and z before ä");
     return plain;
   };
 
   // Return the result of a method such as `toLocaleString`. `plain` ignores locales and options.
   const localized = (type, method, value, locales, options, plain) => {
-    const warn = (text) => host.warnOnce(`${type}.prototype.${method} ${text}`);
+    const warn = (text) => warnOf(`${type}.prototype.${method} ${text}`);
     if (method.endsWith("Case")) return changeCase(method, String(value), locales, plain);
     if (type === "String" || type.endsWith("Array")) {
       warn(`ignores its locale and options${type === "String" ? ", and compares code points" : ""}`);

@@ -235,7 +235,7 @@
       try {
         host.lookUp(wanted);
       } catch (error) {
-        host.warn(`warning: the jobs of ${name} will fail: ${error.message}`);
+        host.notice("broken_registration", `the jobs of ${name} will fail: ${error.message}`, "register an exported function");
       }
     }
   };
@@ -253,8 +253,10 @@
       throw new TypeError(`pass the function's name instead of the function: "${wanted.name}"`);
     const body = { ...asValue(spec), job: host.job.id };
     const made = await askInOrder("put_registration", { params: byName(name), body });
-    if (made.finished) host.warn(`warning: ${name} has reached its limit; deregister it to start over`);
-    for (const warning of made.warnings ?? []) host.warn(`warning: ${name}: ${warning}`);
+    if (made.finished)
+      host.notice("finished_registration", `${name} has reached its limit`, "deregister it to start over");
+    for (const warning of made.warnings ?? [])
+      host.notice("doubtful_registration", `${name}: ${warning}`, "check what the script registers");
     unchecked.push({ name, wanted });
     if (host.lookUp !== undefined) checkFunctions();
   };

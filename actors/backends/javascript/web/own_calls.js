@@ -56,7 +56,11 @@
       apply(_, receiver, values) {
         const call = () => (receiver === undefined ? run(...values) : apply(run, receiver, values));
         if (calledByJobd !== run) return callOwn(entry, call);
-        host.warnOnce(`${run.name}() runs a second time, because JobD calls it once the top-level code has ended. If that isn't intended, use \`await\` at the top level.`);
+        host.notice(
+          "entry_runs_twice",
+          `${run.name}() runs a second time, because JobD calls it once the top-level code has ended`,
+          "If that isn't intended, use `await` at the top level.",
+        );
         return call();
       },
     });
@@ -81,7 +85,11 @@
       if (entry.calls > 0) return;
       const isBackground = (timer) => host.code.mayStopAllTimers || timer.label === "first";
       ignore((timer) => timer.isInterval || isBackground(timer) || isOfEntry(timer));
-      host.warnOnce(`${name}() hasn't started. Unless your script calls it, JobD does so once only intervals and background loops are pending. To prevent that, rename the function. To have it called at once, set \`function: ${name}\` in the job's spec.`);
+      host.notice(
+        "entry_guessed",
+        `${name}() hasn't started. Unless your script calls it, JobD does so once only intervals and background loops are pending`,
+        `To prevent that, rename the function. To have it called at once, set \`function: ${name}\` in the job's spec.`,
+      );
     });
     host.inBackground(limit);
     await host.idle();
@@ -113,11 +121,19 @@
     const hasFailed = (host.node?.process.exitCode & 255) !== 0;
     const hasGivenUp = hasCaught || hasFailed || (hasHandledRejection && mayCallLater);
     if (isPlainScript && hasGivenUp) {
-      host.warnOnce(`the script ended after an error, without calling ${name}(). To have JobD always call it, set \`function: ${name}\` in the job's spec.`);
+      host.notice(
+        "entry_not_called",
+        `the script ended after an error, without calling ${name}()`,
+        `To have JobD always call it, set \`function: ${name}\` in the job's spec.`,
+      );
       return false;
     }
     if (isPlainScript)
-      host.warnOnce(`the script ended without calling ${name}(), so JobD calls it. To prevent that, rename the function. To confirm it, set \`function: ${name}\` in the job's spec.`);
+      host.notice(
+        "entry_guessed",
+        `the script ended without calling ${name}(), so JobD calls it`,
+        `To prevent that, rename the function. To confirm it, set \`function: ${name}\` in the job's spec.`,
+      );
     if (mayCallLater && isForJobd) calledByJobd = run;
     return true;
   };

@@ -26,7 +26,8 @@
     if (source === undefined) return new Uint8Array();
     if (ArrayBuffer.isView(source))
       return new Uint8Array(source.buffer, source.byteOffset, source.byteLength);
-    if (typeof source !== "object") host.warnOnce(`TextDecoder takes bytes, and can't decode a ${typeof source}`);
+    if (typeof source !== "object")
+      host.notice("nonstandard_call", `TextDecoder can't decode a ${typeof source}`, "pass it bytes");
     return new Uint8Array(source);
   };
 

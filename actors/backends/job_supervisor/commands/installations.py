@@ -34,6 +34,7 @@ from actors.backends.python.environments.choice import (
 from actors.core.supervisor.launch import Isolation, Packages, Python, Volume
 from actors.core.supervisor.log_record import PROGRESS, STDERR
 from actors.limits import PYTHON_INSTALL_S
+from actors.model.notice import Notice
 
 _FOLDER: Final = "python/environments"
 _Then = Callable[[], None]
@@ -89,7 +90,10 @@ class Installations:
 
         def start() -> None:
             for note in enter(needs, environment):
-                waiting.attempt.log_note(note)
+                if isinstance(note, Notice):
+                    waiting.attempt.warn(note)
+                else:
+                    waiting.attempt.log_note(note)
             then(environment)
 
         try:

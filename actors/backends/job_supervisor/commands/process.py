@@ -323,7 +323,7 @@ class Process:
             needed = f"it needed more than its {memory_bytes} bytes of memory"
             if self.attempt.cause is None and code != 0:
                 return "oom", needed
-            self.attempt.note(f"a process of the job was killed, because {needed}")
+            self.attempt.lost_process(needed)
         return ("exit", "") if code >= 0 else ("signal", f"ended by {_signal_name(-code)}")
 
 

@@ -125,7 +125,7 @@ class Commands:
 
     def _adopt(self, attempt: Attempt, plan: Plan, child: Child, group: Group | None) -> None:
         if attempt.launch.memory_bytes and not self._cgroups.has_memory_controller:
-            attempt.log_note(MEMORY_NOT_LIMITED)
+            attempt.warn(MEMORY_NOT_LIMITED)
         status = read_stat(child.pid)
         process = self._running[attempt.key] = Process(attempt, plan, child, group)
         self._children.watch(

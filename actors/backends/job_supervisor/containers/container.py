@@ -62,6 +62,7 @@ from actors.backends.memory_controller import (
 from actors.core.supervisor.log_record import PROGRESS, STDERR
 from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, ExitReason
 from actors.limits import OUTPUT_BYTES
+from actors.model.notice import Notice
 from actors.model.used_image import UsedImage
 
 _ENGINE_AWAY_S: Final = 60.0  # a start waits so long for an engine that doesn't answer
@@ -89,6 +90,9 @@ class Listener(Protocol):
 
     def noted(self, container: Container, text: str, flags: int = 0) -> None:
         """Log a sentence about it."""
+
+    def warned(self, container: Container, notice: Notice) -> None:
+        """Report a notice about it."""
 
     def absent(self, container: Container) -> None:
         """Note that what an earlier instance left has never run; `answer`."""
@@ -271,9 +275,9 @@ class Container:
         if self.is_given_up:
             return False
         launch = with_volumes_ready(launch, self.note)
-        launch, work_at = place(launch, image, self._handle, self.note, lambda: self.is_given_up)
+        launch, work_at = place(launch, image, self._handle, self, lambda: self.is_given_up)
         if launch.memory_bytes and lacks_memory_controller(CGROUP_ROOT):
-            self.note(MEMORY_NOT_LIMITED)
+            self.warn(MEMORY_NOT_LIMITED)
             launch = replace(launch, memory_bytes=0)  # Docker drops the limit, other engines fail
         self.id = self._handle.create(launch, image, work_at, lambda: self.is_given_up)
         self._ask(self._listener.starting)
@@ -355,6 +359,10 @@ class Container:
     def note(self, text: str) -> None:
         """Add a sentence of JobD's own."""
         self._tell(self._listener.noted, text)
+
+    def warn(self, notice: Notice) -> None:
+        """Report something on which the user should act."""
+        self._tell(self._listener.warned, notice)
 
     def progress(self, text: str) -> None:
         """Add a line about a build or a pull that is under way."""

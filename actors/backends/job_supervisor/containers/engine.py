@@ -21,6 +21,7 @@ from actors.core.files.work_port import Check
 from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.supervisor_protocol import Exec
 from actors.errors import JobdError
+from actors.model.notice import Notice
 
 OWNER_LABEL: Final = "jobd.owner"
 HOME_LABEL: Final = "jobd.home"
@@ -117,6 +118,9 @@ class Log(Protocol):
 
     def note(self, text: str) -> None:
         """Add a sentence of JobD's own."""
+
+    def warn(self, notice: Notice) -> None:
+        """Report something on which the user should act."""
 
     def progress(self, text: str) -> None:
         """Add a line about a build or a pull that is under way."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import heapq
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path, PurePosixPath
 from typing import Final
 
@@ -30,6 +30,7 @@ from actors.backends.sent_files import (
 )
 from actors.core.files.work_port import Check
 from actors.core.job.leftovers import named_paths
+from actors.model.notice import Notice
 
 _SECOND_NS: Final = 10**9
 _NO_SIZE: Final = -2
@@ -37,8 +38,8 @@ _NO_SIZE: Final = -2
 
 def update_from_image(
     top: Path, source: ImageFolder, image_id: str, directory: str, check: Check
-) -> list[str]:
-    """Update a working directory, and return warnings about the files that it has kept."""
+) -> list[Notice]:
+    """Update a working directory, and return notices about the files that it has kept."""
     sent = read_sent(top.parent)
     earlier = sent.image or ImageFiles("", directory)
     new = source.stamps(check)
@@ -65,7 +66,7 @@ def update_from_image(
     commit(top.parent, replace(sent, image=ImageFiles(image_id, directory, _outermost(files))))
     if not earlier.files:
         return []
-    return _warnings([path for path in kept if new[path] != FOLDER], sent)
+    return list(_notices([path for path in kept if new[path] != FOLDER], sent))
 
 
 def _changed_paths(earlier: ImageFiles, new: Mapping[str, Stamp]) -> list[str]:
@@ -133,16 +134,18 @@ def _outermost(files: Mapping[str, Stamp]) -> dict[str, Stamp]:
     return {path: files[path] for path in paths}
 
 
-def _warnings(kept: list[str], sent: SentFiles) -> list[str]:
-    warnings = []
+def _notices(kept: list[str], sent: SentFiles) -> Iterator[Notice]:
     if paths := [path for path in kept if path in sent.files]:
-        warnings.append(
+        yield Notice(
+            "image_files_not_updated",
             f"the image has a new version of {named_paths(paths)}, but the files that you sent "
-            "win over the image's; --send replaces them"
+            "win over the image's",
+            "--send replaces them",
         )
     if paths := [path for path in kept if path not in sent.files]:
-        warnings.append(
+        yield Notice(
+            "image_files_not_updated",
             f"the resume kept the job's own {named_paths(paths)}, because an image's files never "
-            "replace files that the job wrote"
+            "replace files that the job wrote",
+            "to get the image's versions, start a new job",
         )
-    return warnings

@@ -18,6 +18,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ENTRIES
 from actors.core.supervisor.launch import Launch, Work
 from actors.folders.archives import time_in_archive
+from actors.model.notice import Notice
 
 _FILE: Final = "places"  # in the attempt's directory
 _IN_MEMORY: Final = ("/dev", "/proc", "/sys")
@@ -62,8 +63,8 @@ def sent_stamps(directory: Path, places: Places) -> dict[str, tuple[int, int]]:
     }
 
 
-def artifact_warnings(launch: Launch, places: Places, *, reads_any_path: bool) -> Iterator[str]:
-    """Yield a warning for each artifact that JobD can't collect, or that a resume won't find."""
+def artifact_notices(launch: Launch, places: Places, *, reads_any_path: bool) -> Iterator[Notice]:
+    """Yield a notice for each artifact that JobD can't collect, or that a resume won't find."""
     container, work = launch.container, launch.work
     if container is None or work is None:
         return
@@ -73,24 +74,33 @@ def artifact_warnings(launch: Launch, places: Places, *, reads_any_path: bool) -
         (root,) = Patterns([posixpath.join(launch.cwd or WORK, pattern)]).roots()
         path = f"/{root}"
         if is_within(path, places.hidden):
-            yield f"JobD won't collect {path}, because secrets and datasets are never artifacts"
+            yield _uncollectable(
+                f"JobD won't collect {path}, because secrets and datasets are never artifacts",
+                "write these files to another folder",
+            )
         elif is_within(path, in_memory):
-            yield (
-                f"JobD can't collect {path}, which is in memory and goes when the container exits; "
-                "write these files to another folder"
+            yield _uncollectable(
+                f"JobD can't collect {path}, which is in memory and goes when the container exits",
+                "write these files to another folder",
             )
         elif path == WORK and places.work != WORK and not launch.folder:
-            yield (
+            yield _uncollectable(
                 f"JobD can't collect {WORK}, which is only a link to {places.work} in this "
-                "container; name the files by a relative path"
+                "container",
+                "name the files by a relative path",
             )
         elif not reads_any_path and not is_within(path, [WORK]):
-            yield (
-                f"JobD can't collect {path} with this node's containerd; write these files to "
-                f"{WORK}, or run the job on a node with Docker or Podman"
+            yield _uncollectable(
+                f"JobD can't collect {path} with this node's containerd",
+                f"write these files to {WORK}, or run the job on a node with Docker or Podman",
             )
         elif launch.folder and posixpath.isabs(pattern) and not is_within(path, lasting):
-            yield (
-                f"the next attempt won't find {path}, which is outside the job's folder; to resume "
-                "from these files, save them in the working directory or in a volume"
+            yield Notice(
+                "not_kept_for_resume",
+                f"the next attempt won't find {path}, which is outside the job's folder",
+                "to resume from these files, save them in the working directory or in a volume",
             )
+
+
+def _uncollectable(text: str, remedy: str) -> Notice:
+    return Notice("uncollectable_artifact", text, remedy)

@@ -7,8 +7,8 @@ from functools import partial
 
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.containers.engine import Handle, Image
-from actors.backends.job_supervisor.containers.places import Places, artifact_warnings, save_places
+from actors.backends.job_supervisor.containers.engine import Handle, Image, Log
+from actors.backends.job_supervisor.containers.places import Places, artifact_notices, save_places
 from actors.backends.job_supervisor.containers.problems import cannot
 from actors.backends.job_supervisor.containers.resumable import JobFolder
 from actors.backends.job_supervisor.containers.start import choose_start, start_note
@@ -26,7 +26,7 @@ def place(
     launch: Launch,
     image: Image,
     handle: Handle,
-    note: Callable[[str], None],
+    log: Log,
     is_given_up: Callable[[], bool],
 ) -> tuple[Launch, str]:
     """Return a launch with its `cwd`, and the directory into which its sent files are copied.
@@ -34,14 +34,14 @@ def place(
     Raises as `Handle.create` does.
     """
     try:
-        folder = JobFolder(launch, image, handle, note, is_given_up) if launch.folder else None
-        launch, places = _place(launch, image, handle, note, folder)
+        folder = JobFolder(launch, image, handle, log.warn, is_given_up) if launch.folder else None
+        launch, places = _place(launch, image, handle, log, folder)
         if launch.work is not None:
             save_places(launch.work, places)
     except (OSError, JobdError) as error:
         raise cannot("its folder can't be written", str(error)) from None
-    for warning in artifact_warnings(launch, places, reads_any_path=handle.reads_any_path):
-        note(warning)
+    for notice in artifact_notices(launch, places, reads_any_path=handle.reads_any_path):
+        log.warn(notice)
     return launch, places.work
 
 
@@ -49,7 +49,7 @@ def _place(
     launch: Launch,
     image: Image,
     handle: Handle,
-    note: Callable[[str], None],
+    log: Log,
     folder: JobFolder | None,
 ) -> tuple[Launch, Places]:
     container = launch.container
@@ -61,7 +61,7 @@ def _place(
         earlier = folder.earlier_start()
     start = choose_start(launch, image, earlier, job_files, partial(handle.image_has_any, image))
     if text := start_note(launch, image, start):
-        note(text)
+        log.note(text)
 
     mounts = folder.mounts_for(start) if folder is not None else []
     work = WORK

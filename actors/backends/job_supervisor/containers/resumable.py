@@ -21,6 +21,7 @@ from actors.backends.job_supervisor.containers.work import WORK, files_of, is_wi
 from actors.backends.sent_files import FOLDER, commit, read_sent, stamp_at
 from actors.core.files.work_port import FROM_IMAGE
 from actors.core.supervisor.launch import Launch, Volume
+from actors.model.notice import Notice
 
 _ROOT: Final = "0"  # by number, because an image may have no list of users
 
@@ -33,7 +34,7 @@ class JobFolder:
         launch: Launch,
         image: Image,
         handle: Handle,
-        note: Callable[[str], None],
+        warn: Callable[[Notice], None],
         is_given_up: Callable[[], bool],
     ) -> None:
         assert launch.container is not None, "a launch of this runner has a container"
@@ -43,7 +44,7 @@ class JobFolder:
         self._user = _user_of(launch, image)
         self._image = image
         self._handle = handle
-        self._note = note
+        self._warn = warn
         self._is_given_up = is_given_up
         self._top = Path(launch.folder)
         self._marker = self._top.with_name(FROM_IMAGE)
@@ -65,9 +66,10 @@ class JobFolder:
         """Bring the folder up to date, and return its further mounts, the outermost first."""
         if is_within(WORK, [start.directory]) and start.directory != WORK:
             # This start isn't recorded, so that a resume can follow the advice.
-            self._note(
+            self._warn_of_unkept(
                 f"the job starts in {start.directory}, whose files aren't kept for the next "
-                "attempt; give the image a WORKDIR such as /app, or save to $JOBD_CHECKPOINT"
+                "attempt",
+                "give the image a WORKDIR such as /app, or save to $JOBD_CHECKPOINT",
             )
             return []
         self._check_user()
@@ -89,10 +91,18 @@ class JobFolder:
             self._sent = replace(self._sent, first_user=self._user)
             commit(self._top.parent, self._sent)
         elif self._user not in (first, _ROOT):
-            self._note(
+            text = (
                 f"the job now runs as user {self._user}, who may be unable to change the files "
-                f"that it saved as user {first}; if it fails, resume it with `--user {first}`"
+                f"that it saved as user {first}"
             )
+            self._warn(
+                Notice(
+                    "resumed_as_other_user", text, f"if it fails, resume it with `--user {first}`"
+                )
+            )
+
+    def _warn_of_unkept(self, text: str, remedy: str) -> None:
+        self._warn(Notice("not_kept_for_resume", text, remedy))
 
     def _replaced_directory(self, start: Start) -> str:
         """Return the directory of the image that the folder stands for, or ""."""
@@ -103,9 +113,10 @@ class JobFolder:
             return copied.directory if is_inside else start.directory
         if start.is_work or self._marker.exists() or not any(self._top.iterdir()):
             return start.directory
-        self._note(
+        self._warn_of_unkept(
             f"the job starts in {start.directory}, but only {WORK} and its checkpoint outlast an "
-            "attempt"
+            "attempt",
+            "save its progress in one of those places",
         )
         return ""
 
@@ -124,17 +135,19 @@ class JobFolder:
         if copied is None and self._marker.exists():
             if self._marker.read_text() == image.id:
                 return
-            self._note(
+            text = (
                 f"the image has changed, but an earlier release of JobD filled {directory}, so all "
-                "files there count as changed by the job, and only new files are added; to run "
-                "the new code, start a new job"
+                "files there count as changed by the job, and only new files are added"
+            )
+            self._warn(
+                Notice("image_files_not_updated", text, "to run the new code, start a new job")
             )
         with self._handle.image_folder(image, directory, self._top) as source:
-            notes = update_from_image(self._top, source, image.id, directory, self._check)
+            notices = update_from_image(self._top, source, image.id, directory, self._check)
         self._marker.write_text(image.id)  # for the nodes of earlier releases
         self._sent = read_sent(self._top.parent)
-        for text in notes:
-            self._note(text)
+        for notice in notices:
+            self._warn(notice)
 
     def _volumes_in(self, directory: str) -> Iterator[Volume]:
         """Yield a part of the folder for each VOLUME in it, which a new volume would hide."""
@@ -148,7 +161,10 @@ class JobFolder:
             ):  # the engine would follow a link on this machine
                 yield Volume(str(self._top / path), target, is_own=True)
             else:
-                self._note(f"the image's volume {target} isn't kept for the next attempt")
+                self._warn_of_unkept(
+                    f"the image's volume {target} isn't kept for the next attempt",
+                    "mount a volume there, or save to $JOBD_CHECKPOINT",
+                )
 
     def _check(self) -> None:
         """Stop writing once the attempt has ended, because the next attempt may use the folder."""

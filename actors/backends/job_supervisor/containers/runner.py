@@ -49,6 +49,7 @@ from actors.core.supervisor.supervisor_protocol import (
     ExitReason,
     RunningContainer,
 )
+from actors.model.notice import Notice
 
 _SPAWNED: Final = Spawned(0, 0, None)
 _KILL_AGAIN_S: Final = 5.0  # the engine may not have answered
@@ -262,6 +263,11 @@ class Containers:
         if container.stage != "over":
             container.attempt.log_note(text, flags)
 
+    def warned(self, container: Container, notice: Notice) -> None:
+        """Report a notice about it, unless it was given up."""
+        if container.stage != "over":
+            container.attempt.warn(notice)
+
     def absent(self, container: Container) -> None:
         """Note that what an earlier instance left has never run."""
         container.stage = "preparing"
@@ -337,7 +343,7 @@ class Containers:
             if attempt.cause is None and code != 0:
                 reason, detail = "oom", needed
             else:
-                attempt.note(f"a process of the job was killed, because {needed}")
+                attempt.lost_process(needed)
         if exit_.advice.text:
             attempt.note(exit_.advice.text)
         attempt.ended(

@@ -96,7 +96,7 @@ class Forked(Delaying):
     def _take_results(self, process: Process) -> None:
         super()._take_results(process)
         if note := read_note(f"{process.attempt.directory}/output"):
-            process.attempt.note(note)
+            process.attempt.add_detail(note)
 
     def _failure_of(self, attempt: Attempt) -> Failure:
         return take_failure(f"{attempt.directory}/output", self._reasons)

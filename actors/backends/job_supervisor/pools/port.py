@@ -111,6 +111,9 @@ class Events(Protocol):
     def noted(self, key: str, text: str) -> None:
         """Add a sentence of JobD's own to an attempt's log."""
 
+    def left_behind(self, key: str, text: str) -> None:
+        """Warn that some of an attempt's files can't be copied out of the pool."""
+
     def ended(self, key: str, end: End) -> None:
         """An attempt has ended. Its log has been reported, and all of its files written."""
 

@@ -86,6 +86,10 @@ class Reports:
         """Report a gap of unknown size in an attempt's log."""
         self._put(partial(self._guard, self._target.skipped, key, position, text))
 
+    def left_behind(self, key: str, text: str) -> None:
+        """Report files that can't be copied out of the pool."""
+        self._put(partial(self._guard, self._target.left_behind, key, text))
+
     def noted(self, key: str, text: str) -> None:
         """Report a sentence for an attempt's log."""
         self._put(partial(self._guard, self._target.noted, key, text))

@@ -30,6 +30,7 @@ from actors.core.supervisor.supervisor_protocol import (
     PoolProblem,
     PoolStatus,
 )
+from actors.model.notice import Notice
 
 # Each engine is imported only by the supervisors that use it.
 _ENGINES: Final = {
@@ -246,6 +247,12 @@ class Pools:
         """Add a sentence to an attempt's log."""
         if (pooled := self._held.get(key)) is not None:
             pooled.attempt.log_note(text)
+
+    def left_behind(self, key: str, text: str) -> None:
+        """Warn that some of an attempt's files can't be copied out of the pool."""
+        if (pooled := self._held.get(key)) is not None:
+            remedy = "if you need these files, remove the cause and run the job again"
+            pooled.attempt.warn(Notice("files_left_in_pool", text, remedy))
 
     def ended(self, key: str, end: End) -> None:
         """Report how an attempt has ended."""

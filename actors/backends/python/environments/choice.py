@@ -13,10 +13,10 @@ from actors.backends.python import READY
 from actors.backends.python.environments.interpreters import (
     is_own_version,
     preferred_versions,
+    python_notices,
     python_version,
-    python_warnings,
 )
-from actors.backends.python.environments.skipped import SETTLED, skipped_warnings
+from actors.backends.python.environments.skipped import SETTLED, skipped_steps
 from actors.backends.python.environments.versions import (
     changed_versions,
     installed_versions,
@@ -40,6 +40,7 @@ from actors.core.python.variables import (
     WITH_CLIENT,
 )
 from actors.core.supervisor.build_variables import build_variables, shapes_builds
+from actors.model.notice import Notice
 
 THIN: Final = "environment"  # the folder of a command's thin environment, in its attempt's folder
 _PREVIOUS: Final = 20  # a new environment takes its versions from this many earlier ones
@@ -203,12 +204,12 @@ def _digest(*parts: object) -> str:
     return hashlib.sha256(repr(parts).encode()).hexdigest()[:32]
 
 
-def enter(needs: Needs, environment: Environment | None) -> list[str]:
-    """Record that a job gets an installed environment. Return notes for its log. Raises OSError."""
+def enter(needs: Needs, environment: Environment | None) -> list[Notice | str]:
+    """Record that a job gets an environment. Return its notices and notes. Raises OSError."""
     local_python = needs.variables.get(PROJECT_PYTHON, "")
     if environment is None:
-        return python_warnings(local_python, None)
-    notes = python_warnings(local_python, environment.path) + skipped_warnings(environment.path)
+        return [*python_notices(local_python, None)]
+    notes = [*python_notices(local_python, environment.path), *skipped_steps(environment.path)]
     if environment.project:
         if changes := changed_versions(environment.path, environment.project):
             notes.append(f"these packages of the project have changed: {', '.join(changes)}")

@@ -10,6 +10,8 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
+from actors.model.notice import Notice
+
 _CONFIG_BYTES: Final = 8192
 
 
@@ -44,8 +46,8 @@ def preferred_versions(local: str, versions: str) -> str:
     return "" if is_own_version(both) else both
 
 
-def python_warnings(local: str, environment: Path | None) -> list[str]:
-    """Return a warning if an environment, or else this interpreter, isn't of the local version."""
+def python_notices(local: str, environment: Path | None) -> list[Notice]:
+    """Return a notice if an environment, or else this interpreter, isn't of the local version."""
     if not local:
         return []
     actual = _version_of(environment) if environment else sys.version.partition(" ")[0]
@@ -55,7 +57,8 @@ def python_warnings(local: str, environment: Path | None) -> list[str]:
         remedy = f"to require that release, set the job's `python` to {local}"
     else:
         remedy = f"to require that version, put {local} in .python-version"
-    return [f"warning: your project uses Python {local}, but the job gets {actual}; {remedy}"]
+    text = f"your project uses Python {local}, but the job gets {actual}"
+    return [Notice("other_python_version", text, remedy)]
 
 
 def _version_of(environment: Path) -> str:

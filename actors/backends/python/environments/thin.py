@@ -137,8 +137,10 @@ def _build(folder: Path, thin: Path, cached: Path) -> dict[str, str]:
     """Install a project, and return its installed files if copies of them can replace a build."""
     import csv
 
+    from actors.backends.notice_lines import report
     from actors.backends.python.environments.local_builds import install_local
     from actors.backends.python.environments.uv import UvError, configure_uv
+    from actors.model.notice import Notice
 
     configure_uv(cached)
     os.chdir(cached)  # as for its own installation, whose constraints are there
@@ -148,10 +150,11 @@ def _build(folder: Path, thin: Path, cached: Path) -> dict[str, str]:
     except UvError as error:
         if next(folder.rglob("*.so"), None):  # the job would import the result of an earlier build
             raise SystemExit(error.reason(thin)) from None
-        sys.stderr.write(
-            "warning: the project's own package can't be built, so the job can import its modules, "
-            "but lacks its entry points and compiled extensions\n"
+        text = (
+            "the project's own package can't be built, so the job can import its modules, but "
+            "lacks its entry points and compiled extensions"
         )
+        report(Notice("project_not_built", text, "to see why, run `uv pip install -e .` in it"))
         return {}
     added = set(thin.glob("lib/*/site-packages/*.dist-info")) - before
     if has_written or len(added) != 1:

@@ -22,6 +22,7 @@ from typing import Final
 
 from actors.backends.fork_server.failure import take_failure
 from actors.backends.job_supervisor.environment import base_environment
+from actors.backends.notice_lines import marked_line
 from actors.backends.python import REASONS
 from actors.backends.python.environments.choice import (
     THIN,
@@ -55,6 +56,7 @@ from actors.core.supervisor.machine_variables import machine_variables
 from actors.folders.environments import moved_warnings
 from actors.folders.uv_program import find_uv
 from actors.limits import PYTHON_INSTALL_S
+from actors.model.notice import Notice
 
 _PYTHON_JOB: Final = "actors.backends.ray_gateway.worker.python_job"
 _NO_UV: Final = (
@@ -272,7 +274,8 @@ class Attempt:
             folder.mkdir(0o700, parents=True, exist_ok=True)
             await self._take(environment.installation())
         for note in enter(needs, environment):
-            await self._wrote(STDERR, f"jobd: {note}\n".encode())
+            line = marked_line(note) if isinstance(note, Notice) else f"jobd: {note}\n".encode()
+            await self._wrote(STDERR, line)
         return environment
 
     async def _take(self, step: Step) -> None:

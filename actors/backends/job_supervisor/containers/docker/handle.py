@@ -55,6 +55,7 @@ from actors.backends.job_supervisor.containers.volumes import has_dataset_in_wor
 from actors.backends.job_supervisor.containers.work import WORK
 from actors.core.job.leftovers import named_paths
 from actors.core.supervisor.launch import Launch
+from actors.model.notice import Notice
 
 _READ_BYTES: Final = 64 * 1024
 # Of containers that the engine has ended itself, or whose end it has missed.
@@ -157,7 +158,9 @@ class DockerHandle:
         if work_at == WORK:
             copy_in(client, self._id, launch.work, is_given_up)
         elif left_out := lay_over(client, self._id, launch, work_at, is_given_up):
-            self._log.note(f"the job's volumes hide these sent files: {named_paths(left_out)}")
+            text = f"the job's volumes hide these sent files: {named_paths(left_out)}"
+            remedy = "send them to another path, or mount the volume elsewhere"
+            self._log.warn(Notice("hidden_sent_files", text, remedy))
 
     def start(self) -> None:
         """Start the container that was created."""

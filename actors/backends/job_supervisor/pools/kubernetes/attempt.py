@@ -396,7 +396,7 @@ class PodAttempt:
             if not (all_match or was_stopped):
                 await self._transfers.fetch_folder(pod, Path(self._handover.directory, LEFT_FOLDER))
         except (CopyError, OSError) as error:
-            self._cluster.events.noted(self._key, _uncopied("folder", error))
+            self._cluster.events.left_behind(self._key, _uncopied("folder", error))
         return ""
 
     def _pause_after(self, pod: Pod, problem: str) -> float:

@@ -85,7 +85,9 @@ class PodState:
             names = ", ".join(unread[:5])
             if len(unread) > 5:
                 names += ", …"
-            self._events.noted(self._handover.key, f"its copy lacks unreadable files: {names}")
+            self._events.left_behind(
+                self._handover.key, f"its copy lacks unreadable files: {names}"
+            )
         self._unread = unread
 
     async def fetch_last(self) -> str:

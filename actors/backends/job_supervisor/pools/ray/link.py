@@ -258,7 +258,7 @@ class Link:
         except CopyError as error:
             folder_error = error
         if folder_error:
-            self._events.noted(handover.key, f"its folder can't be kept: {folder_error}")
+            self._events.left_behind(handover.key, f"its folder can't be kept: {folder_error}")
         state_error = message["end"].get("state_error")
         try:
             await self._store_state(handover)
