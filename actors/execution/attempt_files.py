@@ -35,6 +35,7 @@ from actors.core.job.reuse import without_worker_files
 from actors.core.job.run_date import date_of
 from actors.core.job.value_files import may_have_result_files
 from actors.core.job.work import load
+from actors.core.python.durable import WARNING
 from actors.core.python.worker_settings import worker_files
 from actors.core.spec.upload_folders import with_upload_folders
 from actors.core.store.view import View
@@ -163,7 +164,8 @@ class AttemptFiles:
             is_first = spec.is_resumable and keys.attempt_parts(attempt)[2] == 1
             notices = await folders.resume_warnings(attempt) if is_first else ()
             notices += await folders.path_warnings(attempt, spec)
-            return problem, tuple(each.line for each in notices if each.code not in spec.ignore)
+            shown = (notice for notice in notices if notice.code not in spec.ignore)
+            return problem, tuple(f"{WARNING}{notice.line}" for notice in shown)
 
         return self._ask("prepare", prepare)
 

@@ -39,6 +39,7 @@ from actors.core.job.displace import displacer
 from actors.core.job.end_causes import sentence, storable
 from actors.core.job.leftovers import with_leftovers
 from actors.core.job.moves import Move, awaited_by
+from actors.core.job.notice_groups import shortened
 from actors.core.job.output import keep_output, storable_output
 from actors.core.job.poll import after_check, is_unmet_check
 from actors.core.job.states import ATTEMPT, move
@@ -368,9 +369,7 @@ def _storable(view: View, ending: Ending) -> Ending:
 
 
 def _storable_notices(view: View, notices: tuple[Notice, ...]) -> tuple[Notice, ...]:
-    if level_of(view) < NOTICES_SCHEMA:
-        return ()
-    return tuple(Notice(code, brief(text), brief(remedy)) for code, text, remedy in notices)
+    return tuple(map(shortened, notices)) if level_of(view) >= NOTICES_SCHEMA else ()
 
 
 def _with_metrics(view: View, record: Job | Task, ending: Ending) -> Job | Task:

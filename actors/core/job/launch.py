@@ -119,7 +119,6 @@ def launch(
             gpus=tuple(gpus),
             gpu_indexes=gpu_indexes,
             interactive=spec.interactive,
-            ignore=spec.ignore,
         )
         own = job_type.keys_of(spec)
         context = LaunchContext(spec, own, job_type.rules, open_secret, job_id, n, node)
@@ -151,6 +150,7 @@ def _input_and_output(spec: JobSpec) -> dict[str, Any]:
         "input_json": _ENCODER.encode(spec.input) if spec.has_input else None,
         "stdin_input": spec.stdin == "input",
         "has_text_output": spec.output_format == "text",
+        "ignore": spec.ignore,
     }
 
 

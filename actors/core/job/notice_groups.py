@@ -46,10 +46,9 @@ def storable(view: View, notices: Iterable[StoredNotice]) -> tuple[StoredNotice,
     """Return notices in the form and the size that the cluster can store."""
     if level_of(view) < NOTICES_SCHEMA:
         return tuple(brief(message_of(notice)) for notice in notices)
-    return tuple(map(_shortened, notices))
+    return tuple(brief(each) if isinstance(each, str) else shortened(each) for each in notices)
 
 
-def _shortened(notice: StoredNotice) -> StoredNotice:
-    if isinstance(notice, str):
-        return brief(notice)
+def shortened(notice: Notice) -> Notice:
+    """Return a notice whose texts fit into a record."""
     return Notice(notice.code, brief(notice.text), brief(notice.remedy))

@@ -27,6 +27,7 @@ _REMEDIES: Final = {
     "missed_event": "send a smaller event, or continue with `jobctl runs approve RUN STEP`",
     "missing_value": "give it a value, or correct its name",
     "other": "see the job's log",
+    "process_out_of_memory": "check the job's results, and raise `resources.memory`",
     "skipped_links": "copy the files instead of linking to them",
     "stranded_artifacts": "`jobctl job files ID --folder --attempt N` lists an attempt's files",
     "uncopied_checkpoint": "until that changes, losing its node would lose its latest saves",

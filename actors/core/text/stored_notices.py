@@ -29,6 +29,10 @@ _CODES_BY_WORDS: Final = {
     "it skipped ": "missed_event",
     "the function returned before these children": "abandoned_children",
     "got different contents of the dataset": "mixed_datasets",
+    "changed only a temporary copy of": "discarded_changes",
+    "these direct calls run again": "repeated_call",
+    "ignored its #! line": "ignored_shebang",
+    "a process of the job was killed, because": "process_out_of_memory",
     UNMATCHED: "unmatched_artifacts",
     "symbolic links were not uploaded": "skipped_links",
 }

@@ -31,6 +31,7 @@ PAGE_LINES: Final = 500  # the most that a node gives at once
 WAIT_S: Final = 30  # of one long poll; the node's limit is above
 ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 _line_is_open: Final[dict[bool, bool]] = {}  # by whether the stream is stdout
+_Write = Callable[[dict[str, Any]], None]
 
 
 def follow_log(
@@ -42,19 +43,21 @@ def follow_log(
     since: str | None = None,
     tail: int = 0,
     on_start: Callable[[], None] | None = None,
-    on_record: Callable[[dict[str, Any]], None] | None = None,
+    on_record: _Write,
 ) -> dict[str, Any]:
     """Copy a job's log until the job is over; return the job as it ended.
 
     `attempt` is the first one to tell, 0 the last there is; `tail` how many of the lines that it
     has written, 0 all. Until the first output comes, a terminal is told what the job waits for.
-    `on_record` replaces the plain copying.
+    `on_record` shows a record.
     """
     query = {"attempt": attempt, "task": task, "since": since, "stream": None}
     after = ""
     if tail:
         task = task or 0
-        page = _print_tail(client, job_id, tail, task=task, attempt=attempt or None, since=since)
+        page = _print_tail(
+            client, job_id, tail, on_record, task=task, attempt=attempt or None, since=since
+        )
         after = f"{task}.{page['attempt']}.{page['next_from']}" if page["attempt"] else ""
     with telling_why(client, job_id, on_start) as line:
         if tail and page["items"]:
@@ -68,7 +71,7 @@ def follow_log(
                 if event == "end":
                     ended: dict[str, Any] = data
                     return ended
-                _tell(event, data, on_record or write_record)
+                _tell(event, data, on_record)
                 after = place or after
                 if not query["stream"] and output_is_lost():
                     query["stream"] = "stderr"  # the other may go on for long, to nobody
@@ -83,6 +86,7 @@ def print_log(
     attempt: int | None,
     since: str | None,
     tail: int,
+    on_record: _Write,
 ) -> bool:
     """Copy an attempt's log (None: the last) as far as it is written; return whether it expired.
 
@@ -90,14 +94,16 @@ def print_log(
     behind the first page: that is several times as fast.
     """
     if tail:
-        page = _print_tail(client, job["id"], tail, task=task, attempt=attempt, since=since)
+        page = _print_tail(
+            client, job["id"], tail, on_record, task=task, attempt=attempt, since=since
+        )
         return bool(page.get("expired"))
     start = 0
     query = {"task": task, "attempt": attempt, "since": since, "limit": PAGE_LINES}
     while True:
         page = client.call(Ops.read_logs(job["id"], **query, **{"from": start}))
         for record in page["items"]:
-            write_record(record)
+            on_record(record)
         if page["end"] or page["next_from"] <= start:
             return bool(page.get("expired"))
         start = page["next_from"]
@@ -110,7 +116,7 @@ def print_log(
             break
         if event == "unreachable":
             raise Failure(data["message"])
-        _tell(event, data, write_record)
+        _tell(event, data, on_record)
     return False
 
 
@@ -123,10 +129,11 @@ def has_expired(client: Client, job_id: str, task: int, attempt: int | None) -> 
     return bool(page.get("expired"))
 
 
-def warn_about_job(job: dict[str, Any]) -> None:
-    """Print a job's notices."""
+def warn_about_job(job: dict[str, Any], shown_codes: Container[str] = ()) -> None:
+    """Print a job's notices, except for those that its log has shown."""
     for notice in shown_notices(job):
-        warn(notice)
+        if notice.code not in shown_codes:
+            warn(notice)
 
 
 def note_expired() -> None:
@@ -135,7 +142,9 @@ def note_expired() -> None:
     note("  To keep logs longer, use `jobctl cluster retention --logs AGE`.")
 
 
-def _print_tail(client: Client, job_id: str, count: int, **query: Any) -> dict[str, Any]:
+def _print_tail(
+    client: Client, job_id: str, count: int, on_record: _Write, **query: Any
+) -> dict[str, Any]:
     """Print the last lines as a terminal would show them, and return the newest page."""
     pages: list[dict[str, Any]] = []
     while count > 0:
@@ -147,7 +156,7 @@ def _print_tail(client: Client, job_id: str, count: int, **query: Any) -> dict[s
         query |= {"attempt": page["attempt"], "before": page["next_before"]}
     for page in reversed(pages):
         for record in page["items"]:
-            write_record(record)
+            on_record(record)
     return pages[0]
 
 
@@ -155,7 +164,7 @@ def _data_of(record: dict[str, Any]) -> bytes:
     return base64.b64decode(record["base64"]) if "base64" in record else record["text"].encode()
 
 
-def _tell(event: str, data: dict[str, Any], write: Callable[[dict[str, Any]], None]) -> None:
+def _tell(event: str, data: dict[str, Any], write: _Write) -> None:
     if event == "log":
         write(data)
     elif event == "gap":

@@ -31,6 +31,7 @@ from jobd.cli.jobs.follow import (
 )
 from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.leaving import staying_with
+from jobd.cli.jobs.log_warnings import LogWarnings
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation, body_of
 
@@ -82,19 +83,27 @@ def logs(
     The job's stdout goes to stdout and its stderr to stderr. For a job with several tasks, the logs
     are printed one task after another, and --tail applies to each task.
     """
-    job = session.client.call(Ops.get_job(job_id))
+    job, warnings = session.client.call(Ops.get_job(job_id)), LogWarnings()
     if job["reason"] == "cached":
         note(f"jobctl: job {shown_id(job_id)} has no log, because it {job['detail']}")
     if not follow:
         if attempt is None and job["tasks"] == 1 and (last := job["attempt"]) > 1:
             note(f"jobctl: this is attempt {last}; add `--attempt {last - 1}` for the one before")
         expired = [
-            print_log(session.client, job, one, attempt=attempt, since=since, tail=tail or 0)
+            print_log(
+                session.client,
+                job,
+                one,
+                attempt=attempt,
+                since=since,
+                tail=tail or 0,
+                on_record=warnings.copy,
+            )
             for one in (range(job["tasks"]) if task is None else [task])
         ]
         if any(expired):
             note_expired()
-        warn_about_job(job)
+        warn_about_job(job, warnings.codes)
         return
     if tail and task is None and job["tasks"] > 1:
         raise Failure(
@@ -104,12 +113,18 @@ def logs(
         if job["finished_at"] and has_expired(session.client, job_id, task or 0, attempt or None):
             note_expired()
         ended = follow_log(
-            session.client, job_id, attempt=attempt or 0, task=task, since=since, tail=tail or 0
+            session.client,
+            job_id,
+            attempt=attempt or 0,
+            task=task,
+            since=since,
+            tail=tail or 0,
+            on_record=warnings.copy,
         )
     if is_watched():
-        end_job(session.client, ended, Stay(has_shown_log=True))
+        end_job(session.client, ended, Stay(has_shown_log=True, shown_codes=warnings.codes))
     else:
-        warn_about_job(ended)
+        warn_about_job(ended, warnings.codes)
 
 
 def logs_among(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
@@ -46,6 +46,7 @@ class Stay(NamedTuple):
     typed: TypedLine | None = None
     arrival: Arrival | None = None
     caveat: str = ""  # a possible cause, in case the job fails
+    shown_codes: Collection[str] = ()  # of the warnings that the log has shown
 
 
 def end_job(client: Client, ended: dict[str, Any], stay: Stay | None = None) -> int:
@@ -83,7 +84,7 @@ def _ending(client: Client, job: dict[str, Any], stay: Stay) -> Ending:
         _log_line(job, is_evident=stay.has_shown_log and not (step or any(facts))),
         facts,
         step,
-        _warnings(job, stay.arrival),
+        [notice for notice in _warnings(job, stay.arrival) if notice.code not in stay.shown_codes],
         log_excerpt(client, job) if is_log_needed else (),
     )
 

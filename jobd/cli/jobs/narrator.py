@@ -14,10 +14,12 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import joined, short, span
 from jobd.cli.base.ending import capitalized
 from jobd.cli.base.job_text import display_name
+from jobd.cli.base.output import warn
 from jobd.cli.base.progress import lines_of
 from jobd.cli.base.remarks import is_watched, remark
 from jobd.cli.base.status_line import StatusLine
 from jobd.cli.jobs.follow import PAGE_LINES, end_open_line, write_record
+from jobd.cli.jobs.log_warnings import LogWarnings
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
@@ -33,6 +35,7 @@ class Narrator:
     def __init__(self, client: Client, job_id: str, purpose: str = "") -> None:
         self.has_shown_start = False
         self.line = StatusLine()
+        self.warnings = LogWarnings()
         self._client, self._job_id = client, job_id
         self._purpose = purpose
         self._may_be_preparing = is_watched()
@@ -90,7 +93,10 @@ class Narrator:
             self._draw_progress(record)
             return
         self._held.clear()
-        if record["stream"] == "jobd":
+        if notice := self.warnings.take(record):
+            end_open_line()
+            warn(notice)
+        elif record["stream"] == "jobd":
             end_open_line()
             for text in lines_of(record):
                 remark(capitalized(text))
@@ -109,6 +115,7 @@ class Narrator:
 
     def _copy(self, record: dict[str, Any]) -> None:
         """Pass a record on. An installer's error waits, because the ending may repeat it."""
+        self.warnings.take(record)
         is_installer = record.get("progress") and record["stream"] == "stderr"
         if not is_installer or len(self._held) == _HELD_RECORDS:
             self._release()

@@ -76,7 +76,11 @@ def see_job_end(
                 narrator.show_preparation()
     narrator.ended(ended)
     end_open_line()  # or the progress of a download would overwrite it
-    return ended, Stay(has_shown_log=follow, has_shown_start=narrator.has_shown_start)
+    return ended, Stay(
+        has_shown_log=follow,
+        has_shown_start=narrator.has_shown_start,
+        shown_codes=narrator.warnings.codes,
+    )
 
 
 def print_started(

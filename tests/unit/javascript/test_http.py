@@ -181,7 +181,7 @@ def test_reading_a_binary_body_as_text_warns(server):
     server.answers["/"] = response(200, b"a\xff")
     result = run(server, "return (await get(url)).body", "jobd.http.fetch")
     assert result.output == "a\ufffd"
-    assert "bytes()" in result.log
+    assert "`bytes()` instead [undecoded_response]" in result.log
 
 
 @pytest.mark.parametrize("charset", ["utf-8", "shift_jis"])

@@ -359,7 +359,7 @@ def test_a_generated_default_that_arrives_as_set_gets_a_warning():
     class Row(Strict):
         id: UUID = Field(default_factory=uuid4)
 
-    with pytest.warns(UserWarning, match="unset fields of Row will count as set: id;"):
+    with pytest.warns(UserWarning, match=r"Row will count as set: id;.*unset_fields_become_set"):
         assert _received(Row, row := Row()).id == row.id
 
 

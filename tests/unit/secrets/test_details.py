@@ -142,6 +142,7 @@ def filled(kind, where, texts):
                 ".artifacts.set",
                 ".artifacts.node",
                 ".left.files.node",
+                ".left.warnings.code",
                 ".notices.code",
             },
         ),

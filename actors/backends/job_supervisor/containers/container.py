@@ -61,6 +61,7 @@ from actors.backends.memory_controller import (
 )
 from actors.core.supervisor.log_record import PROGRESS, STDERR
 from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, ExitReason
+from actors.core.text.stored_notices import stored_notice
 from actors.limits import OUTPUT_BYTES
 from actors.model.notice import Notice
 from actors.model.used_image import UsedImage
@@ -296,7 +297,7 @@ class Container:
         else:
             image, warning = self._images.get(wanted, self, lambda: self.is_given_up)
         if warning:
-            self.note(f"warning: {warning}")
+            self.warn(stored_notice(warning))
         self.image = UsedImage(image.digest, image.created_ms, warning)
         return image
 

@@ -171,7 +171,7 @@ class Attempt:
             return
         self._channel.post("started")
         for warning in moved:
-            await self._wrote(STDERR, f"jobd: {warning.message}\n".encode())
+            await self._wrote(STDERR, marked_line(warning))
         helpers = [asyncio.create_task(self._enforce_limits())]
         if (state := self._home.state) is not None and state.every_s:
             helpers.append(asyncio.create_task(copy_regularly(state, state.every_s)))
