@@ -812,8 +812,8 @@ LOG_KEEP_BYTES: Final = 4 * 1024 * 1024 * 1024
 LOG_KEEP_S: Final = 7 * 24 * 3600
 # The same as LOG_KEEP_S, for artifacts and large outputs.
 ARTIFACT_KEEP_S: Final = LOG_KEEP_S
-# The default of `storage.outputs.max_size`. Beyond that, the oldest large outputs are deleted, but
-# none within TERMINAL_KEEP_S.
+# The default of `storage.outputs.max_size`. Beyond that, the oldest large outputs of cheap work
+# are deleted, but none within TERMINAL_KEEP_S.
 OUTPUT_KEEP_BYTES: Final = LOG_KEEP_BYTES
 # Logs and outputs that a worker has yet to copy to a voter. Beyond that, the oldest are skipped.
 UNCOPIED_ORIGINALS: Final = 100_000

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import os
 import shutil
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -82,6 +82,28 @@ class OutputFiles:
     def jobs(self) -> set[str]:
         """Return the jobs that have outputs."""
         return {path.name for path in self._root.glob("*") if is_id(path.name)}
+
+    @refusing("the output files")
+    def tasks(self) -> list[tuple[str, int]]:
+        """Return the job and the task of each output or copy."""
+        files = (file for job_id in self.jobs() for file in (self._root / job_id).glob("*"))
+        return sorted({(file.parent.name, int(file.stem)) for file in files if file.stem.isdigit()})
+
+    @refusing("the output files")
+    def find(self, job_id: str, task: int, digest: str) -> Path | None:
+        """Return the file of a task's output or copy that has this digest, or None."""
+        files = self._path(job_id, task), self.copy_path(job_id, task, digest)
+        return next((file for file in files if file.is_file() and sha256_of(file) == digest), None)
+
+    @refusing("the output files")
+    def discard(self, tasks: Iterable[tuple[str, int]]) -> None:
+        """Delete the outputs and copies of some tasks."""
+        for job_id, task in tasks:
+            original = self._path(job_id, task)
+            for file in (original, *original.parent.glob(f"{original.name}.*")):
+                file.unlink(missing_ok=True)
+            with suppress(OSError):  # other tasks still have files
+                original.parent.rmdir()
 
     @refusing("the output files")
     def delete(self, job_id: str) -> None:

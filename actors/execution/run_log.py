@@ -14,7 +14,6 @@ from actors import addresses, limits
 from actors.core.job.launch import FiledOutput
 from actors.core.metrics.summary import AttemptMetrics, ReadMetrics, SummaryStore
 from actors.core.metrics.usage import UsageSampled
-from actors.core.records.retention_policy import default_policy
 from actors.core.spec import read_output
 from actors.core.storage.ports import JobLogStore, OutputStore, StoredLog
 from actors.core.storage.voter_copies import (
@@ -26,11 +25,9 @@ from actors.core.storage.voter_copies import (
     Progress,
     ReadOutputCopy,
 )
-from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError, NotFound
 from actors.model import keys
 from actors.model.metric import Metric
-from actors.model.retention import RetentionPolicy
 from actors.runtime import After, Context, Effect, Effects, Fail, Reply, Tell, ThreadActor, handles
 
 _log: Final = logging.getLogger(__name__)
@@ -102,6 +99,28 @@ class DropLog(msgspec.Struct, frozen=True):
     spared: tuple[str, ...] = ()
 
 
+class ListOutputs(msgspec.Struct, frozen=True):
+    """Answered with the job and the task of each output file or copy."""
+
+
+class FindOutput(msgspec.Struct, frozen=True):
+    """Answered with the path of a task's output or copy that has this digest, or None."""
+
+    job_id: str
+    task: int
+    digest: str
+
+
+class PruneOutputs(msgspec.Struct, frozen=True):
+    """Delete the `going` tasks' output files, and the oldest jobs' unless they are `spared`."""
+
+    going: frozenset[tuple[str, int]]
+    now_ms: int
+    keep_s: int
+    keep_bytes: int
+    spared: frozenset[str]
+
+
 class ReadOutbox(msgspec.Struct, frozen=True):
     """Answered with the CopyPieces that follow a voter's last answer, or None if all is copied."""
 
@@ -125,14 +144,6 @@ class Copies(NamedTuple):
     inbox: Inbox
 
 
-class Keeping(NamedTuple):
-    """How long the cluster keeps outputs, and how much of them this node keeps."""
-
-    policy: Callable[[], RetentionPolicy] = default_policy
-    outputs_bytes: int = limits.OUTPUT_KEEP_BYTES
-    is_kept: Callable[[str], bool] = lambda _: False  # by `jobctl job keep`
-
-
 class _Prune(msgspec.Struct, frozen=True):
     pass
 
@@ -142,7 +153,10 @@ class _Summarize(msgspec.Struct, frozen=True):
 
 
 class RunLog(ThreadActor):
-    """One per node. It does blocking file work in its own thread."""
+    """One per node. It does blocking file work in its own thread.
+
+    That thread also calls `on_output` with each attempt that has left an output file.
+    """
 
     mailbox_limit = 10_000
     is_urgent = True  # a slot is held until its log is archived
@@ -152,19 +166,18 @@ class RunLog(ThreadActor):
         logs: JobLogStore,
         outputs: OutputStore,
         copies: Copies | None = None,
-        keeping: Keeping | None = None,
         summaries: SummaryStore | None = None,
+        on_output: Callable[[str], object] = bool,
     ) -> None:
         super().__init__()
         self._logs = logs
         self._outputs = outputs
         self._copies = copies
-        self._keeping = keeping or Keeping()
+        self._on_output = on_output
         self._summaries = summaries
 
     def on_start(self) -> Iterator[Effect]:
-        """Start the timers for retention and summaries."""
-        self._ageing = Ageing(self.clock)
+        """Start the timers for partial copies and summaries."""
         yield After(_PRUNE_EVERY_S, _Prune(), key="prune")
         if self._summaries is not None:
             yield After(_SUMMARIZE_EVERY_S, _Summarize(), key="summarize")
@@ -223,6 +236,8 @@ class RunLog(ThreadActor):
             pass  # its spool is gone: a later try would find nothing either
         except JobdError as error:
             return [Fail(context.reply, error)]
+        if output is not None:
+            self._on_output(message.attempt)
         found = AttemptMetrics()
         if message.may_have_metrics:
             with suppress(JobdError):  # an unreadable log must not hold up its slot
@@ -305,6 +320,24 @@ class RunLog(ThreadActor):
         """Delete logs that `KeptLogs` has chosen."""
         return _answer(context, lambda: self._logs.drop(message.log, message.spared))
 
+    @handles(ListOutputs, FindOutput, PruneOutputs)
+    def outputs(
+        self, message: ListOutputs | FindOutput | PruneOutputs, context: Context
+    ) -> Effects:
+        """List, find or delete output files for `KeptOutputs`."""
+
+        def work() -> object:
+            match message:
+                case ListOutputs():
+                    return self._outputs.tasks()
+                case FindOutput(job_id, task, digest):
+                    return self._outputs.find(job_id, task, digest)
+                case PruneOutputs(going, now_ms, keep_s, keep_bytes, spared):
+                    self._outputs.discard(going)
+                    return self._outputs.prune(now_ms, keep_s, keep_bytes, spared.__contains__)
+
+        return _answer(context, work)
+
     def on_stop(self) -> None:
         """Release the files."""
         self._logs.close()
@@ -313,13 +346,8 @@ class RunLog(ThreadActor):
 
     @handles(_Prune)
     def prune(self, message: _Prune, context: Context) -> Effects:
-        """Delete the oldest output files above the limits."""
+        """Delete the partial copies that have stopped growing."""
         with suppress(JobdError):  # the disk refuses: the next round does it
-            now_ms = self._ageing.now_ms()
-            keeping, policy = self._keeping, self._keeping.policy()
-            self._outputs.prune(
-                now_ms, policy.artifacts_ms // 1000, keeping.outputs_bytes, keeping.is_kept
-            )
             if self._copies is not None:
                 self._copies.inbox.prune()
         return [After(_PRUNE_EVERY_S, _Prune(), key="prune")]

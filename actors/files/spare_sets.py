@@ -73,7 +73,7 @@ class SpareSets:
         for kind, records in (("artifacts", keys.ARTIFACTS), ("inputs", keys.SPECS)):
             prefix = keys.file_reference(digest, records)
             for key, _ in self._view.scan(prefix):
-                return kind, key.removeprefix(prefix).partition("/")[0]
+                return kind, keys.job_in(key.removeprefix(prefix))
         return None
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:

@@ -107,6 +107,7 @@ class ArtifactRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True)
     has_result: bool = False  # the output of a Python function names some of the files
     is_costly: bool = False  # read it with `name_and_cost`, because older records lack it
     name: str = ""  # of its job, if it `is_costly`
+    is_output: bool = False  # the set has the task's large output, under `keys.stored_output`
 
     @property
     def has_own_keep(self) -> bool:

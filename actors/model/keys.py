@@ -163,9 +163,14 @@ def task(job_id: str, index: int) -> Key[Task]:
 
 
 def task_parts(key: str) -> tuple[str, int]:
-    """The job and the index in the key of a task or of its artifacts."""
+    """The job and the index in the key of a task or of one of its results."""
     _, job_id, index = key.split("/")
-    return job_id, int(index)
+    return job_in(job_id), int(index)
+
+
+def job_in(rest: str) -> str:
+    """The job in what follows the kind in the key of a spec, a task or a result."""
+    return rest.partition("/")[0].removesuffix(".output")
 
 
 def tasks_of(job_id: str) -> Key[Task]:
@@ -191,6 +196,16 @@ def artifacts(job_id: str, index: int) -> Key[ArtifactRecord]:
 def artifacts_of(job_id: str) -> Key[ArtifactRecord]:
     """The prefix of a job's artifact records."""
     return f"result/{job_id}/"
+
+
+def stored_output(job_id: str, index: int) -> Key[ArtifactRecord]:
+    """The large output of costly work. It is under `ARTIFACTS`, but not under `artifacts_of`."""
+    return f"{stored_outputs_of(job_id)}{index:05d}"
+
+
+def stored_outputs_of(job_id: str) -> Key[ArtifactRecord]:
+    """The prefix of the records of a job's large outputs."""
+    return f"result/{job_id}.output/"
 
 
 def keep(job_id: str) -> Key[Keep]:

@@ -31,6 +31,7 @@ from actors.model.job_files import ArtifactRecord
 from actors.model.keeping import (
     KEEPING_SCHEMA,
     NEW_FILES_SCHEMA,
+    OUTPUTS_SCHEMA,
     PROMISES_SCHEMA,
     Deletion,
     Keep,
@@ -224,10 +225,14 @@ def _of_job(job: Job) -> int:
 def _of_deletion(deletion: Deletion) -> int:
     if deletion.is_for_new_files:
         return NEW_FILES_SCHEMA
+    if deletion.kind == "output":
+        return OUTPUTS_SCHEMA
     return PROMISES_SCHEMA if deletion.was_promised else KEEPING_SCHEMA
 
 
 def _of_artifacts(record: ArtifactRecord) -> int:
+    if record.is_output:
+        return OUTPUTS_SCHEMA
     if record.is_costly:
         return KEEPING_SCHEMA
     if record.has_result:

@@ -19,13 +19,15 @@ from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.job_files import ArtifactRecord
+from actors.model.keys import Key
 
 _MOST_RECORDS: Final = 64  # thousands of jobs may leave the same files
 
 
 def makers_of(view: View, digest: str) -> set[str]:
     """Return the nodes on which jobs have left a set as artifacts, or that have taken it over."""
-    entries = (view.get(keys.artifacts(*task)) for task in _tasks(view, digest))
+    entries = map(view.get, _records(view, digest))
     return {entry.record.node for entry in entries if entry is not None}
 
 
@@ -42,7 +44,7 @@ def keepers_of(view: View, digest: str) -> list[str]:
     entry = view.get(keys.file_set(digest))
     if entry is None or entry.record.copies == "majority":  # a user has sent these files
         return []
-    if any(_may_lose_its_machine(view, job_id) for job_id, _ in _tasks(view, digest)):
+    if any(_may_lose_its_machine(view, keys.task_parts(key)[0]) for key in _records(view, digest)):
         return []
     holding = makers_of(view, digest).intersection(holders_of(view, digest))
     return [node for node in holding if not is_draining(view, node)]
@@ -59,10 +61,9 @@ def has_only_original(view: View, digest: str, node: str) -> bool:
 
 def hand_over(view: View, digest: str, taker: str, now_ms: int) -> Txn | None:
     """Return the transaction that makes a holder's copy the original, or None if it is that."""
-    records = (keys.artifacts(*task) for task in _tasks(view, digest))
     ops = tuple(
         (key, encode(replace(entry.record, node=taker)))
-        for key in records
+        for key in _records(view, digest)
         if (entry := view.get(key)) is not None and entry.record.node != taker
     )
     if not ops or taker not in holders_of(view, digest):
@@ -81,8 +82,10 @@ def _may_lose_its_machine(view: View, job_id: str) -> bool:
     return spec.checkpoint is not None and bool(spec.checkpoint.copy_every_ms)
 
 
-def _tasks(view: View, digest: str) -> Iterator[tuple[str, int]]:
-    """Yield the job and the index of the first tasks whose artifacts are a set."""
+def _records(view: View, digest: str) -> Iterator[Key[ArtifactRecord]]:
+    """Yield the keys of the first results that are a set."""
+    prefix = keys.file_references_of(digest)
     references = view.scan(keys.file_reference(digest, keys.ARTIFACTS))
     for key, _ in islice(references, _MOST_RECORDS):
-        yield keys.task_parts(key.removeprefix(keys.file_references_of(digest)))
+        if keys.is_under(owner := key.removeprefix(prefix), keys.ARTIFACTS):
+            yield owner

@@ -10,7 +10,7 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from itertools import islice
 
 from msgspec.structs import replace
@@ -60,10 +60,20 @@ def keep_artifacts(
 
 
 def _is_costly(work: Work, record: ArtifactRecord, *ended: Summary) -> bool:
-    durations_ms = (
-        summary.ended_ms - summary.started_ms for summary in (*work.record.last, *ended)
-    )
-    return record.files > 0 and any(is_costly_run(work.spec, ran_ms) for ran_ms in durations_ms)
+    return record.files > 0 and was_costly(work, *ended)
+
+
+def was_costly(work: Work, *ended: Summary) -> bool:
+    """Return whether any attempt of a task was costly, including those that have just `ended`."""
+    summaries = *work.record.last, *ended
+    return any(is_costly_run(work.spec, each.ended_ms - each.started_ms) for each in summaries)
+
+
+def records_of(view: View, job_id: str) -> Iterator[tuple[Key[ArtifactRecord], ArtifactRecord]]:
+    """Yield the records of a job's artifacts, and then those of its large outputs."""
+    for prefix in (keys.artifacts_of(job_id), keys.stored_outputs_of(job_id)):
+        for key, entry in view.scan(prefix):
+            yield key, entry.record
 
 
 def name_and_cost(view: View, key: Key[ArtifactRecord], record: ArtifactRecord) -> tuple[str, bool]:
@@ -90,7 +100,7 @@ def runs_of(view: View, job_id: str) -> dict[str, Entry[Run]]:
 
 def has_open_parent(view: View, key: Key[ArtifactRecord]) -> bool:
     """Return whether a record was left by a child of a durable function that is unfinished."""
-    job = view.get(keys.job(key.split("/")[1]))
+    job = view.get(keys.job(keys.task_parts(key)[0]))
     return job is not None and is_needed(view, job.record)
 
 

@@ -84,6 +84,10 @@ def why_deleted(view: View, job_id: str, kind: ResultKind) -> str:
     """Return "deleted on DATE, because …", or "" if no such deletion is recorded."""
     if (entry := view.get(keys.deletion(job_id, kind))) is None:
         return ""
-    when = datetime.fromtimestamp(entry.record.at_ms / 1000, UTC)
     why = _reason_text(entry.record).format(node=name_of(view, entry.record.node))
-    return f"deleted on {when:%Y-%m-%d at %H:%M} UTC, {why}"
+    return f"deleted on {utc_text(entry.record.at_ms)}, {why}"
+
+
+def utc_text(at_ms: int) -> str:
+    """Return a time for an explanation that any client may show."""
+    return f"{datetime.fromtimestamp(at_ms / 1000, UTC):%Y-%m-%d at %H:%M} UTC"

@@ -79,6 +79,14 @@ def text_of_output(view: View, job_id: str, task: int, output: Output) -> bytes 
     return output.json
 
 
+def is_only_a_file(view: View, job_id: str, task: int) -> bool:
+    """Return whether a task has an output whose text isn't in the store."""
+    entry = view.get(key := keys.output(job_id, task))
+    if entry is None or entry.record.json is not None:
+        return False
+    return not _is_content(view, key, entry.record)
+
+
 def value_of_output(view: View, job_id: str, task: int) -> Any:
     """Return the value of an output, None where a job or task gave none.
 

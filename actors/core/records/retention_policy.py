@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Literal
 
 from actors import limits
-from actors.core.store.state import State
 from actors.core.store.txn import Check, absent, at
 from actors.core.store.view import View
 from actors.model import keys
@@ -35,12 +34,6 @@ def stays_when_overdue(policy: RetentionPolicy, age: Age, ended_ms: int) -> bool
 def policy_of(view: View) -> RetentionPolicy:
     """Return the policy that is in force."""
     entry = view.get(keys.RETENTION)
-    return default_policy() if entry is None else entry.record
-
-
-def stored_policy(state: State) -> RetentionPolicy:
-    """Like `policy_of`, but safe in any thread, because it leaves the state's cache alone."""
-    entry = state.peek(keys.RETENTION)
     return default_policy() if entry is None else entry.record
 
 

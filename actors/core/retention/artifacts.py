@@ -121,7 +121,8 @@ def trimming(view: View, reuses: Reuses, now_ms: int) -> Iterator[Txn | None]:
     for start in range(0, len(going), _DELETED_PER_TXN):
         parts = []
         for result in going[start : start + _DELETED_PER_TXN]:
-            key = keys.artifacts(*keys.task_parts(result.key))
+            assert keys.is_under(result.key, keys.ARTIFACTS), "it was listed there"
+            key = result.key
             current = view.get(key)
             if current and result_of(view, key, current.record, reuses, now_ms) == result:
                 parts.append(deletion(view, key, now_ms, "limit"))
@@ -151,7 +152,7 @@ def deletion(
     result = result_of(view, key, record, Reuses(), now_ms)
     if result.is_costly or (record.has_own_keep and reason != "age"):
         gone = Deletion(
-            kind="artifacts",
+            kind="output" if record.is_output else "artifacts",
             reason=reason,
             at_ms=now_ms,
             size_bytes=record.size_bytes,

@@ -7,7 +7,7 @@ so none can overtake the promise, and the indexes behind them start over.
 from __future__ import annotations
 
 from actors import limits
-from actors.core.job.artifact_records import runs_of
+from actors.core.job.artifact_records import records_of, runs_of
 from actors.core.job.work import put
 from actors.core.records.retention_policy import policy_of, same_policy
 from actors.core.store.txn import Check, Txn, as_read
@@ -19,11 +19,11 @@ from actors.model.keeping import FOREVER_MS, Keep
 
 def keep_job(view: View, job_id: str, until_ms: int, now_ms: int) -> Txn:
     """Return the transaction that keeps a job until a time. Raises Conflict."""
-    first = next(iter(view.scan(keys.artifacts_of(job_id))), None)
+    first = next(records_of(view, job_id), None)
     if (job := view.get(keys.job(job_id))) is not None:
         tasks, present = job.record.tasks, as_read(view, keys.job(job_id))
     elif first is not None:
-        tasks, present = first[1].record.tasks, as_read(view, first[0])
+        tasks, present = first[1].tasks, as_read(view, first[0])
     else:
         raise Conflict(f"job {job_id} has moved to the history, and has no artifacts to keep")
     tasks += sum(view.count(keys.steps_of(each)) for each in runs_of(view, job_id))
@@ -48,7 +48,7 @@ def keep_ends_ms(view: View, job_id: str) -> int | None:
     """Return when a promise has to be removed, which is at once if its job has been deleted."""
     if (entry := view.get(keys.keep(job_id))) is None:
         return None
-    if view.get(keys.job(job_id)) is None and not view.count(keys.artifacts_of(job_id)):
+    if view.get(keys.job(job_id)) is None and next(records_of(view, job_id), None) is None:
         return 0
     return entry.record.until_ms if entry.record.until_ms < FOREVER_MS else None
 

@@ -75,7 +75,8 @@ def doomed_by(view: View, policy: RetentionPolicy, now_ms: int) -> Iterator[Doom
         name, is_costly = name_and_cost(view, key, entry.record)
         due_ms = expiry_of(after, key, reuses) if is_costly else None
         if due_ms is not None and due_ms <= now_ms:
-            yield Doomed(keys.task_parts(key)[0], name, "artifacts", entry.record.size_bytes)
+            kind: ResultKind = "output" if entry.record.is_output else "artifacts"
+            yield Doomed(keys.task_parts(key)[0], name, kind, entry.record.size_bytes)
         yield None
 
     def ends(age: Age, ended_ms: int) -> bool:

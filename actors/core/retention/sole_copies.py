@@ -30,6 +30,7 @@ class SoleCopy(NamedTuple):
     digest: str = ""  # of a file set
     task: int = 0
     n: int = 0  # the attempt of a folder
+    is_output: bool = False  # of artifacts
 
 
 def of_set(view: View, node: str, digest: str) -> Iterator[SoleCopy]:
@@ -52,8 +53,9 @@ def _held(view: View, node: str, digest: str) -> Iterator[SoleCopy]:
     if name := dataset_of(view, digest):
         yield SoleCopy("dataset", name, record.size_bytes, digest)
     elif first := next(iter(view.scan(prefix)), None):
-        job_id = first[0].removeprefix(prefix).partition("/")[0]
-        yield SoleCopy("artifacts", job_id, record.size_bytes, digest)
+        job_id = keys.job_in(first[0].removeprefix(prefix))
+        is_output = first[0].startswith(keys.file_reference(digest, keys.stored_outputs_of(job_id)))
+        yield SoleCopy("artifacts", job_id, record.size_bytes, digest, is_output=is_output)
     else:
         yield SoleCopy("files", "", record.size_bytes, digest)
 

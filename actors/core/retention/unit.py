@@ -7,12 +7,11 @@ from typing import Final
 
 import msgspec
 
-from actors.core.dag.reuses import Reuses
 from actors.core.job.artifacts import recorded_work
 from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.leftovers import left_files
 from actors.core.job.work import load
-from actors.core.retention.artifacts import result_of
+from actors.core.retention.outputs import results_of_task
 from actors.core.retention.uptime import promised_ms
 from actors.core.store.state import State
 from actors.core.store.view import View, walk
@@ -42,8 +41,7 @@ class Unit(msgspec.Struct, gc=False):
 
 def has_costly_files(view: View, job_id: str, index: int, now_ms: int) -> bool:
     """Return whether a task has artifacts or files on its node for which its job's record stays."""
-    if (entry := view.get(key := keys.artifacts(job_id, index))) is not None:
-        result = result_of(view, key, entry.record, Reuses(), now_ms)
+    for result in results_of_task(view, job_id, index, now_ms):
         if result.is_costly and worth_of(result, now_ms) != Worth.EXPIRED:
             return True
     work = load(view, job_id, index)
@@ -62,8 +60,7 @@ def _last_promise_ms(view: View, job_id: str, index: int, now_ms: int) -> int:
     if has_costly_files(view, job_id, index, now_ms):
         dates.append(promised_ms(view, work.record, ended_ms, "finished_ms", now_ms))
         dates += (until_ms or 0 for _, until_ms in left_files(view, work))
-        if (entry := view.get(key := keys.artifacts(job_id, index))) is not None:
-            dates.append(result_of(view, key, entry.record, Reuses(), now_ms).until_ms)
+        dates += (result.until_ms for result in results_of_task(view, job_id, index, now_ms))
     return max(dates)
 
 

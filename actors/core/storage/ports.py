@@ -306,6 +306,15 @@ class OutputStore(Protocol):
     def path(self, job_id: str, task: int) -> Path | None:
         """Return the file, or None."""
 
+    def tasks(self) -> list[tuple[str, int]]:
+        """Return the job and the task of each output or copy."""
+
+    def find(self, job_id: str, task: int, digest: str) -> Path | None:
+        """Return the file of a task's output or copy that has this digest, or None."""
+
+    def discard(self, tasks: Iterable[tuple[str, int]]) -> None:
+        """Delete the outputs and copies of some tasks."""
+
     def delete(self, job_id: str) -> None:
         """Forget all outputs of a job; an unknown job is not an error."""
 

@@ -101,7 +101,7 @@ async def put_dataset(call: Call[ChangeQuery, DatasetBody]) -> Reply:
         record = await gateway.datasets.join(by_task)
         await gateway.barrier()  # another node may have recorded the set
     else:
-        record = gateway.job_files.record(job_id, call.body.task or 0)
+        record = await gateway.job_files.record(job_id, call.body.task or 0)
     shown = _shown(gateway.view, name, await gateway.datasets.name_artifacts(name, record))
     return Reply(msgspec.structs.replace(shown, missing_tasks=missing))
 

@@ -55,6 +55,7 @@ _PAGE: Final = 100  # records between two turns of the loop
 _LOOK_S: Final = 0.5
 _TEXTS: Final = {
     "artifacts": "the artifacts of {job}",
+    "output": "the output of {job}",
     "dataset": "the dataset {name}",
     "files": "the file set {digest}",
     "checkpoint": "the saved state of {job}",
@@ -116,7 +117,7 @@ class Evacuations:
 
     def _shown(self, item: SoleCopy, is_copying: bool, problem: str | None) -> SoleCopyView:
         job = named(self._view, item.name) + (f", task {item.task}" if item.task else "")
-        text = _TEXTS[item.kind].format(job=job, **item._asdict())
+        text = _TEXTS["output" if item.is_output else item.kind].format(job=job, **item._asdict())
         entry = self._view.get(keys.job(item.name)) if item.kind == "checkpoint" else None
         if entry is not None and copies_of(self._view, item.name, entry.record).kept:
             text = f"the changes to {text} since its last copy"

@@ -101,12 +101,12 @@ class Gateway:
         self.secrets = Secrets(vault, state, writer, clock=clock)
         self.jobs = Jobs(repeats, self._check_spec)
         self.job_waits = JobWaits(host, state, reads, node=peers.node, clock=clock, rooms=own.rooms)
-        self.job_files = JobFiles(repeats, own.files)
         self.job_folders = JobFolders(host, state, peers, own.files)
         self.evacuations = Evacuations(host, state, peers, self.job_folders, writer)
         self.datasets = Datasets(repeats, host, peers)
         self.audit = audit
         self.past = NodeHistory(host, history, self._others)
+        self.job_files = JobFiles(repeats, own.files, self.past)
         self.cluster = Cluster(repeats, peers, contact, self._others, own)
         self.stopping = Stopping(host, state, peers.node, own, self.jobs, self.cluster)
         self._add_definition_services(repeats)

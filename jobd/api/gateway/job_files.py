@@ -4,21 +4,25 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import AsyncGenerator, Sequence
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from typing import Final
 
 from actors import limits
 from actors.core.files.bundle import HEADER_BYTES, bundle
 from actors.core.files.listing import FileEntry, read_root
-from actors.core.job.artifact_records import delete_artifacts
-from actors.core.job.keeping import HOW_TO_KEEP, why_deleted
+from actors.core.job.artifact_records import delete_artifacts, records_of
+from actors.core.job.keeping import HOW_TO_KEEP
+from actors.core.retention.gone import Gone, artifacts_gone, output_gone
 from actors.core.store.txn import Txn
-from actors.errors import NotFound
+from actors.core.store.view import View
+from actors.errors import NotFound, Unavailable
 from actors.files.node_files import NodeFiles
 from actors.model import keys
+from actors.model.ids import is_id
 from actors.model.job import TERMINAL
 from actors.model.job_files import ArtifactRecord
 from jobd.api.base.reading import beside_loop
+from jobd.api.gateway.past import NodeHistory
 from jobd.api.gateway.repeats import Repeats
 
 _CACHED: Final = 4  # sets whose chunks are known; a download asks for one set many times
@@ -27,22 +31,25 @@ _CACHED: Final = 4  # sets whose chunks are known; a download asks for one set m
 class JobFiles:
     """The artifacts of jobs. Reading their bytes raises NodeUnreachable if no holder responds."""
 
-    def __init__(self, repeats: Repeats, files: NodeFiles) -> None:
+    def __init__(self, repeats: Repeats, files: NodeFiles, past: NodeHistory) -> None:
         self._state = repeats.state
         self._writer = repeats.writer
         self._clock = repeats.clock
         self._files = files
+        self._past = past
         self._sizes: OrderedDict[str, dict[str, int]] = OrderedDict()
 
-    def record(self, job_id: str, task: int) -> ArtifactRecord:
+    async def record(self, job_id: str, task: int) -> ArtifactRecord:
         """Return the artifact record of a job or of one of its tasks. Raises NotFound."""
         entry = self._state.get(keys.artifacts(job_id, task))
         if entry is not None:
             return entry.record
+        jobs = await self._view_of(job_id)
         whose = f"task {task} of job" if task else "job"
-        if why := why_deleted(self._state, job_id, "artifacts"):
-            raise NotFound(f"the artifacts of {whose} {job_id} were {why}", remedy=HOW_TO_KEEP)
-        job, spec = self._state.get(keys.job(job_id)), self._state.get(keys.spec(job_id))
+        if gone := artifacts_gone(self._state, jobs, job_id, task, self._clock.now_ms()):
+            message = f"the artifacts of {whose} {job_id} were {gone.detail}"
+            raise NotFound(message, remedy=HOW_TO_KEEP)
+        job, spec = jobs.get(keys.job(job_id)), jobs.get(keys.spec(job_id))
         if spec is not None and spec.record.artifacts is None:
             remedy = (
                 "Its spec has no `artifacts`. If its node still keeps its working directory, "
@@ -58,12 +65,21 @@ class JobFiles:
                 "They could not be collected. While their node keeps them, `jobctl job download "
                 f"{job_id}` gets them, and `jobctl job files {job_id} --folder` lists them."
             )
+        elif job is not None:
+            remedy = f"`jobctl job get {job_id}` shows how the job ended."
         else:
-            remedy = (
-                "Check the id. The job may never have started, or its artifacts have expired or "
-                "were deleted for lack of disk space."
-            )
+            remedy = "Check the id. `jobctl job list` lists the jobs."
         raise NotFound(f"there are no artifacts of {whose} {job_id}", remedy=remedy)
+
+    async def _view_of(self, job_id: str) -> View:
+        if is_id(job_id) and self._state.get(keys.job(job_id)) is None:
+            with suppress(Unavailable):
+                return await self._past.find(job_id) or self._state
+        return self._state
+
+    def output_gone(self, job_id: str, task: int, jobs: View) -> Gone | None:
+        """Explain why a task's large output is gone, if the store shows that."""
+        return output_gone(self._state, jobs, job_id, task, self._clock.now_ms())
 
     async def read(self, digest: str, entry: FileEntry, offset: int) -> AsyncGenerator[bytes, None]:
         """Yield the bytes of one file of a set, from an offset on."""
@@ -103,16 +119,16 @@ class JobFiles:
             self._sizes.popitem(last=False)
         return sizes
 
-    def has_artifacts(self, job_id: str) -> bool:
-        """Return whether any artifacts of a job are kept."""
-        return next(self._state.scan(keys.artifacts_of(job_id)), None) is not None
+    def has_results(self, job_id: str) -> bool:
+        """Return whether any artifacts or stored outputs of a job are kept."""
+        return next(records_of(self._state, job_id), None) is not None
 
     async def delete(self, job_id: str) -> None:
-        """Delete all artifacts of a finished job."""
+        """Delete all artifacts and stored outputs of a finished job."""
 
         def decide() -> Txn | None:
-            records = (key for key, _ in self._state.scan(keys.artifacts_of(job_id)))
+            records = (key for key, _ in records_of(self._state, job_id))
             return delete_artifacts(self._state, records, self._clock.now_ms())
 
-        while self.has_artifacts(job_id):
+        while self.has_results(job_id):
             await self._writer.write(decide, frees=True)

@@ -39,7 +39,7 @@ async def _erase_from_store(gateway: Gateway, job_id: str, if_match: int | None)
     try:
         view = await view_of(gateway, job_id)
     except NotFound:
-        if not files.has_artifacts(job_id):
+        if not files.has_results(job_id):
             raise
         await files.delete(job_id)  # they have outlived the job's history
         return

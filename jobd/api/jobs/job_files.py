@@ -85,7 +85,7 @@ async def list_results(call: Call[ListQuery, None]) -> Reply:
     while there is room, unless `artifacts.keep` or an admin has set their age.
     """
     job_id = call.path("id")
-    if not call.gateway.job_files.has_artifacts(job_id):
+    if not call.gateway.job_files.has_results(job_id):
         await view_of(call.gateway, job_id)  # an unknown job is an error
     shown = partial(_record_view, call.gateway.view, job_id, call.clock())
     return Reply(ResultPage(*page_of(call, keys.artifacts_of(job_id), shown)))
@@ -206,7 +206,8 @@ async def read_job_chunks(call: Call[TaskQuery, ChunksBody]) -> Reply:
     the first of the requested chunks, as many as fit into a body, and at least one.
     """
     files, job_id = call.gateway.job_files, call.path("id")
-    data = await files.chunks(files.record(job_id, call.query.task).set, call.body.digests)
+    record = await files.record(job_id, call.query.task)
+    data = await files.chunks(record.set, call.body.digests)
     return Reply(data, headers={"Content-Disposition": "attachment"})
 
 
@@ -219,7 +220,8 @@ async def _selected(
     limit: int = limits.FILE_SET_ENTRIES,
 ) -> tuple[str, list[FileEntry]]:
     """Return the artifacts' digest, and the entries at or below a path. Raises NotFound."""
-    digest, wanted = gateway.job_files.record(job_id, task).set, "/".join(names_of(path))
+    record = await gateway.job_files.record(job_id, task)
+    digest, wanted = record.set, "/".join(names_of(path))
     pages = await ListingPages.open(digest, partial(gateway.files.read, digest))
     entries = await pages.select(wanted, after, limit)
     if wanted and not entries and not await pages.select(wanted, limit=1):

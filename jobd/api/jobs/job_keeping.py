@@ -52,6 +52,6 @@ async def unkeep_job(call: Call[ChangeQuery, None]) -> Reply:
 
 
 async def _known(call: Call[ChangeQuery, KeepBody] | Call[ChangeQuery, None]) -> str:
-    if not call.gateway.job_files.has_artifacts(job_id := call.path("id")):
+    if not call.gateway.job_files.has_results(job_id := call.path("id")):
         await view_of(call.gateway, job_id)
     return job_id

@@ -310,7 +310,7 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
     detail = detail_of(view, job_id, find_job(view, job_id), has_spec=not call.query.output)
     detail = _with_local_end(call, _with_local_cancel(call, detail))
     if not call.query.output:
-        detail = with_kept(call.gateway.view, detail, call.clock())
+        detail = with_kept(call.gateway.view, view, detail, call.clock())
         detail = with_result_limits(call.gateway.view, detail)
     if call.query.output and detail.tasks == 1 and (output := output_of(view, job_id, 0)):
         with suppress(UnicodeDecodeError):  # the output's own route returns any bytes

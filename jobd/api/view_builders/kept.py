@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from itertools import islice
+from collections.abc import Callable, Iterable, Iterator
+from itertools import chain, islice
 from typing import Final
 
 from msgspec.structs import replace
@@ -11,58 +11,104 @@ from msgspec.structs import replace
 from actors.core.dag.reuses import Reuses
 from actors.core.files.references import holders_of
 from actors.core.job.checkpoint import awaits_resume
-from actors.core.job.keeping import kept_until_ms, why_deleted
+from actors.core.job.keeping import kept_until_ms
 from actors.core.job.leftovers import left_files
 from actors.core.job.saves import has_only_sent_files
 from actors.core.job.work import Work, load, load_job
 from actors.core.records.retention_policy import Age, policy_of, stays_when_overdue
 from actors.core.retention.artifacts import result_of
+from actors.core.retention.gone import Gone, artifacts_gone, file_until_ms, output_gone, recorded
+from actors.core.retention.outputs import pending_result
 from actors.core.retention.uptime import promised_ms
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import TERMINAL
-from actors.model.keeping import FOREVER_MS
+from actors.model.job_files import ArtifactRecord
+from actors.model.keeping import FOREVER_MS, ResultKind
+from actors.model.keys import Key
 from jobd.api.base.stamp import stamp
 from jobd.api.views.job_views import DeletedView, JobDetail, KeptKind, KeptView
 
-_TASKS: Final = 100  # whose artifacts are looked at
+_TASKS: Final = 100  # whose results are looked at
+_EXPLAINED: Final[dict[ResultKind, Callable[..., Gone | None]]] = {
+    "artifacts": artifacts_gone,
+    "output": output_gone,
+}
 _Kept = tuple[KeptKind, Iterable[str], int, bool]  # nodes, the date, and whether it stays longer
 
 
-def with_kept(view: View, job: JobDetail, now_ms: int) -> JobDetail:
-    """Add the dates and deletions to a job that has had files or is kept. `view` is the store's."""
-    if deletions := [entry.record for _, entry in view.scan(keys.deletion(job.id))]:
-        gone = [
-            DeletedView(e.kind, stamp(e.at_ms), e.reason, why_deleted(view, job.id, e.kind))
-            for e in deletions
-        ]
-        job = replace(job, deleted=gone)
+def with_kept(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
+    """Add the dates and deletions to a job that has had files or is kept.
+
+    `view` is the store's, and `jobs` has the job.
+    """
+    job = _with_deleted(view, jobs, job, now_ms)
     keep_ms, work = kept_until_ms(view, job.id), load_job(view, job.id)
-    parts = [*_artifacts(view, job.id, now_ms)]
+    parts = [*_sets(view, keys.artifacts_of(job.id), now_ms)]
+    outputs = chain(
+        _sets(view, keys.stored_outputs_of(job.id), now_ms),
+        _plain_outputs(view, jobs, job.id, now_ms),
+    )
+    if output := next(outputs, None):
+        job = replace(job, output_kept=_kept_view(output, keep_ms))
     if work is not None and work.job.state in TERMINAL:
         parts += _on_nodes(view, work, job, now_ms) if job.left_files or job.checkpoints else ()
-        if parts or keep_ms:
-            parts += _own(view, work, now_ms, is_costly=any(each[-1] for each in parts))
+        is_costly = any(part[-1] for part in (*parts, output) if part)
+        if parts or keep_ms or is_costly:
+            parts += _own(view, work, now_ms, is_costly=is_costly)
     if not (parts or keep_ms):
         return job
-    kept = [
-        KeptView(kind, sorted(set(nodes)), _date(max(until_ms, keep_ms)), stays)
-        for kind, nodes, until_ms, stays in parts
-    ]
+    kept = [_kept_view(part, keep_ms) for part in parts]
     left = [replace(e, expires_at=None) for e in job.left_files] if keep_ms > now_ms else None
     return replace(job, kept=kept, is_kept=keep_ms > now_ms, left_files=left or job.left_files)
 
 
-def _date(until_ms: int) -> str | None:
-    return stamp(until_ms) if until_ms < FOREVER_MS else None
+def _kept_view(part: _Kept, keep_ms: int) -> KeptView:
+    kind, nodes, aged_ms, stays_longer = part
+    until_ms = max(aged_ms, keep_ms)
+    until = stamp(until_ms) if until_ms < FOREVER_MS else None
+    return KeptView(kind, sorted(set(nodes)), until, stays_longer)
 
 
-def _artifacts(view: View, job_id: str, now_ms: int) -> Iterator[_Kept]:
-    if records := list(islice(view.scan(keys.artifacts_of(job_id)), _TASKS)):
+def _with_deleted(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
+    """Add the recorded deletion of each kind, or else explain the first result that is gone."""
+    kinds = (entry.record.kind for _, entry in view.scan(keys.deletion(job.id)))
+    found = {kind: recorded(view, job.id, kind) for kind in kinds}
+    tasks = range(min(job.tasks, _TASKS) if job.state in TERMINAL else 0)
+    for kind, explain in _EXPLAINED.items():
+        explanations = (explain(view, jobs, job.id, task, now_ms) for task in tasks)
+        found.setdefault(kind, next(filter(None, explanations), None))
+    for kind, gone in found.items():
+        if gone is None:
+            continue
+        facts = stamp(gone.at_ms), gone.reason, gone.detail
+        if kind == "output":
+            job = replace(job, output_deleted=DeletedView("artifacts", *facts))
+        else:
+            job = replace(job, deleted=[*job.deleted, DeletedView(kind, *facts)])
+    return job
+
+
+def _sets(view: View, prefix: Key[ArtifactRecord], now_ms: int) -> Iterator[_Kept]:
+    if records := list(islice(view.scan(prefix), _TASKS)):
         results = (result_of(view, key, entry.record, Reuses(), now_ms) for key, entry in records)
         first = min(results, key=lambda each: each.until_ms)
         nodes = [node for _, entry in records for node in holders_of(view, entry.record.set)]
         yield "artifacts", nodes, first.until_ms, first.stays_longer
+
+
+def _plain_outputs(view: View, jobs: View, job_id: str, now_ms: int) -> Iterator[_Kept]:
+    """Yield each output that is cheap or pending, and hasn't expired."""
+    for key, _ in islice(jobs.scan(keys.outputs_of(job_id)), _TASKS):
+        task = keys.task_parts(key)[1]
+        until_ms, work = file_until_ms(view, jobs, job_id, task), load(jobs, job_id, task)
+        if until_ms is None or work is None or output_gone(view, jobs, job_id, task, now_ms):
+            continue
+        nodes = [work.record.last[-1].node]
+        if pending := pending_result(view, job_id, task, now_ms):
+            yield "artifacts", nodes, pending.until_ms, pending.stays_longer
+        else:
+            yield "artifacts", nodes, until_ms, False
 
 
 def _on_nodes(view: View, work: Work, job: JobDetail, now_ms: int) -> Iterator[_Kept]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from actors.core.job.artifact_records import records_of
 from actors.core.job.artifacts import recorded_work
 from actors.core.job.work import load
 from actors.core.retention.other_limits import limits_on
@@ -14,7 +15,8 @@ from jobd.api.views.job_views import JobDetail
 
 def with_result_limits(view: View, job: JobDetail) -> JobDetail:
     """Add the limits on the files that `kept` lists, unless a user keeps them for good."""
-    files = [part for part in job.kept if part.until and part.kind not in ("logs", "record")]
+    parts = filter(None, (job.output_kept, *job.kept))
+    files = [part for part in parts if part.until and part.kind not in ("logs", "record")]
     if not files or not (any(part.stays_longer for part in files) or _was_costly(view, job.id)):
         return job
     named = (
@@ -26,7 +28,7 @@ def with_result_limits(view: View, job: JobDetail) -> JobDetail:
 
 
 def _was_costly(view: View, job_id: str) -> bool:
-    if (artifacts := view.get(keys.artifacts(job_id, 0))) and artifacts.record.is_costly:
+    if (first := next(records_of(view, job_id), None)) and first[1].is_costly:
         return True
     work = load(view, job_id, 0)
     return work is not None and bool(recorded_work(view, keys.attempt(job_id, 0, work.record.n)))

@@ -8,7 +8,6 @@ import msgspec
 
 from actors.model.cause import CauseKind
 from actors.model.job import JobState, Outcome, Standing
-from actors.model.keeping import ResultKind
 from actors.model.metric import Resource
 from jobd.api.base.problem import Place, ProblemDetails
 from jobd.api.base.stamp import Stamp
@@ -168,7 +167,8 @@ class LeftFilesView(msgspec.Struct, frozen=True, kw_only=True):
     expires_at: Stamp | None
 
 
-KeptKind = Literal["record", ResultKind]
+DeletedKind = Literal["artifacts", "folder", "checkpoint", "logs"]
+KeptKind = Literal["record", DeletedKind]
 
 
 class KeptView(msgspec.Struct, frozen=True):
@@ -184,9 +184,12 @@ class KeptView(msgspec.Struct, frozen=True):
 
 
 class DeletedView(msgspec.Struct, frozen=True):
-    """The latest deletion of one kind of a job's results. `detail` says when and why it went."""
+    """The latest deletion of one kind of a job's results. `detail` says when and why it went.
 
-    kind: ResultKind
+    A cheap result went by `at`.
+    """
+
+    kind: DeletedKind
     at: Stamp
     reason: str
     detail: str
@@ -257,6 +260,8 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     file_warnings: list[str] = []
     kept: list[KeptView] = []
     deleted: list[DeletedView] = []
+    output_kept: KeptView | None = None  # a large output, which has the kind `artifacts`
+    output_deleted: DeletedView | None = None
     is_kept: bool = False
     result_limits: list[str] = []
     copies: list[CheckpointCopyView] = []

@@ -83,7 +83,15 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     names |= _image_rows(session, job)
     if not shown_notices(job) and job.get("notices"):  # all of them are ignored
         names["warning"] = ""
-    apart = ("notices", "left_files", "file_warnings", "kept", "result_limits", "deleted")
+    apart: tuple[str, ...] = (
+        "notices",
+        "left_files",
+        "file_warnings",
+        "kept",
+        "result_limits",
+        "deleted",
+    )
+    apart += ("output_kept", "output_deleted")
     shown = {key: each for key, each in job.items() if key not in apart}
     return shown | names | kept_rows(session, job) | {"output": shown_output(session.client, job)}
 

@@ -265,6 +265,8 @@ def shown_output(client: Client, job: dict[str, Any]) -> str:
     """Return a job's output on one line, its size if it is large, or "" if there is none."""
     if job["state"] != "succeeded" or job["tasks"] > 1:
         return ""
+    if job.get("output_deleted"):
+        return ""
     # A file is not downloaded only to be measured: it may be huge, or on a node that is down.
     sizes = [file["size_bytes"] for file in client.call(Ops.list_artifacts(job["id"]))["items"]]
     if not sizes:

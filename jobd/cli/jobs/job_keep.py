@@ -26,7 +26,7 @@ from jobd.client.endpoints import Ops
 @click.option("--undo", is_flag=True, help="Let the usual ages and limits apply again.")
 @pass_session
 def keep(session: Session, reference: str, duration: str | None, undo: bool) -> None:
-    """Keep a job with its artifacts, folders, checkpoints and logs.
+    """Keep a job with its artifacts, output, folders, checkpoints and logs.
 
     They stay for DURATION from now, or else until you delete the job, even if a disk runs short.
     A name selects the newest job with that name. You need the write scope.
@@ -49,14 +49,14 @@ def keep(session: Session, reference: str, duration: str | None, undo: bool) -> 
             print_lines(facts(kept_facts(session, job)))
         elif rows := kept_rows(session, job):
             print_lines(field_lines("table", rows))
-        if job["deleted"] and not undo:
+        if _parts(job, "deleted") and not undo:
             warn("keeping the job doesn't bring back the files that were already deleted")
 
 
 def kept_rows(session: Session, job: dict[str, Any]) -> dict[str, str]:
     """Return a row for each kept or deleted part of a job."""
-    rows = {f"{each['kind']}_deleted": each["detail"] for each in job.get("deleted", ())}
-    for each in job.get("kept", ()):
+    rows = {f"{each['kind']}_deleted": each["detail"] for each in _parts(job, "deleted")}
+    for each in _parts(job, "kept"):
         rows[f"{each['kind']}_kept"] = _terms(session, each, minute)
     if limits := job.get("result_limits"):
         rows["kept_within"] = "; ".join(limits)
@@ -66,13 +66,19 @@ def kept_rows(session: Session, job: dict[str, Any]) -> dict[str, str]:
 def kept_facts(session: Session, job: dict[str, Any]) -> Facts:
     """Return where and how long the parts of a job are kept, for a terminal."""
     kinds_by_terms: dict[str, list[str]] = {}
-    for part in job.get("kept", ()):
+    for part in _parts(job, "kept"):
         kinds_by_terms.setdefault(_terms(session, part, day), []).append(part["kind"])
     return {
         "Kept": [f"{', '.join(kinds)} {terms}" for terms, kinds in kinds_by_terms.items()],
         "Kept within": job.get("result_limits", []),
-        "Deleted": [f"{part['kind']}: {part['detail']}" for part in job.get("deleted", ())],
+        "Deleted": [f"{part['kind']}: {part['detail']}" for part in _parts(job, "deleted")],
     }
+
+
+def _parts(job: dict[str, Any], field: str) -> list[dict[str, Any]]:
+    """Return the parts of a job that are `kept` or `deleted`, including its large output."""
+    output = job.get(f"output_{field}")
+    return [*([output | {"kind": "output"}] if output else []), *job.get(field, ())]
 
 
 def _terms(session: Session, part: dict[str, Any], time_text: Callable[[str], str]) -> str:

@@ -30,6 +30,7 @@ from actors.errors import AskTimeout, Busy, ConfigError, JobdError
 from actors.execution.disk_cleaner import DiskCleaner, Outcome
 from actors.execution.disk_watch import DiskWatch
 from actors.execution.kept_logs import KeptLogs
+from actors.execution.kept_outputs import KeptOutputs
 from actors.files.holdings import Holdings
 from actors.model import keys
 from actors.model.spec import JobSpec
@@ -126,13 +127,19 @@ class DiskSpace:
         self._refused_bytes = holdings.refused_bytes
 
     def start(
-        self, actors: PinnedActors, logs: KeptLogs, engine: str, on_gone: Callable[[], None]
+        self,
+        actors: PinnedActors,
+        logs: KeptLogs,
+        outputs: KeptOutputs,
+        engine: str,
+        on_gone: Callable[[], None],
     ) -> None:
         """Start to watch the disks. `engine` is the configured address, if there is one."""
         watch = partial(DiskWatch, self._measure, self._measured, on_gone)
         self._tasks["engine"] = self._host.beside(self._start(engine_sockets(engine, os.environ)))
         self.owners.append(logs)
         self._tasks["trim"] = self._host.beside(self._trim(logs))
+        self._tasks["outputs"] = self._host.beside(_trim_outputs(outputs))
         actors.spawn(addresses.DISK_WATCH, watch)
 
     async def _trim(self, logs: KeptLogs) -> None:
@@ -224,6 +231,13 @@ class DiskSpace:
                 f"the {kind} did not finish within {limits.DISK_REQUEST_S} s (DISK_REQUEST_S)",
                 remedy="It continues on the node. Check the result with `jobctl node disk`.",
             ) from None
+
+
+async def _trim_outputs(outputs: KeptOutputs) -> None:
+    while True:
+        await asyncio.sleep(_TRIM_EVERY_S)
+        with suppress(JobdError):  # the disk refuses: the next round does it
+            await outputs.trim()
 
 
 def _running_jobs(view: View, node: str) -> dict[str, JobSpec]:

@@ -15,12 +15,10 @@ from actors.backends.output_files import OutputFiles
 from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.meter import GpuMeter
-from actors.core.records.retention_policy import stored_policy
 from actors.core.store.state import State
 from actors.execution.outbox_sender import OutboxSender
-from actors.execution.run_log import Copies, Keeping, RunLog
+from actors.execution.run_log import Copies, RunLog
 from actors.execution.usage_sampler import UsageSampler
-from actors.model import keys
 from jobd.config import Config
 from jobd.node.wiring.actors import PinnedActors
 
@@ -33,19 +31,15 @@ def start_job_logs(
     outputs: OutputFiles,
     config: Config,
     meter: Callable[[], GpuMeter],
+    on_output: Callable[[str], object],
 ) -> None:
     """Spawn the actors that own the logs and outputs in `data`, send them, and sample the usage."""
-    keeping = Keeping(
-        partial(stored_policy, state),
-        config.storage.outputs.max_bytes,
-        lambda job_id: state.peek(keys.keep(job_id)) is not None,
-    )
 
     def run_log() -> RunLog:
         logs = JobLogs(data, config.execution.pools)
         outbox = DiskOutbox(data, logs, outputs)
         inbox = DiskInbox(data, logs.archived, outputs, partial(disk_usage, data))
-        return RunLog(logs, outputs, Copies(outbox, inbox), keeping, LogSummaries(logs, meter))
+        return RunLog(logs, outputs, Copies(outbox, inbox), LogSummaries(logs, meter), on_output)
 
     actors.spawn(addresses.RUN_LOG, run_log)
     actors.spawn(addresses.OUTBOX_SENDER, lambda: OutboxSender(state, peers))

@@ -23,7 +23,9 @@ from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError
 from actors.execution.agent import ClaimsForbidden, Leave
 from actors.execution.folder_service.attempts import AttemptFolders
+from actors.execution.folder_service.kept import Membership
 from actors.execution.kept_logs import KeptLogs
+from actors.execution.kept_outputs import KeptOutputs
 from actors.execution.trees import Trees
 from actors.files.finished_sets import FinishedSets
 from actors.files.pushes import UnfinishedPushes
@@ -95,7 +97,7 @@ class Node(NodeParts):
 
     def start(self) -> None:
         """Spawn the actors, those first that others rest on."""
-        actors, state, data = self.actors, self.state, self.directory.path
+        actors, state = self.actors, self.state
         homes = Homes(state, self.peers)
         callbacks = Callbacks(
             self.storage_failed,
@@ -106,16 +108,8 @@ class Node(NodeParts):
         parts = (self.disk, self.config, self.directory, self.group, self.links, callbacks)
         start_replica(actors, self.host, *parts)
         actors.spawn(addresses.WAKEUPS, lambda: Wakeups(state))
-        start_job_logs(
-            actors, state, self.peers, data, self.outputs, self.config, lambda: self.gpus.meter
-        )
-        actors.spawn(addresses.PEER_DOOR, lambda: PeerDoor(self.gateway.past.forget))
-        ask, member = (
-            partial(self.host.ask, addresses.RUN_LOG),
-            membership_of(self.host, state, self.directory),
-        )
-        logs = KeptLogs(ask, member, self.clock, self.config.storage.logs.max_bytes)
-        self.space.start(actors, logs, self.config.execution.container.address, self.directory_gone)
+        member = membership_of(self.host, state, self.directory)
+        self._start_keeping(member)
         self.host.entities(
             addresses.task_set(""),
             lambda address: TaskSet(state, keys.last(address), homes),
@@ -195,6 +189,31 @@ class Node(NodeParts):
         self.machine.attach(node)
         replacing = replace_old_supervisors(self.host, self.actors, self.directory.path)
         self._upkeep = list(map(self.host.beside, (node.raise_level(self.machine), replacing)))
+
+    def _start_keeping(self, member: Membership) -> None:
+        """Start the parts that archive logs and outputs, and that keep the disk from filling up."""
+        actors, state, data = self.actors, self.state, self.directory.path
+        ask = partial(self.host.ask, addresses.RUN_LOG)
+        logs = KeptLogs(ask, member, self.clock, self.config.storage.logs.max_bytes)
+        max_bytes = self.config.storage.outputs.max_bytes
+        outputs = KeptOutputs(ask, member, self.files, self.clock, max_bytes)
+
+        def on_output(attempt: str) -> None:
+            self.loop.call_soon_threadsafe(lambda: self.host.beside(outputs.follow(attempt)))
+
+        start_job_logs(
+            actors,
+            state,
+            self.peers,
+            data,
+            self.outputs,
+            self.config,
+            lambda: self.gpus.meter,
+            on_output,
+        )
+        actors.spawn(addresses.PEER_DOOR, lambda: PeerDoor(self.gateway.past.forget))
+        engine = self.config.execution.container.address
+        self.space.start(actors, logs, outputs, engine, self.directory_gone)
 
     def _start_controllers(self, homes: Homes) -> None:
         actors, state = self.actors, self.state

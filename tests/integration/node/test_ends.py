@@ -128,6 +128,23 @@ def test_a_refused_output_is_kept_to_be_seen(node: NodeProcess) -> None:
             node.call("GET", f"/jobs/{job_id}/output")
 
 
+def test_a_large_output_of_costly_work_becomes_a_result(node: NodeProcess) -> None:
+    count = 3 * limits.FILE_CHUNK_BYTES
+    script = f"printf '\"%0{count}d\"' 7 >$JOBD_OUTPUT"
+    job_id = node.submit(shell=script, checkpoint={})
+    job = node.ended(job_id)
+    assert end_of(job) == ("succeeded", "exit", 0, None)
+
+    def is_on_the_disk() -> bool:
+        items = node.call("GET", f"/nodes/{job['node']}/disk")["items"]
+        return any((item["kind"], item["name"]) == ("artifacts", job_id) for item in items)
+
+    until(is_on_the_disk)
+    assert get_bytes(node, f"/jobs/{job_id}/output") == b'"' + b"7".zfill(count) + b'"'
+    assert get_bytes(node, f"/jobs/{job_id}/artifacts/output?offset={count - 1}") == b'07"'
+    assert node.call("GET", f"/jobs/{job_id}")["output_kept"]["stays_longer"]
+
+
 def test_a_large_output_becomes_a_file(node: NodeProcess) -> None:
     count = 2 * limits.INLINE_OUTPUT_BYTES
     script = f"printf '\"' >$JOBD_OUTPUT; head -c {count} /dev/zero | tr '\\0' x >>$JOBD_OUTPUT;"

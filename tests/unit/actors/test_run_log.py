@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 import resource
-import shutil
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 import pytest
-from msgspec.structs import replace
 
 from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.spool import Spool
 from actors.backends.output_files import OutputFiles
-from actors.core.records.retention_policy import default_policy
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import ReadOnly
-from actors.execution.run_log import Archive, Archived, Forget, Keeping, ReadLog, RunLog
+from actors.execution.run_log import Archive, Archived, Forget, ReadLog, RunLog
 from actors.model.ids import make_id
 from actors.runtime import SimHost
 
@@ -58,23 +55,6 @@ def answer(host: SimHost, message: object) -> Callable[[], Any]:
     future = host.ask("/run_log", message)
     host.run_for(1.0)
     return future.get
-
-
-def test_outputs_follow_the_current_policy_unless_their_job_is_kept(tmp_path: Path) -> None:
-    logs, outputs, host = JobLogs(tmp_path), OutputFiles(tmp_path / "artifacts"), SimHost(1)
-    policy = replace(default_policy(), artifacts_ms=3_600_000)
-    kept = {JOB}
-    keeping = Keeping(lambda: policy, is_kept=kept.__contains__)
-    host.spawn(lambda: RunLog(logs, outputs, keeping=keeping), "/run_log")
-    ended_attempt(tmp_path)
-    answer(host, Archive(ATTEMPT, b"1"))()
-    shutil.rmtree(tmp_path / "spool")
-    host.run_for(2 * 3600)
-    assert outputs.jobs() == {JOB}
-    kept.clear()
-    host.run_for(120)
-    assert not outputs.jobs()
-    logs.close()
 
 
 def restarts(host: SimHost) -> int:

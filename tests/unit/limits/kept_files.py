@@ -29,3 +29,25 @@ def leave(node, job_id: str, **more) -> str:
     )
     node.do(lambda: node.node.end(node.node.start(job_id), ending))
     return job_id
+
+
+def left(node, ran_s: int = 0, keep: str = "", size_bytes: int = 10, job_id="", **spec) -> str:
+    """Run a job that leaves artifacts. It is costly from a minute on."""
+    artifacts = {"paths": ["out"]} | ({"keep": keep} if keep else {})
+    job_id = job_id or node.submit(artifacts=artifacts, **spec)
+    attempt = node.do(node.node.start, job_id)
+    node.pass_time(ran_s)
+    record = ArtifactRecord(set=send(node, size_bytes), files=1, size_bytes=size_bytes)
+    node.do(node.node.end, attempt, Ending("succeeded", "exit", artifacts=record))
+    node.pass_time(0.001)
+    return job_id
+
+
+def deletions(node) -> list[tuple[str, str]]:
+    events = node.call("GET", "/events?types=jobd:job:result_deleted")["items"]
+    return [(each["data"]["job"], each["data"]["reason"]) for each in events]
+
+
+def keep(node, job_id: str, duration: str | None = None) -> None:
+    node.call("POST", f"/jobs/{job_id}/keep", {"duration": duration})
+    node.pass_time(0)

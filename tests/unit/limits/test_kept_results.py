@@ -9,7 +9,6 @@ import pytest
 
 from actors import addresses, limits
 from actors.core.cluster.disk_conditions import disk_conditions
-from actors.core.job import Ending
 from actors.core.records.retention_policy import stays_when_overdue
 from actors.core.retention.new_ages import changed_policy
 from actors.core.storage.disk_users import Disks
@@ -28,7 +27,7 @@ from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from tests.integration.node_process import Refused
 from tests.unit.limits.kept import DAY_S, HOUR_S, half_failed, ran
-from tests.unit.limits.kept_files import send
+from tests.unit.limits.kept_files import deletions, keep, left, send
 from tests.unit.limits.node import STEP
 from tests.unit.limits.reaching import reach, refused
 from tests.unit.limits.runs import put, trigger
@@ -43,18 +42,6 @@ def upgraded(node) -> None:
     node.do(node.node.commit, Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
 
 
-def left(node, ran_s: int = 0, keep: str = "", size_bytes: int = 10, job_id="", **spec) -> str:
-    """Run a job that leaves artifacts. It is costly from a minute on."""
-    artifacts = {"paths": ["out"]} | ({"keep": keep} if keep else {})
-    job_id = job_id or node.submit(artifacts=artifacts, **spec)
-    attempt = node.do(node.node.start, job_id)
-    node.pass_time(ran_s)
-    record = ArtifactRecord(set=send(node, size_bytes), files=1, size_bytes=size_bytes)
-    node.do(node.node.end, attempt, Ending("succeeded", "exit", artifacts=record))
-    node.pass_time(0.001)
-    return job_id
-
-
 trained = partial(left, ran_s=limits.COSTLY_WORK_S)
 
 
@@ -62,18 +49,8 @@ def results(node) -> list[str]:
     return node.do(lambda: [key.split("/")[1] for key, _ in node.node.state.scan("result/")])
 
 
-def deletions(node) -> list[tuple[str, str]]:
-    events = node.call("GET", "/events?types=jobd:job:result_deleted")["items"]
-    return [(each["data"]["job"], each["data"]["reason"]) for each in events]
-
-
 def kept(node, job_id: str) -> dict[str, dict]:
     return {each["kind"]: each for each in node.call("GET", f"/jobs/{job_id}")["kept"]}
-
-
-def keep(node, job_id: str, duration: str | None = None) -> None:
-    node.call("POST", f"/jobs/{job_id}/keep", {"duration": duration})
-    node.pass_time(0)
 
 
 def switch_off(node, seconds: int) -> None:

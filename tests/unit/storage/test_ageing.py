@@ -2,31 +2,18 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import ClassVar
 
-import msgspec
 import pytest
 
-from actors import limits
-from actors.backends.job_logs import JobLogs
-from actors.backends.job_supervisor.log_writer import LogWriter
-from actors.backends.output_files import OutputFiles
 from actors.core.history.history import Batch, Position
 from actors.core.history.history_port import Write
-from actors.core.supervisor.log_record import STDOUT
-from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.timing.ageing import Ageing
-from actors.errors import NotFound
-from actors.execution.run_log import Archive, ReadLog, RunLog
 from actors.history.store import HistoryWriter
-from actors.model.ids import make_id
 from actors.runtime.hosts.sim_host import SimClock, SimHost
 
 DAY_MS = 24 * 3_600_000
 YEARS_MS = 73 * 365 * DAY_MS
-JOB = make_id(1_700_000_000_000, 1)
-ATTEMPT = f"attempt/{JOB}/00000/0001"
 
 
 def test_a_leap_makes_nothing_older() -> None:
@@ -68,53 +55,6 @@ def test_a_corrected_leap_does_not_make_a_later_sleep_count_early() -> None:
         clock.elapsed_s, clock.step_ms = hours * 3600, days_ahead * DAY_MS
         ageing.now_ms()
     assert ageing.leapt_ms == 21 * DAY_MS
-
-
-@pytest.fixture
-def host(tmp_path: Path) -> SimHost:
-    """A node with one ended attempt, whose machine believes to be in 1970."""
-    spool = tmp_path / "spool" / f"{JOB}.00000.0001"
-    spool.mkdir(parents=True)
-    (tmp_path / "artifacts").mkdir()
-    writer = LogWriter(str(spool))
-    writer.feed(STDOUT, b"kept\n", 12_345)
-    writer.close(12_345)
-    end = ExitRecord(reason="exit", code=0, ended_ms=12_345, log_seq=writer.chunks.next_seq)
-    (spool / "exit").write_bytes(msgspec.json.encode((1, end)))
-    (tmp_path / "output").write_text("7")
-    host = SimHost(1)
-    host.spawn(lambda: RunLog(JobLogs(tmp_path), OutputFiles(tmp_path / "artifacts")), "/log")
-    host.call("/log", Archive(ATTEMPT, str(tmp_path / "output")))
-    (spool / "exit").unlink()
-    for chunk in spool.glob("*.chunk"):
-        chunk.unlink()
-    spool.rmdir()
-    return host
-
-
-def is_kept(host: SimHost, tmp_path: Path) -> bool:
-    output = OutputFiles(tmp_path / "artifacts").path(JOB, 0)
-    try:
-        page = host.call("/log", ReadLog(ATTEMPT, 0, 10))
-    except NotFound:
-        return output is not None
-    return output is not None and [record.data for record in page.records] == [b"kept\n"]
-
-
-@pytest.mark.slow
-def test_outputs_outlive_wrong_clocks(host: SimHost, tmp_path: Path, monkeypatch) -> None:
-    monkeypatch.setattr(limits, "LOG_KEEP_S", 25 * 3600)  # a leap would count after a day
-    monkeypatch.setattr(limits, "ARTIFACT_KEEP_S", limits.LOG_KEEP_S)
-    host.run_for(120)
-    assert is_kept(host, tmp_path)
-    host.clock.step_ms = YEARS_MS
-    host.run_for(120)
-    assert is_kept(host, tmp_path)
-    host.clock.step_ms = 0
-    host.run_for(limits.LOG_KEEP_S - 600)
-    assert is_kept(host, tmp_path)
-    host.run_for(1_200)
-    assert not is_kept(host, tmp_path)
 
 
 class _Store:

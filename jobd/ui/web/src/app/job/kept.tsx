@@ -11,13 +11,20 @@ import type { JobDetail } from "@/lib/schema";
 
 const capitalized = (word: string) => word.charAt(0).toUpperCase() + word.slice(1);
 
-export const deletedFacts = ({ deleted = [] }: JobDetail) =>
-  Object.fromEntries(deleted.map(({ kind, detail }) => [`${capitalized(kind)} deleted`, detail]));
+function withOutput<Part extends { kind: string }>(parts: Part[] = [], output?: Part | null) {
+  return output ? [{ ...output, kind: "output" }, ...parts] : parts;
+}
+
+export function deletedFacts(job: JobDetail) {
+  const parts = withOutput(job.deleted, job.output_deleted);
+  const facts = parts.map(({ kind, detail }) => [`${capitalized(kind)} deleted`, detail] as const);
+  return Object.fromEntries(facts);
+}
 
 export function Retention({ job }: { job: JobDetail }) {
   const nodeName = useNodeName();
   const facts: Record<string, ReactNode> = {};
-  for (const { kind, nodes, until, stays_longer } of job.kept ?? [])
+  for (const { kind, nodes, until, stays_longer } of withOutput(job.kept, job.output_kept))
     facts[`${capitalized(kind)} kept`] = (
       <>
         {nodes.length > 0 && `on ${nodes.map(nodeName).join(", ")}, `}

@@ -1,0 +1,100 @@
+"""Explain why a job's artifacts or its large output are gone.
+
+The deletion of a costly result is recorded. That of a cheap result follows from the job's end, its
+spec and the policy. `store` is the applied state, and `jobs` has the job, perhaps from the history.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from actors.core.job.artifact_records import was_costly
+from actors.core.job.keeping import kept_until_ms, utc_text, why_deleted
+from actors.core.job.output import is_only_a_file
+from actors.core.job.work import Work, load
+from actors.core.records.retention_policy import policy_of
+from actors.core.store.level import level_of
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.job import TERMINAL
+from actors.model.job_files import KEEP_MS
+from actors.model.keeping import OUTPUTS_SCHEMA, Reason, ResultKind
+
+_CHEAP: Final = "because only the results of costly work stay longer"
+_ASKED: Final = "at the end of the time that its spec had set"
+_AGED: Final = "at the end of the cluster's age for artifacts"
+# After these endings, the attempt's artifacts were collected.
+_COLLECTED: Final = frozenset(("exit", "signal", "timeout", "idle_timeout", "oom", "output"))
+
+
+class Gone(NamedTuple):
+    """A result was gone by a time. `detail` reads like "deleted on DATE, because …"."""
+
+    at_ms: int
+    reason: Reason
+    detail: str
+
+
+def recorded(store: View, job_id: str, kind: ResultKind) -> Gone | None:
+    """Return the latest recorded deletion of one kind of a job's results."""
+    if (entry := store.get(keys.deletion(job_id, kind))) is None:
+        return None
+    return Gone(entry.record.at_ms, entry.record.reason, why_deleted(store, job_id, kind))
+
+
+def artifacts_gone(store: View, jobs: View, job_id: str, task: int, now_ms: int) -> Gone | None:
+    """Explain why a task has no artifacts, or return None if it has some or never had any."""
+    if store.get(keys.artifacts(job_id, task)) is not None:
+        return None
+    if deletion := recorded(store, job_id, "artifacts"):
+        return deletion
+    work = _ended(jobs, job_id, task)
+    if work is None or (wanted := work.spec.artifacts) is None:
+        return None
+    if work.record.last[-1].reason not in _COLLECTED:
+        return None
+    has_own_keep = wanted.keeps_a_week or wanted.keep_ms != KEEP_MS
+    age_ms = wanted.keep_ms if has_own_keep else policy_of(store).artifacts_ms
+    due_ms = work.record.since_ms + age_ms
+    if now_ms < due_ms:
+        cause = "to make room, or at a limit on the number of results, or under an earlier age"
+        return Gone(now_ms, "disk", f"deleted early, {cause}")
+    return _expired(due_ms, _ASKED if has_own_keep else _default_cause(work))
+
+
+def file_until_ms(store: View, jobs: View, job_id: str, task: int) -> int | None:
+    """Return when the age ends for an output that is only a plain file, or None for any other."""
+    if store.get(keys.stored_output(job_id, task)) is not None:
+        return None
+    if not is_only_a_file(jobs, job_id, task) or (work := _ended(jobs, job_id, task)) is None:
+        return None
+    return work.record.since_ms + policy_of(store).artifacts_ms
+
+
+def output_gone(store: View, jobs: View, job_id: str, task: int, now_ms: int) -> Gone | None:
+    """Explain why a task's large output is gone, or return None unless the store shows that."""
+    if (due_ms := file_until_ms(store, jobs, job_id, task)) is None:
+        return None
+    if deletion := recorded(store, job_id, "output"):
+        return deletion
+    work = _ended(jobs, job_id, task)
+    if work is None or now_ms < max(due_ms, kept_until_ms(store, job_id)):
+        return None
+    if was_costly(work) and level_of(store) < OUTPUTS_SCHEMA:  # an upgraded node still has it
+        return None
+    return _expired(due_ms, _default_cause(work))
+
+
+def _ended(jobs: View, job_id: str, task: int) -> Work | None:
+    """Return a task that has finished after at least one attempt."""
+    work = load(jobs, job_id, task)
+    has_ended = work is not None and work.record.state in TERMINAL and work.record.last
+    return work if has_ended else None
+
+
+def _default_cause(work: Work) -> str:
+    return _AGED if was_costly(work) else _CHEAP
+
+
+def _expired(due_ms: int, cause: str) -> Gone:
+    return Gone(due_ms, "age", f"deleted by {utc_text(due_ms)}, {cause}")
