@@ -110,7 +110,7 @@ async def test_the_archive_from_a_pool_is_looked_for_in_a_thread(tmp_path, monke
             return has_archive(name)
 
         monkeypatch.setattr(it.directories, "has_archive", watched)
-        collect = partial(it.directories.artifacts.collect, attempt(0), spec, True, it.files)
+        collect = partial(it.service.artifacts.collect, attempt(0), spec, True, it.files)
         assert await it.prepare(0, spec) == ""
         assert await collect() == Collected()
         archive = it.directories.path(attempt(0)) / ARCHIVE
@@ -132,7 +132,7 @@ async def test_slow_downloads_delay_only_other_downloads(tmp_path):
         await eventually(lambda: len(it.files.holdings._in_use) == len(specs))
         assert (await it.run(0)).artifacts.files == 1
         assert await it.prepare(99, UPLOADS) == ""
-        await it.directories.discard(attempt(0), False, it.files)
+        await it.service.discard(attempt(0), False, it.files)
         await eventually(lambda: len(it.network.waiting) == limits.FILE_DOWNLOADS)
         it.network.is_open.set()
         assert set(await slow) == {""}
@@ -210,10 +210,10 @@ async def test_work_on_many_empty_files_stops_when_it_is_cancelled(tmp_path, mon
         work, call = {
             "fill": (lambda: it.prepare(0, spec), "mkdir"),
             "collect": (
-                lambda: it.directories.artifacts.collect(attempt(0), spec, True, it.files),
+                lambda: it.service.artifacts.collect(attempt(0), spec, True, it.files),
                 "scandir",
             ),
-            "discard": (lambda: it.directories.discard(attempt(0), False, it.files), "unlink"),
+            "discard": (lambda: it.service.discard(attempt(0), False, it.files), "unlink"),
         }[step]
         calls, is_cancelled, original = [], threading.Event(), getattr(os, call)
 

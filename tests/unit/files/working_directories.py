@@ -68,7 +68,7 @@ class Bench:
         member = Membership(node.name, node.state, lambda: True, self._submit)
         self.folders = open_folders(member, node.files, node.host, node.peers, directory, Config())
         self.kept = self.folders.kept
-        self.directories = WorkingDirectories(
+        self.service = WorkingDirectories(
             self.directories,
             directory,
             self.network.download,
@@ -84,13 +84,13 @@ class Bench:
         return self.node.host.ask(addresses.REPLICA, SubmitTxn(txn))
 
     def prepare(self, number, spec):
-        return self.directories.prepare(attempt(number), spec, self.files)
+        return self.service.prepare(attempt(number), spec, self.files)
 
     async def run(self, number, spec=LEAVES):
         """Prepare an attempt, let it leave a file, and collect that."""
         assert await self.prepare(number, spec) == ""
         (self.directories.path(attempt(number)) / "files/out").write_text(str(number))
-        return await self.directories.artifacts.collect(attempt(number), spec, True, self.files)
+        return await self.service.artifacts.collect(attempt(number), spec, True, self.files)
 
     async def store(self, *entries, data=b""):
         def make(store):
