@@ -40,18 +40,26 @@ def check_imports(functions: list[str], folder: str) -> dict[str, Any]:
         code.read_with_imports(function.rpartition(".")[0])
     needed: dict[str, str] = {}
     for function in functions:
-        for module, place in code.needs_of(function):
+        for module, place in code.needs_of(function, Need.CERTAIN):
             if is_missing(module):
                 needed.setdefault(module, f"{function.rpartition('.')[2]} needs {module} ({place})")
     lacks = ", and ".join(list(needed.values())[:_NAMED]) + ", which its environment lacks"
     if needed and not code.adds_packages:
         raise ImportError(f"{lacks}; {_REMEDY}")
 
+    conditional = {
+        (function.rpartition(".")[2], module): place
+        for function in functions
+        for module, place in code.needs_of(function, Need.CONDITIONAL)
+        if module not in needed and is_missing(module)
+    }
+    doubts = [(function, module, place) for (function, module), place in conditional.items()]
     others = {module: place for module, place in code.unguarded() if module not in needed}
     missing = {module: place for module, place in others.items() if is_missing(module)}
     return {
         "warning": f"{lacks}, unless your code installs it or adds its path" if needed else "",
         "missing": list(missing.items())[: limits.APP_CHECK_IMPORTS],
+        "conditional": doubts[: limits.APP_CHECK_IMPORTS],
         "found": sorted(others.keys() - missing.keys())[: limits.APP_CHECK_IMPORTS],
     }
 
@@ -100,8 +108,8 @@ class _SentCode:
                 if scope != TOP_LEVEL or name not in sys.modules:
                     yield from _imports_in(module, scope, Need.CONDITIONAL)
 
-    def needs_of(self, function: str) -> Iterator[tuple[str, str]]:
-        """Yield the modules and the places of the certain imports of a function or a class."""
+    def needs_of(self, function: str, least: Need) -> Iterator[tuple[str, str]]:
+        """Yield the modules that a function or a class imports at least so surely, and where."""
         pending, seen = self._scopes_of(function, with_methods=True), set()
         while pending:
             name, scope = current = pending.pop()
@@ -109,11 +117,12 @@ class _SentCode:
                 continue
             seen.add(current)
             module = self._modules[name]
-            yield from _imports_in(module, scope, Need.CERTAIN)
+            yield from _imports_in(module, scope, least)
             body = module.outline.scopes[scope]
-            for called in body.calls:
-                pending += self._scopes_of(module.outline.full_name(scope, called))
-            for loaded in _loaded_by(each for each in body.imports if each.need == Need.CERTAIN):
+            for call in body.calls:
+                if call.need >= least:
+                    pending += self._scopes_of(module.outline.full_name(scope, call.name))
+            for loaded in _loaded_by(each for each in body.imports if each.need >= least):
                 if loaded in self._modules and loaded not in sys.modules:
                     pending.append((loaded, TOP_LEVEL))
 

@@ -37,12 +37,19 @@ class Import(NamedTuple):
     need: Need
 
 
+class Call(NamedTuple):
+    """A call of a name, as it is written."""
+
+    name: str
+    need: Need
+
+
 @dataclass
 class Scope:
     """The body of a function, or the top level of a module."""
 
     imports: list[Import] = field(default_factory=list)
-    calls: list[str] = field(default_factory=list)  # the names that it certainly calls, as written
+    calls: list[Call] = field(default_factory=list)
     bindings: dict[str, str] = field(default_factory=dict)  # the full name of each local name
 
 
@@ -77,7 +84,15 @@ class _Reader(ast.NodeVisitor):
     def __init__(self, outline: Outline, module: str, package: str, name: str) -> None:
         self._outline, self._module, self._package, self._name = outline, module, package, name
         self._scope = outline.scopes[name] = Scope()
-        self._need = Need.CERTAIN
+        self._need = Need.CERTAIN  # of the current block
+        self._may_have_returned = False
+        self._may_have_jumped = False  # by `break` or `continue`, in the current loop
+
+    @property
+    def _need_here(self) -> Need:
+        if self._may_have_returned or self._may_have_jumped:
+            return min(self._need, Need.CONDITIONAL)
+        return self._need
 
     def _read(self, nodes: Iterable[ast.AST], need: Need = Need.CERTAIN) -> None:
         outer, self._need = self._need, min(self._need, need)
@@ -118,7 +133,7 @@ class _Reader(ast.NodeVisitor):
         for alias in node.names:
             bound = alias.name if alias.asname else alias.name.partition(".")[0]
             self._scope.bindings[alias.asname or bound] = bound
-            self._scope.imports.append(Import(alias.name, (), node.lineno, self._need))
+            self._scope.imports.append(Import(alias.name, (), node.lineno, self._need_here))
 
     def visit_ImportFrom(self, node: ast.ImportFrom) -> None:
         base = self._package.rsplit(".", node.level - 1)[0] if node.level else ""
@@ -128,12 +143,12 @@ class _Reader(ast.NodeVisitor):
         for alias in node.names:
             self._scope.bindings[alias.asname or alias.name] = f"{module}.{alias.name}"
         names = tuple(alias.name for alias in node.names if alias.name != "*")
-        self._scope.imports.append(Import(module, names, node.lineno, self._need))
+        self._scope.imports.append(Import(module, names, node.lineno, self._need_here))
 
     def visit_Call(self, node: ast.Call) -> None:
         written = _dotted(node.func)
-        if written and self._need == Need.CERTAIN:
-            self._scope.calls.append(written)
+        if written:
+            self._scope.calls.append(Call(written, self._need_here))
         called = self._outline.full_name(self._name, written)
         command = ast.unparse(node) if _RUNS_PROGRAM.fullmatch(called) else called
         if called.startswith(_IMPORT_SETTINGS) or _INSTALLS.search(command):
@@ -185,6 +200,35 @@ class _Reader(ast.NodeVisitor):
                 if variable in tested and not is_parameter:
                     return True
         return False
+
+    def visit_Return(self, node: ast.Return) -> None:
+        self.generic_visit(node)
+        self._may_have_returned = True
+
+    def visit_Break(self, node: ast.Break) -> None:
+        self._may_have_jumped = True
+
+    def visit_Continue(self, node: ast.Continue) -> None:
+        self._may_have_jumped = True
+
+    def _read_loop(self, node: ast.For | ast.AsyncFor | ast.While) -> None:
+        before = self._may_have_jumped
+        self.generic_visit(node)
+        self._may_have_jumped = before
+
+    def visit_For(self, node: ast.For) -> None:
+        self._read_loop(node)
+
+    def visit_AsyncFor(self, node: ast.AsyncFor) -> None:
+        self._read_loop(node)
+
+    def visit_While(self, node: ast.While) -> None:
+        self._read_loop(node)
+
+    def visit_BoolOp(self, node: ast.BoolOp) -> None:
+        first, *others = node.values
+        self.visit(first)
+        self._read(others, Need.CONDITIONAL)
 
     def visit_IfExp(self, node: ast.IfExp) -> None:
         self.visit(node.test)

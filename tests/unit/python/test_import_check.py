@@ -44,6 +44,9 @@ FAILING = {
     """,
     "an inner function": "def f():\n  def g():\n    import absent\n  g()",
     "a first load": "m = None\ndef f():\n  global m\n  if m is None:\n    import absent\n    m = 1",
+    "after a loop": "def f():\n  for a in 'a':\n    if a: continue\n  import absent",
+    "before an or": "def g():\n  import absent\ndef f(): return g() or 1",
+    "after another function's return": "def f():\n  def g(): return\n  import absent",
     "another error": "def f():\n  try:\n    import absent\n  except OSError: pass",
     "a logged error": """
         def f():
@@ -54,9 +57,17 @@ FAILING = {
                 raise
     """,
 }
-DOUBTFUL = {
+CONDITIONAL = {
     "a branch": "def f(other=False):\n  if other:\n    import absent",
     "a default": "def f(m=1):\n  if m is None:\n    import absent\n    m = 2",
+    "an early return": "def f(bucket=''):\n  if not bucket: return\n  import absent",
+    "a return in a loop": "def f():\n  for a in 'a':\n    if a: return\n  import absent",
+    "a continue": "def f():\n  for a in 'a':\n    if a: continue\n    import absent",
+    "a break": "def f():\n  while True:\n    if f: break\n    import absent",
+    "an and": "def g():\n  import absent\ndef f(flag=False): flag and g()",
+    "an or": "def g():\n  import absent\ndef f(flag=True): return flag or g()",
+}
+DOUBTFUL = CONDITIONAL | {
     "an unused helper": "def g():\n  import absent\ndef f(g=print): g()",
     "a guarded call": "def g():\n  import absent\ndef f():\n  try: g()\n  except ImportError: pass",
 }
@@ -106,6 +117,8 @@ def test_a_check_passes_as_the_call_does(load, tmp_path, case):
     function = load((DOUBTFUL | FINE)[case], {"kiosk/__init__.py": ""})
     report = check_imports(["kiosk.tasks.f"], tmp_path)
     assert [name for name, _ in report["missing"]] == (["absent"] if case in DOUBTFUL else [])
+    own = [("f", "absent")] if case in CONDITIONAL else []
+    assert [found[:2] for found in report["conditional"]] == own
     function()
 
 
