@@ -7,6 +7,7 @@ from typing import Final, Literal
 import msgspec
 
 from actors.model.app import Version
+from actors.model.notice import StoredNotice
 
 IMPORTS_SCHEMA: Final = 10
 
@@ -41,9 +42,10 @@ class Deploy(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     has_waited: bool = False  # so nobody watches it
     problem: str = ""
     failed_job: str = ""
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[StoredNotice, ...] = ()
     discarded: int = 0  # the version whose deploy a rollback has discarded, changing nothing else
     # Until the last check, the modules that some check has missed, each with the place of its
     # import, and those that some check has found.
     missing_imports: tuple[tuple[str, str], ...] = ()
     found_imports: tuple[str, ...] = ()
+    ignored_warnings: tuple[StoredNotice, ...] = ()

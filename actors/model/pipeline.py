@@ -54,6 +54,11 @@ class StepSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     is_final: bool = False  # one of `finally`
 
     @property
+    def path(self) -> tuple[str, str]:
+        """Where the step is in its pipeline's spec."""
+        return "finally" if self.is_final else "jobs", self.name
+
+    @property
     def has_work(self) -> bool:
         """Whether the step runs a job or a pipeline. Otherwise it only waits."""
         return bool(self.pipeline) or "type" in self.job

@@ -170,6 +170,8 @@ def _of_delivery(delivery: Delivery) -> int:
 
 
 def _of_deploy(deploy: Deploy) -> int:
+    if deploy.ignored_warnings or any(not isinstance(each, str) for each in deploy.warnings):
+        return NOTICES_SCHEMA
     if deploy.missing_imports or deploy.found_imports:
         return IMPORTS_SCHEMA
     return VERSIONS_SCHEMA

@@ -25,6 +25,7 @@ from jobd.cli.base.output import (
     cell,
     item_lines,
     note,
+    note_warnings,
     output_option,
     print_items,
     print_lines,
@@ -125,6 +126,7 @@ def run(session: Session, /, file: str | None, key: str | None, form: str, **opt
         body = session.client.call(Ops.start_broadcast(body=spec, wait="0").with_key(key))
     except InvalidSpec as error:
         raise rejected_spec(file, error) from None
+    note_warnings(file, [warning | {"line": 0} for warning in body.get("spec_warnings", ())])
     if any(stays):
         _follow(session.client, body["group_id"], form)
     elif form in ("table", "wide"):

@@ -50,6 +50,7 @@ from jobd.client.json_value import json_of
 from jobd.client.operation import Operation, Spec
 from jobd.client.output_writer import Destination, Writer, read_output
 from jobd.client.sent_files import sent_values, with_origin, with_spec
+from jobd.client.spec_warnings import log_spec_warnings
 from jobd.client.verb import Verbs, listing, verb
 from jobd.client.work_notices import log_notices
 
@@ -142,6 +143,8 @@ class JobVerbs(Verbs[C]):
         body = json_of((yield from sent_values(batch)))
         submit = yield from with_origin(Ops.submit_batch(body=body), batch)
         answer: list[BatchItem] = yield submit.with_key(idempotency_key).into_items(BatchReply)
+        for item in answer:
+            log_spec_warnings(item.warnings, is_job=True)
         return answer
 
     @verb
@@ -254,6 +257,7 @@ class JobVerbs(Verbs[C]):
             flags = {"resume": resume, "older_copy": older_copy, "latest": latest}
             again = Ops.retry_job(id_of(job), **{key: on or None for key, on in flags.items()})
             accepted: Accepted = yield again.with_key(idempotency_key).into(Accepted)
+            log_spec_warnings(accepted.warnings, is_job=True)
             return accepted
         if not resume:
             raise InvalidInput("`spec` needs `resume=True`; to start from scratch, call submit()")

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, TypeVar
 
 from actors.model.run import RUN_TERMINAL
-from jobd.api.base.problem import Place
+from jobd.api.base.problem import places_of
 from jobd.api.views.event_views import EventView
 from jobd.api.views.job_views import Source
 from jobd.api.views.run_views import (
@@ -31,6 +31,7 @@ from jobd.client.jobs import JobLike, id_of
 from jobd.client.json_value import json_of
 from jobd.client.operation import Operation, Spec, body_of
 from jobd.client.sent_files import lost_warnings, with_spec
+from jobd.client.spec_warnings import log_spec_warnings
 from jobd.client.verb import Section, listing, verb
 from jobd.client.work_notices import log_notices
 
@@ -188,5 +189,8 @@ def _chosen(**options: bool) -> dict[str, Any]:
 
 def _with_pipeline(operation: Operation[W], spec: Spec, *, uploads: bool = True) -> Flow[W]:
     result = yield from with_spec(operation, spec, uploads=uploads)
-    result.warnings.extend(Place(*each) for each in lost_warnings(spec))
+    lost = places_of(lost_warnings(spec))
+    result.warnings.extend(lost)
+    if uploads:
+        log_spec_warnings(lost, is_job=False)
     return result

@@ -37,6 +37,7 @@ from jobd.client.json_value import json_of
 from jobd.client.operation import Operation
 from jobd.client.short_ids import id_with_end
 from jobd.client.verb import Section, listing, verb
+from jobd.client.work_notices import log_notices
 
 C = TypeVar("C")
 
@@ -148,14 +149,16 @@ class Tokens(Section[C]):
         *,
         only: Sequence[str] = (),
         ttl: str | None = None,
-    ) -> Operation[Minted]:
+    ) -> Flow[Minted]:
         """Create a token with `scopes`, or a narrow token with grants. You get it only once.
 
         The scopes are read, run, write and admin. `only` lists grants such as `pipeline/embed`.
         """
         grants = {"only": list(only)} if only else {}  # older nodes reject the key
         body = json_of({"name": name, "scopes": list(scopes), "ttl": ttl, **grants})
-        return Ops.create_token(body=body).into(Minted)
+        minted: Minted = yield Ops.create_token(body=body).into(Minted)
+        log_notices(minted, f"token {name}")
+        return minted
 
     @verb
     def invite(self, name: str, scopes: Sequence[str], *, ttl: str = "24h") -> Operation[NewInvite]:

@@ -9,14 +9,15 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from actors.core.text.placement_advice import placement_advice
-from actors.errors import Conflict, Forbidden, InvalidSpec, Problem, TooLarge
+from actors.errors import Conflict, Forbidden, InvalidSpec, TooLarge
 from actors.limits import SPEC_BYTES
+from actors.model.spec_warning import SpecWarning
 from jobd.client.durations import with_durations
 from jobd.client.endpoints import Ops
-from jobd.client.flow import Flow, Work, log_warning
+from jobd.client.flow import Flow, Work
 from jobd.client.json_value import json_fields, json_of
 from jobd.client.operation import Operation, Spec
+from jobd.client.spec_warnings import log_spec_warnings
 from jobd.files.local_paths import has_local_paths
 from jobd.files.spec_values import default_warnings, read_spec_values, with_whole_steps
 
@@ -34,20 +35,22 @@ def with_spec(
         spec = yield from sent_values(values, start, uploads=uploads, resumed=resumed)
         operation = (yield from with_origin(operation, values, start)) if uploads else operation
     result: T = yield operation.with_body(_document(spec))
-    _log_placement_advice(result, written)
+    if uploads:  # or else the warnings are what the caller has asked for
+        _log_warnings(result, written)
     return result
 
 
-def _log_placement_advice(result: object, spec: Spec) -> None:
-    """Few programs read a result's warnings, and this warning can save a backup."""
-    for warning in getattr(result, "warnings", ()):
-        if (unpinned := getattr(warning, "unpinned", None)) is None:
-            continue
-        from actors.core.python.app_name import APP
+def _log_warnings(result: Any, spec: Spec) -> None:
+    """Few programs read a result's warnings."""
+    is_broadcast = hasattr(result, "spec_warnings")
+    if not (warnings := result.spec_warnings if is_broadcast else result.warnings):
+        return
+    from actors.core.python.app_name import APP
 
-        # The node's own message already suits a file or an app.
-        is_plain_mapping = isinstance(spec, Mapping) and APP not in (spec.get("labels") or ())
-        log_warning(placement_advice(unpinned, "mapping") if is_plain_mapping else warning.message)
+    # The node's own advice on placement already suits a file or an app.
+    is_plain_mapping = isinstance(spec, Mapping) and APP not in (spec.get("labels") or ())
+    is_job = bool(getattr(result, "id", ""))
+    log_spec_warnings(warnings, is_job=is_job, syntax="mapping" if is_plain_mapping else None)
 
 
 def check_takes_run_files() -> Flow[None]:
@@ -84,7 +87,7 @@ def with_origin(operation: Operation[T], values: Any, start: Path = Path()) -> F
     return operation.with_headers(origin_headers(origin))
 
 
-def lost_warnings(pipeline: Spec) -> list[Problem]:
+def lost_warnings(pipeline: Spec) -> list[SpecWarning]:
     """Return the warnings that a node can't give, because `with_spec` fills in the defaults."""
     if not has_local_paths(_values(pipeline)):
         return []

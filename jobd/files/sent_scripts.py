@@ -41,7 +41,7 @@ def warn_of_scripts(spec: Any, start: Path, syntax: Syntax) -> None:
                     "so the job can run on any node that your cluster has or gets"
                 )
                 unpinned = Unpinned(problem, kind, "NAME", is_example=False)
-                remedy = placement_advice(unpinned, syntax).removeprefix(f"{problem}. ")
+                remedy = placement_advice(unpinned, syntax).remedy
                 with ignoring(spec), ignoring(job):
                     report_once(Notice("machine_in_script", problem, remedy))
                 return

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from actors.errors import Problem
+from actors.model.spec_warning import SpecWarning
 
 _VARIABLES: Final = ("env_file", "environment")
 
@@ -39,16 +39,16 @@ def with_whole_steps(spec: dict[str, Any]) -> dict[str, Any]:
     return with_valid_defaults(spec | {"defaults": others}) | {"defaults": variables}
 
 
-def default_warnings(pipeline: bytes | dict[str, Any], filename: str = "") -> list[Problem]:
+def default_warnings(pipeline: bytes | dict[str, Any], filename: str = "") -> list[SpecWarning]:
     """Return the warnings of ignored defaults. Raises InvalidSpec, TooLarge.
 
     A node can't give them for a pipeline whose steps a client has completed.
     """
     from actors.core.pipeline_spec.defaults import ignored_defaults
+    from actors.core.pipeline_spec.ignoring import placed_in_pipeline
     from actors.core.pipeline_spec.reader import read_pipeline_document
-    from actors.core.spec.problems import placed_warnings
 
     if isinstance(pipeline, dict):
-        return placed_warnings(ignored_defaults(pipeline))
+        return placed_in_pipeline(pipeline, ignored_defaults(pipeline))
     values, reading = read_pipeline_document(pipeline, filename)
-    return placed_warnings(ignored_defaults(values), reading.place)
+    return placed_in_pipeline(values, ignored_defaults(values), reading.place)

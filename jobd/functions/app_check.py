@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
-from actors.core.python.app_check import check_of, warnings_in
+from actors.core.python.app_check import check_of, unchecked_version, warnings_in
 from actors.core.python.variables import DEPLOYER_PYTHON
 from jobd.client import Client
 from jobd.client.json_value import json_of
@@ -35,7 +35,8 @@ def check_app(
             check = check_of(app, spec, trial, OWN_PYTHON) | {"placement": place}
             checks[json_of(check)] = check
     for cause in sorted(unchecked):
-        say(f"warning: this version is unchecked, because no fitting node is awake: {cause}")
+        notice = unchecked_version(f"no fitting node is awake: {cause}")
+        say(f"warning: {notice.line}")
     for check in checks.values():  # in turn, so that an installation takes only one slot
         call: Call[Any] = Call(client.submit(check), client)
         say(f"installing and importing the code in job {call.id}")
@@ -46,8 +47,8 @@ def check_app(
         except KeyboardInterrupt:
             call.cancel()
             raise
-        for warning in warnings_in(output, check["environment"].get(DEPLOYER_PYTHON, "")):
-            say(f"warning: {warning}")
+        for notice in warnings_in(output, check["environment"].get(DEPLOYER_PYTHON, "")):
+            say(f"warning: {notice.line}")
     return not unchecked
 
 

@@ -135,9 +135,7 @@ def store_version(
     listed = f"the functions {some_of(now.functions)}" if now.functions else "no functions"
     say(app, f"version {now.version} is current, with {listed}")
     if gone := set(before.functions if before else ()).difference(now.functions):
-        say(
-            app, f"warning: {some_of(gone)} can no longer be called, so any waiting calls will fail"
-        )
+        say(app, f"{some_of(gone)} can no longer be called, so any waiting calls will fail")
     return [Change("updated" if before else "created", "app", app)]
 
 
@@ -151,7 +149,8 @@ def _checked(client: Client, app: AppKeys, spec: dict[str, Any]) -> dict[str, An
     if "function" in spec and "module" in spec:
         spec = with_app_version(app, spec, LoadedModule(""), client)
     for warning in client.plan(spec).warnings:
-        say(app.name, f"warning: {spec['name']}: {warning.message}")
+        if not warning.ignored:
+            say(app.name, f"warning: {spec['name']}: {warning.notice.line}")
     return spec
 
 

@@ -8,8 +8,10 @@ from contextlib import suppress
 from typing import Final
 
 from actors.errors import Conflict, JobdError, NotFound
+from actors.model.notice import Notice
 from jobd.client import Client, DeployView
 from jobd.client.retry import REFUSALS, outlasting
+from jobd.client.work_notices import notices_of
 from jobd.files.sizes import some_of
 from jobd.functions.app_check import explained
 from jobd.functions.call import failure_of
@@ -33,13 +35,16 @@ def follow(client: Client, app: str, begun: DeployView, say: Callable[[str], Non
             if job := _latest(client, app, begun).job:
                 client.cancel(job)
         raise
-    for warning in deploy.warnings:
-        say(f"warning: {warning}")
+    for notice in notices_of(deploy):
+        say(f"warning: {notice.line}")
     if deploy.state == "waiting" and deploy.problem:
-        say(
-            f"warning: version {deploy.version.version} waits, because {deploy.problem}. The "
-            "current version stays until you add a fitting node, or deploy with other requirements."
+        notice = Notice(
+            "no_fitting_node",
+            f"version {deploy.version.version} waits, because {deploy.problem}",
+            "The current version stays until you add a fitting node, or deploy with other "
+            "requirements.",
         )
+        say(f"warning: {notice.line}")
         return False
     if deploy.state == "waiting":
         say(

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.python.variables import DEPLOYED, MARK_UNSET
 from actors.model.app import VERSIONS_SCHEMA, Function
+from actors.model.notice import Notice
 from jobd.client import Client
 from jobd.client.json_value import json_of
 from jobd.files.origin import origin_of
@@ -184,10 +185,14 @@ class Version:
         room = min(limits.APP_SETTINGS_BYTES, _ALL_SETTINGS_BYTES // (len(self._functions) + 1))
         if len(packed(self._settings)) <= room:
             return self._settings
-        self._say(
-            "warning: the settings are too large to travel with each job (APP_SETTINGS_BYTES), so "
-            "the children of maps and durable functions may get those that the code has on the node"
+        notice = Notice(
+            "large_settings",
+            "the settings are too large to travel with each job (APP_SETTINGS_BYTES), so the "
+            "children of maps and durable functions may get those that the code has on the node",
+            "move large values into files",
         )
+        if notice.code not in (self._settings.get(DEFAULTS, {}).get("ignore") or ()):
+            self._say(f"warning: {notice.line}")
         defaults = {name: each for name, each in self._settings.items() if name == DEFAULTS}
         return defaults if len(packed(defaults)) <= room else {}
 

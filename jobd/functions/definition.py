@@ -15,13 +15,13 @@ from actors.core.python.conversion import Annotations
 from actors.core.python.durable import refuse
 from actors.core.python.public_methods import public_methods
 from actors.core.python.variables import MARK_UNSET
-from actors.core.text.placement_advice import placement_advice
 from actors.errors import TooLarge
 from actors.limits import CODE_BYTES
 from jobd.client import Accepted, Client
 from jobd.client.durations import with_durations
 from jobd.client.repeated_spec import RepeatedSpec
 from jobd.client.sent_files import sent_values
+from jobd.client.spec_warnings import log_spec_warnings
 from jobd.files.large_module import with_large_code, without_large_code
 from jobd.files.project import with_defaults, with_script_lock
 from jobd.files.sources import with_absolute_paths
@@ -132,10 +132,8 @@ class Definition:
         """Submit a spec of the function, and log the node's warnings."""
         with naming_arguments():
             accepted = self._send(spec, key)
-        for warning in accepted.warnings:
-            unpinned = warning.unpinned
-            message = placement_advice(unpinned, "decorator") if unpinned else warning.message
-            (_warn if accepted.defined else _warn_once)("%s: %s", self.name, message)
+        is_job = not accepted.defined
+        log_spec_warnings(accepted.warnings, is_job=is_job, about=self.name, syntax="decorator")
         return accepted
 
     def _send(self, spec: dict[str, Any], key: str | None) -> Accepted:

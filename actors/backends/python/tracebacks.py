@@ -61,7 +61,7 @@ def _other_python() -> str:
     from actors.core.python.app_check import other_python
 
     advice = other_python("{}.{}".format(*sys.version_info), os.environ[DEPLOYER_PYTHON])
-    return advice and f"; {advice}"
+    return f"; {advice.message}" if advice else ""
 
 
 def _remedy(error: BaseException) -> str:

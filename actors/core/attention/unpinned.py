@@ -11,6 +11,7 @@ from actors.core.python.app_name import APP
 from actors.core.store.view import View
 from actors.core.text.placement_advice import Syntax, placement_advice
 from actors.model import keys
+from actors.model.notice import Notice
 from actors.model.unpinned import Unpinned
 from actors.model.usual_node import UsualNode
 
@@ -34,10 +35,10 @@ def find_unpinned(view: View, subject: str, sign: str) -> Unpinned | None:
     return Unpinned(problem, keys.kind(subject), node, is_example=len(nodes) > 1)
 
 
-def advice_for(view: View, subject: str) -> str:
-    """Return the warning about a stored definition's placement, or "" if it needs none."""
+def advice_for(view: View, subject: str) -> Notice | None:
+    """Return the warning about a stored definition's placement, if it needs one."""
     unpinned = find_unpinned(view, subject, sign_of_definition(view, subject))
-    return placement_advice(unpinned, syntax_of(view, subject)) if unpinned else ""
+    return placement_advice(unpinned, syntax_of(view, subject)) if unpinned else None
 
 
 def syntax_of(view: View, subject: str) -> Syntax:
@@ -66,7 +67,7 @@ def placement_item(view: View, subject: str, usual: UsualNode, from_ms: int) -> 
     if not usual.rivals and usual.joined_ms <= max(from_ms, 0):
         return None
     if advice := advice_for(view, subject):
-        return Item(subject, name, "isn't pinned", advice, usual.joined_ms, "warning")
+        return Item(subject, name, "isn't pinned", advice.message, usual.joined_ms, "warning")
     return None
 
 

@@ -9,17 +9,22 @@ Rules of this file:
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from actors.core.records.names import similar_name
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.core.topic.groups import create_group
 from actors.errors import Conflict
 from actors.model import keys
+from actors.model.notice import Notice
+from actors.model.spec_warning import SpecWarning
 from actors.model.topic import Topic
 from actors.model.trigger import StreamSource
+
+_TYPO_SIMILARITY: Final = 0.8
 
 
 class Starts(NamedTuple):
@@ -80,8 +85,11 @@ def waits_for(view: View, source: StreamSource) -> str:
         return error.message
 
 
-def stream_warnings(view: View, source: StreamSource | None) -> tuple[str, ...]:
-    """Return the warnings for whoever defines a trigger: a missing topic is often a typo."""
+def stream_warnings(view: View, source: StreamSource | None) -> list[SpecWarning]:
+    """Warn of a missing topic that looks like a typo. Otherwise its first record will create it."""
     if source is None or view.get(keys.topic(source.topic)) is not None:
-        return ()
-    return (f"{waits_for(view, source)}; the first record that is produced to it will create it",)
+        return []
+    if not (remedy := similar_name(view, "topic", source.topic, least=_TYPO_SIMILARITY)):
+        return []
+    notice = Notice("missing_reference", waits_for(view, source), remedy)
+    return [SpecWarning("$.trigger.stream.topic", notice)]

@@ -26,6 +26,7 @@ from actors.core.job.permits import key_hash
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.json_path import MISSING, follow
+from actors.model.notice import Notice
 from actors.model.pipeline import PipelineSpec, RunLimit
 from actors.model.run import Run, RunSlot, RunState
 
@@ -64,17 +65,20 @@ def line_of(view: View, spec: PipelineSpec, run: Run) -> str:
     return keys.run_slots_of(key_hash(_of_inputs(view, spec.concurrency, run)))
 
 
-def sharing_warning(spec: PipelineSpec, other: PipelineSpec) -> str:
+def sharing_warning(spec: PipelineSpec, other: PipelineSpec) -> Notice | None:
     """Return a warning if two pipelines have the same key, but not the same limit."""
     ours, theirs = spec.concurrency, other.concurrency
     if ours is None or theirs is None or spec.name == other.name or ours.key != theirs.key:
-        return ""
+        return None
     same = f"the pipeline {other.name} has the same key"
     if ours.shared and theirs.shared:
-        return "" if ours.max == theirs.max else f"{same}, so give both pipelines the same max"
+        if ours.max == theirs.max:
+            return None
+        return Notice("unshared_limit", f"{same}, but another max", "give both the same max")
     if ours.shared or theirs.shared or (ours.key and "${" not in ours.key):
-        return f"{same}, but its runs don't count unless you set `shared: true` in both pipelines"
-    return ""
+        remedy = "set `shared: true` in both pipelines"
+        return Notice("unshared_limit", f"{same}, but its runs don't count", remedy)
+    return None
 
 
 def _of_inputs(view: View, limit: RunLimit, run: Run) -> str:

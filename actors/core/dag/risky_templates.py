@@ -11,12 +11,16 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from actors.core.dag.template import CODE, Ref, refs_in
+from actors.core.spec.ignored_codes import ignored_codes
+from actors.core.spec.problems import format_path
+from actors.model.notice import Notice
 from actors.model.pipeline import PipelineSpec, StepSpec
+from actors.model.spec_warning import SpecWarning
 
 # A template in any other key of a job gets a warning, so a new key counts as risky.
 _HARMLESS: Final = CODE | {
     *("input", "name", "labels", "priority", "resources", "concurrency", "retry", "on_failure"),
-    *("tasks", "parallelism", "min_success", "fail_fast"),
+    *("ignore", "tasks", "parallelism", "min_success", "fail_fast"),
     *("timeout", "total_timeout", "idle_timeout", "schedule_timeout", "expires", "kill_grace"),
 }
 # Variables through which loaders and interpreters find code.
@@ -26,13 +30,13 @@ _WORD_PART: Final = rf"(?:[\w+*?-]|\\[dw.-]|\{{[0-9,]+\}}|{_WORD_CLASS})"
 # An anchored pattern that allows nothing but letters, digits, `_`, `.` and `-`.
 _WORD_PATTERN: Final = re.compile(rf"\^(?:{_WORD_PART}|\((?:\?:)?(?:{_WORD_PART}|\|)*+\))*+\$")
 _RESTRICT_IT: Final = (
-    "; pass the value in the step's `input`, or use a pipeline input with an `enum`, a numeric "
+    "pass the value in the step's `input`, or use a pipeline input with an `enum`, a numeric "
     "type or a `pattern` such as ^[a-z0-9]+$"
 )
 
 
-def risky_templates(spec: PipelineSpec) -> Iterator[tuple[str, str]]:
-    """Yield the path and a warning for each key through which inputs can choose what a step runs.
+def risky_templates(spec: PipelineSpec) -> Iterator[SpecWarning]:
+    """Yield a warning for each key through which inputs can choose what a step runs.
 
     Outputs and items count too, because they may be derived from the inputs.
     """
@@ -40,16 +44,18 @@ def risky_templates(spec: PipelineSpec) -> Iterator[tuple[str, str]]:
         for key, value in step.job.items():
             deciding, arguments = _parts(step, key, value)
             if _data_in(deciding):
-                remedy = ""
+                remedy = "write that value in the spec"
             elif any(_is_free(spec, step, ref) for ref in _data_in(arguments)):
                 remedy = _RESTRICT_IT
             else:
                 continue
-            yield (
-                f"$.{'finally' if step.is_final else 'jobs'}.{step.name}.{key}",
+            text = (
                 f"step {step.name} of the pipeline {spec.name} has a template in `{key}`, so "
-                f"the inputs of a narrow token may decide what the step runs or can reach{remedy}",
+                "the inputs of a narrow token may decide what the step runs or can reach"
             )
+            notice = Notice("risky_template", text, remedy)
+            is_ignored = notice.code in (*spec.ignore, *ignored_codes(step.job))
+            yield SpecWarning(format_path((*step.path, key)), notice, is_ignored=is_ignored)
 
 
 def _parts(step: StepSpec, key: str, value: Any) -> tuple[Any, Any]:

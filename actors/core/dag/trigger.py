@@ -24,7 +24,7 @@ from actors import limits
 from actors.core.dag.carried import keep_inputs, not_carried
 from actors.core.dag.definition import current_plan, plan_of, refer
 from actors.core.dag.draft import run_event
-from actors.core.dag.missing_values import with_warnings
+from actors.core.dag.missing_values import prefixed, with_warnings
 from actors.core.dag.path import text_of_path
 from actors.core.dag.run_datasets import keep_datasets
 from actors.core.dag.states import first_run
@@ -42,7 +42,6 @@ from actors.errors import TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
-from actors.model.notice import Notice
 from actors.model.pipeline import PipelineSpec
 from actors.model.run import RUN_TERMINAL, Run
 
@@ -148,8 +147,8 @@ def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
     if level_of(view) >= DATE_SCHEMA:
         run = replace(run, date=run.date or inherited_date(view, run) or date_of(view, run))
     dates = date_warnings(plan.spec.inputs, run.inputs)
-    texts = (f"inputs{text_of_path(path)}: {text}" for path, text in dates)
-    run = with_warnings(view, run, (Notice("malformed_date", text) for text in texts))
+    placed = (prefixed(f"inputs{text_of_path(path)}", notice) for path, notice in dates)
+    run = with_warnings(view, run, placed)
     run, named = keep_datasets(view, run_id, run, plan)
     try:
         run, held = keep_inputs(view, run_id, run)

@@ -42,7 +42,9 @@ def put_pipeline(writing: Writing, read: ReadPipeline) -> Txn:
         principal=request.principal,
         labels=spec.labels,
         description=spec.description,
-        warnings=tuple(f"{warning.path}: {warning.message}" for warning in read.warnings),
+        warnings=tuple(
+            f"{each.path}: {each.notice.line}" for each in read.warnings if not each.is_ignored
+        ),
     )
     record = with_source(view, record, request.text)
     webhooks = define_step_webhooks(

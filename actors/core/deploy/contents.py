@@ -9,9 +9,11 @@ import msgspec
 
 from actors.core.job.deployed import read_spec, written_spec
 from actors.core.python.app_check import OF_IMPORT, constructed_class
+from actors.core.spec.job import job_warnings
 from actors.errors import InvalidSpec, Problem
 from actors.model.app import AppCode
 from actors.model.deploy import Check
+from actors.model.notice import Notice, NoticeGroup
 from actors.model.spec import JobSpec, Trigger
 
 
@@ -21,6 +23,7 @@ class Contents(NamedTuple):
     code: AppCode
     specs: list[JobSpec]
     checks: list[tuple[Check, JobSpec]]
+    warnings: list[NoticeGroup]  # about the specs of its functions and classes
 
     @property
     def functions(self) -> list[tuple[str, JobSpec]]:
@@ -32,6 +35,7 @@ class Contents(NamedTuple):
 def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:
     """Read the specs of all functions, queues and definitions. Raises InvalidSpec, TooLarge."""
     specs, checks = [], dict[object, tuple[Check, JobSpec]]()
+    warnings: dict[tuple[Notice, bool], NoticeGroup] = {}
     for function, index, path in _places(code):
         written = written_spec(code, function, index)
         try:
@@ -44,7 +48,11 @@ def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:
         specs.append(spec)
         if function or spec.trigger.serve:
             checks.setdefault(_identity(written), (Check(function, index), spec))
-    return Contents(code, specs, list(checks.values()))
+            for _, notice in job_warnings(written):  # a client plans each schedule itself
+                named = notice._replace(text=f"{function or spec.name}: {notice.text}")
+                is_ignored = notice.code in spec.ignore
+                warnings.setdefault((notice, is_ignored), NoticeGroup(named, is_ignored=is_ignored))
+    return Contents(code, specs, list(checks.values()), list(warnings.values()))
 
 
 def checked_functions(code: AppCode, check: Check) -> list[str]:

@@ -21,7 +21,14 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.deploy import definitions
 from actors.core.deploy.contents import checked_functions
-from actors.core.deploy.imports import ImportReport, missing_everywhere, report_in, with_report
+from actors.core.deploy.imports import (
+    ImportReport,
+    missing_everywhere,
+    missing_in_functions,
+    report_in,
+    with_report,
+)
+from actors.core.deploy.notices import judged, warned
 from actors.core.deploy.records import stored_app, with_current, write
 from actors.core.deploy.unfit import why_unfit
 from actors.core.job import accept
@@ -30,7 +37,7 @@ from actors.core.job.failure_text import failure_text
 from actors.core.job.output import output_of
 from actors.core.job.work import Work, brief, load_job
 from actors.core.placement import NodeRoom
-from actors.core.python.app_check import check_of, warnings_in
+from actors.core.python.app_check import check_of, unchecked_version, warnings_in
 from actors.core.python.variables import DEPLOYER_PYTHON
 from actors.core.spec.job import template_from_mapping
 from actors.core.store.level import level_of
@@ -40,8 +47,8 @@ from actors.errors import JobdError
 from actors.model import keys
 from actors.model.deploy import IMPORTS_SCHEMA, Check, Deploy
 from actors.model.job import TERMINAL
+from actors.model.notice import Notice
 
-_WARNINGS: Final = 4
 _ORPHAN_MS: Final = 3_600_000  # for which a first deploy is kept after it has failed
 
 
@@ -81,7 +88,7 @@ def advance(
             deploy = _failed(deploy, error.message)
     if deploy.state == "checking" and not deploy.checks:
         app = with_current(view, app, replace(deploy.version, deployed_ms=now_ms))
-        deploy = _warned(deploy, missing_everywhere(deploy))
+        deploy = _warned(view, deploy, missing_everywhere(deploy))
         deploy = replace(deploy, missing_imports=(), found_imports=())
         deploy = replace(deploy, version=app.versions[0], state="storing")
     return write(
@@ -115,7 +122,7 @@ def _observed(view: View, deploy: Deploy, rooms: Sequence[NodeRoom]) -> Deploy:
     if deploy.may_wait:
         return replace(deploy, has_waited=True)
     cause = why_unfit(view, deploy, rooms) or "no fitting node is awake"
-    deploy = _warned(deploy, f"this version is unchecked, because {cause}")
+    deploy = _warned(view, deploy, unchecked_version(cause))
     unchecked = replace(deploy.version, is_checked=False)
     checks = tuple(each for each in left if not each.is_late)
     return replace(deploy, version=unchecked, checks=checks)
@@ -156,12 +163,15 @@ def _with_findings(view: View, deploy: Deploy, work: Work) -> Deploy:
     value = msgspec.json.decode(output.json) if output is not None and output.json else None
     warnings = warnings_in(value, work.spec.environment.get(DEPLOYER_PYTHON, ""))
     report = report_in(value) if level_of(view) >= IMPORTS_SCHEMA else ImportReport()
-    return _warned(with_report(deploy, report), *warnings, report.warning)
+    code = code_of(view, deploy.version)
+    missing = [judged(code, notice, name) for name, notice in missing_in_functions(report)]
+    return warned(view, _warned(view, with_report(deploy, report), *warnings), missing)
 
 
-def _warned(deploy: Deploy, *warnings: str) -> Deploy:
-    distinct = dict.fromkeys((*deploy.warnings, *map(brief, filter(None, warnings))))
-    return replace(deploy, warnings=tuple(distinct)[-_WARNINGS:])
+def _warned(view: View, deploy: Deploy, *notices: Notice | None) -> Deploy:
+    """Add warnings about the whole app."""
+    found = (judged(code_of(view, deploy.version), notice) for notice in notices if notice)
+    return warned(view, deploy, found)
 
 
 def _failed(deploy: Deploy, cause: str) -> Deploy:

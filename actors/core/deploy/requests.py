@@ -20,6 +20,7 @@ from actors import limits
 from actors.core.deploy.contents import Contents
 from actors.core.deploy.definitions import store
 from actors.core.deploy.gpu_functions import unshared_workers
+from actors.core.deploy.notices import judged, warned
 from actors.core.deploy.records import last_number, stored_app, with_current, write
 from actors.core.deploy.worker_starts import forget_starts
 from actors.core.job.deployed import code_of, find_app, unchecked_deploy
@@ -33,6 +34,7 @@ from actors.model import keys
 from actors.model.app import Version
 from actors.model.codec import SCHEMA
 from actors.model.deploy import Deploy
+from actors.model.notice import Notice
 from actors.model.origin import Origin
 
 
@@ -92,8 +94,8 @@ def begin_deploy(
         trial=wishes.trial,
         python=wishes.python,
         prune=wishes.prune,
-        warnings=unshared_workers(contents.functions),
     )
+    deploy = warned(view, deploy, [*contents.warnings, *unshared_workers(view, contents.functions)])
     return write(view, name, app, deploy, now_ms, held)
 
 
@@ -125,18 +127,19 @@ def roll_back(
         old = replace(old, undone=(*later, *old.undone))
     app, warnings = with_current(view, old, again), []
     if dropped := unchecked_deploy(view, name):
-        warnings.append(f"the unchecked version {dropped.version.version} was discarded")
+        text = f"the unchecked version {dropped.version.version} was discarded"
+        warnings.append(Notice("discarded_deploy", text, "deploy it again if you need it"))
     if contents.code.definitions is None and code_of(view, old).definitions:
-        warnings.append(
-            f"version {number} recorded no classes or schedules, so those stay as they are"
-        )
+        text = f"version {number} recorded no classes or schedules, so those stay as they are"
+        remedy = "to restore them too, deploy that version's code"
+        warnings.append(Notice("unrestored_definitions", text, remedy))
     deploy = Deploy(
         version=app.versions[0],
         state="storing",
         since_ms=now_ms,
         undoes=old.digest,
-        warnings=tuple(warnings),
     )
+    deploy = warned(view, deploy, (judged(contents.code, notice) for notice in warnings))
     return write(view, name, app, deploy, now_ms)
 
 

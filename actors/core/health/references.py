@@ -73,14 +73,13 @@ def references_of_job(spec: JobSpec) -> Iterator[Reference]:
 def references_of_steps(spec: PipelineSpec) -> Iterator[Reference]:
     """Yield the references of a pipeline, apart from its trigger."""
     for step in spec.steps:
-        place = "finally" if step.is_final else "jobs", step.name
         for path, kind, name in step_references(step):
-            yield Reference(kind, name, format_path((*place, *path)))
+            yield Reference(kind, name, format_path((*step.path, *path)))
         match step.trigger:
             case {"event": str() | list() as types, "filter": dict(where)}:
                 names = (types,) if isinstance(types, str) else tuple(types)
                 source = EventSource(names, tuple(where.items()))
-                yield from references_of_filter(source, format_path((*place, "trigger")))
+                yield from references_of_filter(source, format_path((*step.path, "trigger")))
 
 
 def references_of_filter(source: EventSource | None, place: str = "$") -> Iterator[Reference]:

@@ -76,7 +76,7 @@ def copy_notice(view: View, job_id: str, job: Job) -> Notice | None:
         spec = entry.record
         is_on_pool = spec.placement.pool and spec.is_resumable
         if is_on_pool and (unkept := unkept_start(spec.cwd, has_work=spec.starts_in_work)):
-            return Notice("uncopied_checkpoint", *unkept.split("; "))
+            return unkept
     if job.state == "running" and (problem := copies_of(view, job_id, job).problem):
         return Notice("uncopied_checkpoint", problem)
     return None

@@ -4,4 +4,116 @@ from __future__ import annotations
 
 from typing import Final
 
-CODES: Final[dict[str, str]] = {}
+CODES: Final[dict[str, str]] = {
+    "ambiguous_filter": (
+        "A filter names a schedule or a trigger, and a pipeline has a step with the same name. "
+        "The filter doesn't match that step."
+    ),
+    "changed_dataset": "A resumed job gets other contents of a dataset than the old job had.",
+    "constant_condition": (
+        "A step's `if` compares a state or an input with a value that it can never have."
+    ),
+    "doubtful_input": (
+        "The schemas of two steps don't prove that one's output fits the other's input, so a run "
+        "may fail there."
+    ),
+    "doubtful_sign_ins": (
+        "A changed rule of an identity provider may give some sign-ins less access, but they keep "
+        "their old access until you revoke them."
+    ),
+    "dropped_settings": (
+        "A spec lacks settings of the definition that it replaces, or of the job that it repeats."
+    ),
+    "extra_parameters": (
+        "A JavaScript function has several parameters. JobD passes only a context, which has the "
+        "job's input as `ctx.input`."
+    ),
+    "foreign_template": "A value looks like a template of another tool, such as Jinja or Helm.",
+    "gpu_variable": (
+        "A variable such as `CUDA_VISIBLE_DEVICES` chooses GPUs, although JobD chooses them for "
+        "this job."
+    ),
+    "hidden_failure": (
+        "A shell script can succeed although one of its lines, or the start of a pipe, has failed."
+    ),
+    "ignored_in_pool": "The job's pool doesn't follow this setting.",
+    "impossible_event": "JobD emits no event of this type, or such an event never starts work.",
+    "impossible_filter": "A filter asks for a value that the field of these events never has.",
+    "missing_function": "A module seems to lack the function that its job will call.",
+    "missing_input": (
+        "A schedule, a trigger or a hook can't start its pipeline, because a required input has "
+        "no default."
+    ),
+    "missing_program": "The script or the module that a job runs is not among its files.",
+    "missing_reference": (
+        "A definition or a grant names something that doesn't exist, such as a secret or a "
+        "pipeline. A missing topic gets this warning only if another topic has a similar name."
+    ),
+    "namesake": "`apply` has left a job or a definition with the same name as it is.",
+    "no_alerts": "A spec has `notify`, but the cluster has no alert that could deliver a message.",
+    "no_fitting_node": "No node or pool can run this job, so it will wait until you add one.",
+    "old_files": "A retry runs the files that the old job was sent, and not your current files.",
+    "old_input": "A retry with `--latest` keeps an input that differs from the definition's.",
+    "older_nodes": "Some nodes have a release that doesn't follow a part of your project.",
+    "outdated_spec": "A retry has the old job's spec, although its definition has changed since.",
+    "partial_copy": (
+        "A job resumes from a copy of its checkpoint that was taken while a file was being written."
+    ),
+    "past_time": "A pipeline's `trigger.at` is in the past, so it starts no run.",
+    "pattern_in_filter": "A filter's value looks like a pattern, but filters compare exactly.",
+    "relative_volume": "A step's volume has a relative path, which no node can resolve.",
+    "replaced_work": (
+        "A submitted spec has replaced a schedule or a trigger that had the same name, but another "
+        "command or input."
+    ),
+    "retry_without_attempts": "A job has settings for retries, but no `max_attempts`.",
+    "risky_template": (
+        "A narrow token can start this pipeline, and its inputs can decide what a step runs or "
+        "can reach."
+    ),
+    "syntax_error": "jobctl's Python can't parse the `code` of a job that you have saved.",
+    "taken_name": "A dry run has found that another definition has this name, path or group.",
+    "uncollected_artifacts": (
+        "A job on Kubernetes starts outside the only folder from which JobD collects artifacts."
+    ),
+    "unexpanded_variable": (
+        "A value has `$NAME`, `$(command)` or `~` in a place where no shell expands it."
+    ),
+    "unfilled_template": "A value has a template in a place where JobD doesn't fill it in.",
+    "unkept_folder": (
+        "A resumable job on Kubernetes starts outside the folders that JobD keeps for its next "
+        "attempt."
+    ),
+    "unknown_code": "`ignore` lists a code that no warning of this release has.",
+    "unknown_event_field": "A filter or a template names a field that these events don't have.",
+    "unmanaged_container": (
+        "A command runs `docker run`. JobD can't stop that container, unlike a container job."
+    ),
+    "unnamed_compose_project": (
+        "A command runs Compose without a project name, so different jobs may share images and "
+        "volumes."
+    ),
+    "unnamed_results": (
+        "A job copies its checkpoint to another machine, but names no artifacts. After a success, "
+        "only its own node has its files."
+    ),
+    "unpinned": (
+        "A definition seems to need one machine, for example because it names a local path, but "
+        "has no placement."
+    ),
+    "unrequested_gpu": "A container has a variable that chooses GPUs, but asks for no GPU.",
+    "unshared_limit": (
+        "Two pipelines have the same concurrency key, but don't share one limit for it."
+    ),
+    "untracked_cache_input": (
+        "A cached job seems to read a file of its node. The cache can't notice that file's changes."
+    ),
+    "unusable_provider": (
+        "An identity provider has a rule that this release rejects, or the node lacks the "
+        "packages for single sign-on."
+    ),
+    "unused_checkpoint": "A retry starts from scratch, although the old job has a checkpoint.",
+    "unused_default": "A gate or a step that runs a pipeline doesn't get this default.",
+    "useless_cache": "Each job of this trigger or hook has another input, so its cache never hits.",
+    "useless_grant": "A token's grant names a trigger that isn't a server, so it allows nothing.",
+}

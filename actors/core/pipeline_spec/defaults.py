@@ -25,6 +25,7 @@ from actors.core.spec.reading import TOO_REPETITIVE, VALUE_BYTES
 from actors.core.supervisor.volume import volumes_of
 from actors.limits import SPEC_REPEATED_BYTES
 from actors.model.json_path import MISSING, follow
+from actors.model.notice import Notice
 
 Level = Callable[[dict[str, Any]], dict[str, Any]]  # completes the defaults or a step by itself
 
@@ -84,22 +85,20 @@ def with_valid_defaults(pipeline: dict[str, Any], level: Level = dict) -> dict[s
     return pipeline if problems else whole
 
 
-def ignored_defaults(pipeline: dict[str, Any]) -> Iterator[tuple[Path, str]]:
+def ignored_defaults(pipeline: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield a warning for each default that a sub-pipeline or a gate neither gets nor replaces."""
     defaults = pipeline.get("defaults")
     if type(defaults) is not dict:
         return
     expected = {key: item for key, item in defaults.items() if key in _EXPECTED_EVERYWHERE}
-    for _, name, step in steps_as_written(pipeline):
+    for section, name, step in steps_as_written(pipeline):
         own = step | gate if type(gate := step.get("gate")) is dict else step
         for key in _merged(expected, own):
             if key not in own and (where := _place_for(key, step)):
                 what = "runs a pipeline" if step.get("pipeline") else "is a gate"
-                yield (
-                    ("defaults", key),
-                    f"the step {name} {what}, so it ignores this default; set {key} {where}, "
-                    f"or give the step `{key}: null`",
-                )
+                text = f"the step {name} {what}, so it ignores this default"
+                remedy = f"set {key} {where}, or give the step `{key}: null`"
+                yield (section, name, key), Notice("unused_default", text, remedy)
 
 
 def _place_for(key: str, step: dict[str, Any]) -> str:

@@ -10,6 +10,7 @@ from actors.core.dag.path import text_of_path
 from actors.core.dag.template import CODE, Ref, TemplateError, parse
 from actors.core.pipeline_spec.subsumption import subsumes
 from actors.core.spec.problems import Path
+from actors.model.notice import Notice
 from actors.model.pipeline import StepSpec
 
 _UNKNOWN: Final[Any] = None
@@ -17,16 +18,16 @@ _UNKNOWN: Final[Any] = None
 
 def edge_problems(
     steps: list[StepSpec], where: dict[str, Path]
-) -> Iterator[tuple[Path, str, bool]]:
-    """Yield (place, what is wrong, whether it is proved) of each edge that doesn't fit."""
+) -> Iterator[tuple[Path, str | Notice]]:
+    """Yield an error's message for each edge that can't fit, and a notice if it may not fit."""
     known = {step.name: step for step in steps}
     for step in steps:
         taken = step.job.get("input_schema")
         for path, source, data_path, at in _edges(step):
             other = known[source]
             wanted = _at(taken, at) if taken is not None else _UNKNOWN
-            for message, is_proved in _compare(other, data_path, wanted):
-                yield (*where[step.name], *path), message, is_proved
+            for finding in _compare(other, data_path, wanted):
+                yield (*where[step.name], *path), finding
 
 
 def _edges(step: StepSpec) -> Iterator[tuple[Path, str, DataPath, DataPath | None]]:
@@ -67,42 +68,38 @@ def _holes(
             yield from _holes(item, (*at, i), (*path, i))
 
 
-def _compare(source: StepSpec, path: DataPath, wanted: Any) -> Iterator[tuple[str, bool]]:
-    """Yield what is wrong with one edge, and whether it is proved."""
+def _compare(source: StepSpec, path: DataPath, wanted: Any) -> Iterator[str | Notice]:
+    """Yield what is wrong with one edge. Without an output schema, only a run can tell."""
     name = source.name
     whole = _output_schema(source)
     if whole is _UNKNOWN:
-        if wanted not in (_UNKNOWN, True, {}):
-            yield (
-                f"{name} has no output_schema, so its output can only be checked at run time",
-                False,
-            )
         return
     given, problem, may_miss = _part(whole, path)
     if problem:
-        yield f"the output of {name} has no {text_of_path(path)}: {problem}", True
+        yield f"the output of {name} has no {text_of_path(path)}: {problem}"
         return
     if may_miss:
-        yield f"the output of {name} may have no {text_of_path(path)}", False
+        text = f"the output of {name} may have no {text_of_path(path)}"
+        yield Notice("doubtful_input", text, "list the field under `required` in its output_schema")
     if given is _UNKNOWN or wanted is _UNKNOWN:
         return
     verdict = subsumes(wanted, given)
     if verdict.answer != "yes":
         at = text_of_path(tuple(step for step in verdict.path if step not in ("[]", "*")))
         said = f"{at[1:]}: {verdict.why}" if at else verdict.why
-        proved = verdict.answer == "no"
-        words = "doesn't fit" if proved else "may not fit"
-        yield f"the output of {name} {words} the input_schema: {said}", proved
+        if verdict.answer == "no":
+            yield f"the output of {name} doesn't fit the input_schema: {said}"
+        else:
+            text = f"the output of {name} may not fit the input_schema: {said}"
+            yield Notice("doubtful_input", text, "describe the value alike in both schemas")
         return
     may_not_succeed = source.continue_on_failure or source.condition
     if may_not_succeed and subsumes(wanted, {"type": "null"}).answer != "yes":
-        yield (
-            (
-                f"if {name} does not succeed, its output is null, which the input_schema does not "
-                "accept"
-            ),
-            False,
+        text = (
+            f"if {name} does not succeed, its output is null, which the input_schema does not "
+            "accept"
         )
+        yield Notice("doubtful_input", text, "add null to the input_schema's `type`")
 
 
 def _output_schema(source: StepSpec) -> Any:

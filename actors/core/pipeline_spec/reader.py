@@ -5,14 +5,13 @@ Rules of this file:
    graph (cycles, the types of edges) run once every step is valid by itself.
 2. A step's job is read as `POST /jobs` would read it, without the values that only a run knows. The
    job is stored as it was written; a run fills in its templates and reads it again.
-3. Anything that can't be proved before the pipeline runs is a warning, never an error.
+3. A doubt that can't be proved before the pipeline runs is a warning, never an error.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
-from itertools import chain
+from itertools import chain, islice
 from typing import Any, Final, NamedTuple
 
 from actors.core.dag.expression import parse_expression
@@ -33,6 +32,7 @@ from actors.core.pipeline_spec.defaults import ignored_defaults, with_defaults, 
 from actors.core.pipeline_spec.edges import edge_problems
 from actors.core.pipeline_spec.files import SharedFiles
 from actors.core.pipeline_spec.form import PIPELINE, STEP, STEP_NAME, only_waits
+from actors.core.pipeline_spec.ignoring import placed_in_pipeline
 from actors.core.pipeline_spec.step_triggers import StepTriggers, foreign_keys
 from actors.core.pipeline_spec.unfilled import shell_lines, unfilled_problems, without_holes
 from actors.core.pipeline_spec.unsatisfiable import constant_comparisons, missing_input
@@ -41,6 +41,7 @@ from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.foreign_keys import PIPELINE_HINTS
 from actors.core.spec.form import AS_WRITTEN
 from actors.core.spec.hidden_failures import hidden_failures
+from actors.core.spec.ignored_codes import unknown_codes
 from actors.core.spec.job import job_warnings
 from actors.core.spec.json_schema import schema_problems
 from actors.core.spec.kinds import read_fields
@@ -50,18 +51,20 @@ from actors.core.spec.problems import (
     Problems,
     TooManyProblemsError,
     format_path,
+    nowhere,
     shown,
 )
 from actors.core.spec.reading import loses_zero
 from actors.core.spec.unfilled_templates import unfilled_in_step
 from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.core.text.spelling import did_you_mean
-from actors.errors import Problem
-from actors.limits import MAP_ITEMS, PIPELINE_STEPS
+from actors.limits import MAP_ITEMS, PIPELINE_STEPS, SPEC_PROBLEMS
 from actors.model.json_path import MISSING, follow
+from actors.model.notice import Notice
 from actors.model.pipeline import InputFrom, MapOver, PipelineSpec, StepSpec, scheduled_inputs
 from actors.model.recurrence import Recurrence
 from actors.model.spec import Trigger
+from actors.model.spec_warning import SpecWarning
 from actors.model.trigger import WebhookSource
 
 Values = dict[str, Any]
@@ -69,6 +72,14 @@ Values = dict[str, Any]
 _SHOWN_STEPS: Final = 8
 # `${input.x}` is their own: the job's input, JavaScript's
 _OWN: Final = ("concurrency", "code", "modules")
+_PAST_TIME: Final = Notice(
+    "past_time", "this time is in the past, so it will not start a run", "give a later time"
+)
+_SCHEDULED_TEMPLATE: Final = Notice(
+    "unfilled_template",
+    "a schedule's inputs aren't templates, so this text stays as it is",
+    "use a template such as ${run.date} in the steps instead",
+)
 
 
 class Named(NamedTuple):
@@ -84,7 +95,7 @@ class ReadPipeline(NamedTuple):
     """A pipeline as it was read, and warnings about what could not be checked."""
 
     spec: PipelineSpec
-    warnings: tuple[Problem, ...]
+    warnings: tuple[SpecWarning, ...]
     recurrence: Recurrence | None = None  # of its `schedule`
     source: Trigger | None = None  # of its `trigger`: events or a webhook
     # whether there are such, only the store knows
@@ -112,13 +123,13 @@ def read_pipeline_document(source: bytes, filename: str) -> Document:
 
 def pipeline_from_mapping(obj: Values, *, now_ms: int) -> ReadPipeline:
     """Read a pipeline from a mapping. Raises InvalidSpec (line and column 0), TooLarge."""
-    return _accept(obj, Problems(), lambda path: (0, 0), now_ms)
+    return _accept(obj, Problems(), nowhere, now_ms)
 
 
 def _accept(value: Any, problems: Problems, place: Place, now_ms: int) -> ReadPipeline:
-    spec, warnings = None, Problems()
+    spec = None
     shared = SharedFiles(value if type(value) is dict else {})
-    reader = _Reader(value, problems, warnings, now_ms)
+    reader = _Reader(value, problems, now_ms)
     try:
         if type(value) is dict:
             spec = reader.read(shared)
@@ -126,11 +137,10 @@ def _accept(value: Any, problems: Problems, place: Place, now_ms: int) -> ReadPi
             problems.add((), f"expected a mapping with name and jobs, got {shown(value)}")
     except TooManyProblemsError:
         spec = None  # those that were found are enough
-    for found in (problems, warnings):
-        found.relocate(lambda path: written_at(value, shared.written_at(path)))
+    problems.relocate(lambda path: written_at(value, shared.written_at(path)))
     problems.raise_if_any(place, "pipeline")
     assert spec is not None, "without a problem there is a spec"
-    listed = tuple(warnings.listed(place))
+    listed = tuple(placed_in_pipeline(value, reader.warnings, place, shared.written_at))
     children, secrets = (
         tuple([Named(format_path(path), *place(path), name) for path, name in named])
         for named in (reader.children(spec.steps), reader.secrets(spec.steps))
@@ -142,10 +152,10 @@ def _accept(value: Any, problems: Problems, place: Place, now_ms: int) -> ReadPi
 class _Reader:
     """Reads one mapping."""
 
-    def __init__(self, obj: Values, problems: Problems, warnings: Problems, now_ms: int) -> None:
+    def __init__(self, obj: Values, problems: Problems, now_ms: int) -> None:
         self._obj = obj
         self._problems = problems
-        self._warnings = warnings
+        self.warnings: list[tuple[Path, Notice]] = []
         self._now_ms = now_ms
         self._where: dict[str, Path] = {}  # step → its place
         self.recurrence: Recurrence | None = None
@@ -184,34 +194,38 @@ class _Reader:
             return None
         self._check_cycle(steps)
         unsatisfiable = self._unsatisfiable(steps, values.get("inputs") or {})
-        for path, message in chain(unsatisfiable, ignored_defaults(self._obj)):
-            self._warn(path, message)
-        for path, message, is_proved in edge_problems(steps, self._where):
-            (problems.add if is_proved else self._warn)(path, message)
+        self._warn((), chain(unsatisfiable, ignored_defaults(self._obj), unknown_codes(obj)))
+        for path, finding in edge_problems(steps, self._where):
+            if isinstance(finding, Notice):
+                self.warnings.append((path, finding))
+            else:
+                problems.add(path, finding)
         for path, message in shared.problems(steps, self._where):
             problems.add(path, message)
         values.pop("files", None)  # an empty list
         return None if problems else PipelineSpec(steps=tuple(steps), **values)
 
-    def _warn(self, path: Path, message: str) -> None:
-        """Add a warning; those beyond the first SPEC_PROBLEMS are left out."""
-        with suppress(TooManyProblemsError):
-            self._warnings.add(path, message)
+    def _warn(self, path: Path, found: Iterable[tuple[Path, Notice]]) -> None:
+        """Add the warnings of the part at a path."""
+        first = islice(found, SPEC_PROBLEMS)
+        self.warnings += [((*path, *where), notice) for where, notice in first]
 
-    def _unsatisfiable(self, steps: list[StepSpec], inputs: Values) -> Iterator[tuple[Path, str]]:
+    def _unsatisfiable(
+        self, steps: list[StepSpec], inputs: Values
+    ) -> Iterator[tuple[Path, Notice]]:
         """Yield warnings about the triggers and conditions that no run can satisfy."""
         yield from trigger_warnings(self._obj.get("trigger"), ("trigger",))
         needs_defaults = self.recurrence and not scheduled_inputs(self._obj.get("schedule"))
-        if needs_defaults and (message := missing_input(inputs)):
-            yield ("schedule" if self._obj.get("schedule") else "trigger",), message
+        if needs_defaults and (notice := missing_input(inputs)):
+            yield ("schedule" if self._obj.get("schedule") else "trigger",), notice
         if self.source is not None:
             given = "event" if self.source.events else "webhook"
-            if message := missing_input(inputs, given):
-                yield ("trigger",), message
+            if notice := missing_input(inputs, given):
+                yield ("trigger",), notice
         for step in steps:
             if step.condition:
-                for message in constant_comparisons(parse_expression(step.condition), inputs):
-                    yield (*self._where[step.name], "if"), message
+                for notice in constant_comparisons(parse_expression(step.condition), inputs):
+                    yield (*self._where[step.name], "if"), notice
 
     def children(self, steps: Iterable[StepSpec]) -> Iterator[tuple[Path, str]]:
         """Yield where steps name the pipelines that they run."""
@@ -243,9 +257,7 @@ class _Reader:
         elif trigger.at_ms is not None:
             recurrence = Recurrence(at_ms=trigger.at_ms, overlap="allow")
             if trigger.at_ms <= self._now_ms:
-                self._warn(
-                    ("trigger", "at"), "this time is in the past, so it will not start a run"
-                )
+                self.warnings.append((("trigger", "at"), _PAST_TIME))
         if recurrence is None:
             self.source = trigger if trigger.events or trigger.webhook else None
         elif self.recurrence is not None:
@@ -306,8 +318,7 @@ class _Reader:
         """Check what a step does: one of a job, a pipeline and a gate."""
         problems, job = self._problems, step.job
         if "trigger" in job:
-            for where, message in self.triggers.check(step, path):
-                self._warn(where, message)
+            self._warn((), list(self.triggers.check(step, path)))
         is_gate = only_waits(job | {"gate": step.gate, "pipeline": step.pipeline or None})
         if is_gate or step.pipeline:
             kind = "gate" if is_gate else "pipeline"
@@ -330,8 +341,8 @@ class _Reader:
             if step.pipeline:
                 policy = policy_as_job(job)
                 problems.take(unfilled_problems(policy, self._now_ms), path)
-                for where, message in job_warnings(policy):
-                    self._warn((*path, *where), message)
+                self._warn(path, job_warnings(policy))
+            self._warn(path, unknown_codes(job))
             return
         if "type" not in job:
             problems.add((*path, "type"), "a step needs a type, a pipeline or a gate")
@@ -359,13 +370,8 @@ class _Reader:
         if step.trigger or any(foreign_keys(step)):
             known.pop("trigger")
         self._problems.take(unfilled_problems(known, self._now_ms), path)
-        for where, message in chain(
-            job_warnings(known),
-            _relative_volumes(known),
-            unfilled_in_step(known),
-            hidden_failures(known),
-        ):
-            self._warn((*path, *where), message)
+        for check in (job_warnings, _relative_volumes, unfilled_in_step, hidden_failures):
+            self._warn(path, check(known))
         for key in CODE & known.keys():
             if isinstance(known[key], str) and "module" not in known:  # a file knows no pipeline
                 self._check_code(known[key], (*path, key), is_mapped=step.map is not None)
@@ -458,11 +464,7 @@ class _Reader:
             return
         for name, value in given.items():
             if "${" in str(value):
-                self._warn(
-                    ("schedule", "inputs", name),
-                    "a schedule's inputs aren't templates, so this text stays as it is; "
-                    "use a template such as ${run.date} in the steps instead",
-                )
+                self.warnings.append((("schedule", "inputs", name), _SCHEDULED_TEMPLATE))
         declared = {"properties": {name: {"default": item} for name, item in given.items()}}
         spec = PipelineSpec(name="", steps=(), inputs=values.setdefault("inputs", declared))
         if isinstance(found := inputs_of(spec, given), NotBegun):
@@ -521,15 +523,13 @@ def _is_hole(text: str) -> bool:
     return len(found) == 1 and text.startswith("${") and text.find("}") == len(text) - 1
 
 
-def _relative_volumes(job: Values) -> Iterator[tuple[Path, str]]:
+def _relative_volumes(job: Values) -> Iterator[tuple[Path, Notice]]:
     """Yield the volumes that no node finds, and why: a step may run on any."""
     for i, volume in enumerate(volumes_of(job)):
         source = volume.get("source")
         if isinstance(source, str) and "${" not in source and source and is_relative(source):
-            yield (
-                ("volumes", i),
-                f"{source} is a relative path, which a node can't resolve; use an absolute path",
-            )
+            text = f"{source} is a relative path, which a node can't resolve"
+            yield ("volumes", i), Notice("relative_volume", text, "use an absolute path")
 
 
 def _unknown_inputs(

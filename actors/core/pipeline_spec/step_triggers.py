@@ -13,6 +13,7 @@ from actors.core.spec.problems import Path, Problems
 from actors.core.spec.schedule import SCHEDULE
 from actors.core.spec.sources import WEBHOOK
 from actors.model.json_path import follow
+from actors.model.notice import Notice
 from actors.model.pipeline import StepSpec
 from actors.model.trigger import WebhookSource
 
@@ -34,7 +35,7 @@ class StepTriggers:
         self._now_ms = now_ms
         self.webhooks: dict[str, WebhookSource] = {}
 
-    def check(self, step: StepSpec, path: Path) -> Iterator[tuple[Path, str]]:
+    def check(self, step: StepSpec, path: Path) -> Iterator[tuple[Path, Notice]]:
         """Add the problems of a step's trigger, and yield its warnings."""
         written, here = step.trigger, (*path, "trigger")
         found = Problems()
@@ -53,9 +54,9 @@ class StepTriggers:
             return
         if (webhook := written.get("webhook")) is not None:
             self._take_webhook(webhook, (*here, "webhook"))
-        for where, message in trigger_warnings(written):
+        for where, notice in trigger_warnings(written):
             if not any(refs_in(follow(written, where))):
-                yield (*here, *where), message
+                yield (*here, *where), notice
 
     def _take_webhook(self, written: dict[str, Any], path: Path) -> None:
         read: WebhookSource = WEBHOOK.read(written, path, self._problems)

@@ -8,7 +8,8 @@ from typing import Any, Final
 from actors.core.dag.expression import Expression
 from actors.core.dag.template import read_ref
 from actors.core.spec.problems import shown
-from actors.core.text.spelling import one_of
+from actors.core.text.spelling import alternatives
+from actors.model.notice import Notice
 from actors.model.run import RUN_TERMINAL, STEP_TERMINAL
 
 _STATES: Final = {"run": RUN_TERMINAL, "steps": STEP_TERMINAL}
@@ -20,7 +21,7 @@ _TYPES: Final[dict[str, tuple[type, ...]]] = {
 }
 
 
-def constant_comparisons(condition: Expression, inputs: dict[str, Any]) -> Iterator[str]:
+def constant_comparisons(condition: Expression, inputs: dict[str, Any]) -> Iterator[Notice]:
     """Yield a warning for each comparison of a state or an input with a value that it never has."""
     operands = {part.op: part.value for part in condition.parts}
     is_comparison = condition.op not in ("and", "or") and "name" in operands
@@ -29,20 +30,23 @@ def constant_comparisons(condition: Expression, inputs: dict[str, Any]) -> Itera
         schema = _schema_of(name, inputs)
         type_, choices = str(schema.get("type")), schema.get("enum")
         if type_ in _TYPES and type(value) not in _TYPES[type_]:
-            yield f"{name} has the type {type_}, so it can't be compared with {shown(value)}"
+            text = f"{name} has the type {type_}, so it can't be compared with {shown(value)}"
+            yield Notice("constant_condition", text, "compare it with a value of that type")
         elif choices and condition.op in ("==", "!=") and value not in choices:
-            yield f"{name} is never {shown(value)}{one_of(str(value), list(map(str, choices)))}"
+            remedy = alternatives(str(value), list(map(str, choices)))
+            yield Notice("constant_condition", f"{name} is never {shown(value)}", remedy)
     for part in condition.parts:
         yield from constant_comparisons(part, inputs)
 
 
-def missing_input(inputs: dict[str, Any] | None, given: str = "") -> str:
-    """Return a warning if runs can't start with only the input `given`, and otherwise ""."""
+def missing_input(inputs: dict[str, Any] | None, given: str = "") -> Notice | None:
+    """Return a warning if runs can't start with only the input `given`."""
     schema = inputs or {}
     for name in schema.get("required", ()):
         if name != given and "default" not in _property(schema, name):
-            return f"no run can start this way: the input {shown(name)} needs a default"
-    return ""
+            text = f"no run can start this way: the input {shown(name)} needs a default"
+            return Notice("missing_input", text, "give it one in the pipeline's `inputs`")
+    return None
 
 
 def _schema_of(name: str, inputs: dict[str, Any]) -> dict[str, Any]:

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from actors.core.python.variables import APP_ENTRY, DEPLOYER_PYTHON
+from actors.model.notice import Notice
 
 OF_IMPORT: Final = (
     *("type", "module", "code", "dependencies", "python", "files", "setup", "around"),
@@ -86,19 +87,34 @@ def check_of(
     }
 
 
-def other_python(own: str, deployer: str) -> str:
-    """Return the advice for a node whose Python isn't the deployer's, or ""."""
+def other_python(own: str, deployer: str) -> Notice | None:
+    """Return the advice for a node whose Python isn't the deployer's."""
     if deployer in ("", own):
-        return ""
-    return (
-        f"the app was deployed from Python {deployer}, but runs on Python {own}; to use the same "
-        f'version, give the app python="{deployer}"'
+        return None
+    return Notice(
+        "other_python",
+        f"the app was deployed from Python {deployer}, but runs on Python {own}",
+        f'to use the same version, give the app python="{deployer}"',
     )
 
 
-def warnings_in(output: Any, deployer: str) -> list[str]:
+def unchecked_version(cause: str) -> Notice:
+    """Return the warning about a version that became current without its check."""
+    text = f"this version is unchecked, because {cause}"
+    return Notice("unchecked_version", text, "deploy again when a fitting node is awake")
+
+
+def warnings_in(output: Any, deployer: str) -> list[Notice]:
     """Return the warnings in a check's output. `deployer` is its `DEPLOYER_PYTHON`."""
     match output:
-        case [str(own), str() | None as warning, *_]:
-            return [each for each in (other_python(own, deployer), warning) if each]
+        case [str(own), str() | None as trial, *_]:
+            return list(filter(None, (other_python(own, deployer), _of_trial(trial))))
     return []
+
+
+def _of_trial(message: str | None) -> Notice | None:
+    """The library's only trial compares the app's names. Every release returns one sentence."""
+    if not message:
+        return None
+    text, _, remedy = message.partition("; ")
+    return Notice("other_app_name", text, remedy)

@@ -8,9 +8,10 @@ from typing import Final, Literal
 
 from actors.core.store.txn import Check, exists
 from actors.core.store.view import View
-from actors.core.text.spelling import did_you_mean
+from actors.core.text.spelling import suggestion
 from actors.errors import InvalidSpec, Problem
 from actors.model import keys
+from actors.model.notice import Notice
 
 _Kind = Literal["pipeline", "secret"]
 
@@ -25,8 +26,21 @@ def unknown(view: View, kind: str, name: str, *, suggests: bool = True) -> str:
     """Return that a name is unknown, and which one may be meant; "" for a known name."""
     if view.get(f"{kind}/{name}") is not None:
         return ""
-    known = [keys.last(key) for key, _ in islice(view.scan(f"{kind}/"), _COMPARED * suggests)]
-    return f"there is no {kind} {name}{did_you_mean(name, known)}"
+    similar = similar_name(view, kind, name) if suggests else ""
+    return f"there is no {kind} {name}{'; ' if similar else ''}{similar}"
+
+
+def missing_reference(view: View, kind: str, name: str, *, suggests: bool = True) -> Notice:
+    """Return the warning about a name that a spec or a grant has, but the store hasn't."""
+    similar = similar_name(view, kind, name) if suggests else ""
+    remedy = similar or "create it, or correct the name"
+    return Notice("missing_reference", f"there is no {kind} {name}", remedy)
+
+
+def similar_name(view: View, kind: str, name: str, least: float = 0.6) -> str:
+    """Return `did you mean X?` if the store has a similar name of this kind, or else ""."""
+    known = [keys.last(key) for key, _ in islice(view.scan(f"{kind}/"), _COMPARED)]
+    return suggestion(name, known, least)
 
 
 def check_known(

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from itertools import chain
 from typing import Any, Final, get_args
 
 from actors import limits
 from actors.core.spec.document import read_document
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON
-from actors.core.spec.job import check_size, read_job
+from actors.core.spec.job import check_size, job_warnings, read_job
 from actors.core.spec.job_types.js import JS
 from actors.core.spec.kinds import (
     BOOLEAN,
@@ -21,12 +22,14 @@ from actors.core.spec.kinds import (
     record,
     text,
 )
-from actors.core.spec.problems import Problems, TooManyProblemsError, shown
+from actors.core.spec.problems import Problems, TooManyProblemsError, placed_warnings, shown
 from actors.core.spec.schema import job_schema
+from actors.core.spec.unfilled_templates import unfilled_in_job
 from actors.errors import TooLarge
 from actors.model.broadcast import BroadcastSpec, Policy, Reduce, Strategy, Targets
 from actors.model.codec import encode
 from actors.model.spec import JobSpec, NodeLost
+from actors.model.spec_warning import SpecWarning
 
 _NODES: Final = integer(1, limits.BROADCAST_NODES)
 _TARGETS: Final = {
@@ -99,8 +102,10 @@ def broadcast_schema() -> dict[str, Any]:
     return job_schema(common | _OWN, "broadcast") | {"title": "JobD broadcast"}
 
 
-def parse_broadcast(source: bytes, *, now_ms: int) -> BroadcastSpec:
-    """Read a broadcast from YAML or JSON text.
+def parse_broadcast(
+    source: bytes, *, now_ms: int, warnings: list[SpecWarning] | None = None
+) -> BroadcastSpec:
+    """Read a broadcast from YAML or JSON text, and append its probable mistakes to `warnings`.
 
     Raises InvalidSpec with all problems, each with line and column, and TooLarge.
     """
@@ -118,6 +123,9 @@ def parse_broadcast(source: bytes, *, now_ms: int) -> BroadcastSpec:
             "(BROADCAST_OPTIONS_BYTES)",
             remedy="Select nodes by their labels, and shorten the query.",
         )
+    if warnings is not None:
+        found = chain(job_warnings(value), unfilled_in_job(value))
+        warnings += placed_warnings(found, reading.place, spec.job.ignore)
     return spec
 
 

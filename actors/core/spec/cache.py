@@ -10,6 +10,7 @@ from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.kinds import BOOLEAN, Field, Kind, duration, either, integer, record, text
 from actors.core.spec.problems import Path, Problems
 from actors.model.cache import Cache
+from actors.model.notice import Notice
 
 # An absolute path, unless it belongs to the system. The group is the path.
 _NODE_PATH: Final = re.compile(
@@ -61,17 +62,15 @@ def check_cache(values: Values, problems: Problems) -> None:
         )
 
 
-def never_cached(written: Values) -> Iterator[tuple[Path, str]]:
+def never_cached(written: Values) -> Iterator[tuple[Path, Notice]]:
     """Warn of `cache` on a job whose input is an event or a request."""
     if written.get("cache"):
-        yield (
-            ("cache",),
-            "the cache can never hit, because the input of each job has a unique id; start a "
-            "pipeline instead, and cache its steps",
-        )
+        text = "the cache can never hit, because the input of each job has a unique id"
+        remedy = "start a pipeline instead, and cache its steps"
+        yield ("cache",), Notice("useless_cache", text, remedy)
 
 
-def cache_warnings(written: Values) -> Iterator[tuple[Path, str]]:
+def cache_warnings(written: Values) -> Iterator[tuple[Path, Notice]]:
     """Warn if a cache can't hit, or seems to depend on a file of the node without a version."""
     cache, args, trigger = written.get("cache"), written.get("args"), written.get("trigger")
     if isinstance(trigger, dict) and any(trigger.get(e) is not None for e in ("event", "webhook")):
@@ -81,7 +80,8 @@ def cache_warnings(written: Values) -> Iterator[tuple[Path, str]]:
     words = (written.get("cmd"), written.get("shell"), *(args if isinstance(args, list) else ()))
     if written.get("type") != "wasm" and (found := _NODE_PATH.search(" ".join(map(str, words)))):
         remedy = "send it in `files`, or set cache.version"
-        yield ("cache",), f"the cached result is reused even if {found[1]} changes; {remedy}"
+        text = f"the cached result is reused even if {found[1]} changes"
+        yield ("cache",), Notice("untracked_cache_input", text, remedy)
 
 
 def _uncacheable(values: Values) -> str:

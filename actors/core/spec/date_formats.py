@@ -13,6 +13,7 @@ from itertools import islice
 from typing import Any, Final
 
 from actors.core.spec.problems import Path, shown
+from actors.model.notice import Notice
 
 _EXAMINED_VALUES: Final = 1000  # so that a large input doesn't delay the node
 _DAY: Final = r"\d{4}-\d\d-\d\d"
@@ -22,7 +23,7 @@ _FORMATS: Final = {
 }
 
 
-def date_warnings(schema: Any, value: Any, path: Path = ()) -> Iterator[tuple[Path, str]]:
+def date_warnings(schema: Any, value: Any, path: Path = ()) -> Iterator[tuple[Path, Notice]]:
     """Yield the malformed dates in a value, its `properties` and its `items`."""
     waiting = deque([(schema, value, path)])
     room = _EXAMINED_VALUES
@@ -46,15 +47,16 @@ def _parts(schema: dict[str, Any], value: Any, path: Path) -> Iterator[tuple[Any
             yield schema["items"], item, (*path, index)
 
 
-def _warning(name: Any, value: Any) -> str:
+def _warning(name: Any, value: Any) -> Notice | None:
     if not isinstance(name, str) or name not in _FORMATS:
-        return ""
+        return None
     if not isinstance(value, str) or "${" in value:  # a template has no value yet
-        return ""
+        return None
     pattern, example = _FORMATS[name]
     if re.fullmatch(pattern, value.upper()) and _exists(value.upper()):
-        return ""
-    return f"{shown(value)} is not a {name} such as {example}, but is passed on as it is"
+        return None
+    text = f"{shown(value)} is not a {name} such as {example}, but is passed on as it is"
+    return Notice("malformed_date", text, "correct the value, or remove its schema's `format`")
 
 
 def _exists(text: str) -> bool:

@@ -16,6 +16,7 @@ from actors.core.docker.flags import keys_for, read_flags
 from actors.core.docker.options import TAKES_VALUE
 from actors.core.spec.problems import Path
 from actors.core.spec.unexpanded_values import command_words
+from actors.model.notice import Notice
 
 _ENGINE: Final = re.compile(r"(docker|podman|nerdctl)(-compose)?")
 # A quote may end with the script, so that an unclosed quote is scanned only once.
@@ -43,20 +44,21 @@ _COMPOSE_FLAGS: Final = {"--compatibility": False} | dict.fromkeys(
 )
 _MOST_TOKENS: Final = 2000  # so that a long script doesn't delay the node
 _LONGEST_COMMAND: Final = 2000  # in characters; a warning doesn't repeat a longer command
-_UNNAMED_PROJECT: Final = (
+_UNNAMED_PROJECT: Final = Notice(
+    "unnamed_compose_project",
     "Compose names a project after its folder, and all jobs' folders have the same name, so this "
-    "job may use another project's images and volumes; write `docker compose -p NAME`, unless the "
-    "Compose file has a `name`"
+    "job may use another project's images and volumes",
+    "write `docker compose -p NAME`, unless the Compose file has a `name`",
 )
 
 
-def docker_warnings(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
+def docker_warnings(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield a warning for a command's first `docker run`, and its first unnamed Compose project."""
     key, script = _script_of(job)
     if not _ENGINE.search(script):
         return
     has_own_project = _names_project(job, script)
-    warnings: dict[str, str] = {}
+    warnings: dict[str, Notice] = {}
     for typed in _commands(script):
         words = [_QUOTES.sub("", word) for word in typed]
         match _without_engine_flags(words):
@@ -66,9 +68,11 @@ def docker_warnings(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
                 "run" not in warnings
             ):
                 remedy = _remedy(rest, dict(zip(words, typed, strict=True)))
-                warnings["run"] = (
+                warnings["run"] = Notice(
+                    "unmanaged_container",
                     f"JobD can't stop the container of `{engine} run`, so it may keep running "
-                    f"after a cancellation, a timeout or a GPU pause; {remedy}"
+                    "after a cancellation, a timeout or a GPU pause",
+                    remedy,
                 )
             case [_, "compose", *rest] if not has_own_project and _is_named_after_folder(rest):
                 warnings["compose"] = _UNNAMED_PROJECT

@@ -13,9 +13,10 @@ from typing import Any, Final, get_args
 
 from actors.core.spec.event_types import EVENT_FIELDS, FAILURE_REASONS, START_NOTHING
 from actors.core.spec.problems import Path, shown
-from actors.core.text.spelling import did_you_mean, one_of
+from actors.core.text.spelling import alternatives, suggestion
 from actors.model.cause import Cause, CauseKind
 from actors.model.ids import is_id
+from actors.model.notice import Notice
 from actors.model.run import RUN_SUCCEEDED
 
 _SYNONYMS: Final = {
@@ -38,7 +39,7 @@ _PATTERN: Final = re.compile(r"\*|^\^|^![\w=]|\w\|\w|\[\w-\w\]|^[\w-]+\?+$")
 _DATA_TEMPLATE: Final = re.compile(r"\$\{event\.data\.([\w.-]+)\}")
 
 
-def trigger_warnings(trigger: Any, path: Path = ()) -> Iterator[tuple[Path, str]]:
+def trigger_warnings(trigger: Any, path: Path = ()) -> Iterator[tuple[Path, Notice]]:
     """Yield the warnings for the `event`, `filter` and `webhook` of the trigger at a path."""
     if not isinstance(trigger, dict):
         return
@@ -48,7 +49,9 @@ def trigger_warnings(trigger: Any, path: Path = ()) -> Iterator[tuple[Path, str]
         yield from _filter_warnings(trigger["webhook"], (*path, "webhook"), ())
 
 
-def event_warnings(spec: dict[str, Any], key: str, path: Path = ()) -> Iterator[tuple[Path, str]]:
+def event_warnings(
+    spec: dict[str, Any], key: str, path: Path = ()
+) -> Iterator[tuple[Path, Notice]]:
     """Yield the warnings for the events under a key, and for the filter and body beside it."""
     events, here = spec[key], (*path, key)
     long_form = events if isinstance(events, dict) else {}
@@ -63,8 +66,9 @@ def event_warnings(spec: dict[str, Any], key: str, path: Path = ()) -> Iterator[
     yield from _filter_warnings(spec, path, own)
     for found in _DATA_TEMPLATE.finditer(str(webhook.get("body"))) if own == globs else ():
         problems = [_field_problem(glob, found[1]) for glob in own]
-        if all(problems):
-            yield (*path, "webhook", "body"), f"a template is always empty: {problems[0]}"
+        if all(problems) and (first := problems[0]):
+            text = f"a template is always empty: {first.text}"
+            yield (*path, "webhook", "body"), first._replace(text=text)
 
 
 def _listed(value: Any) -> list[Any]:
@@ -76,40 +80,45 @@ def _own_types(glob: str) -> list[str]:
     return [each for each in EVENT_FIELDS if glob.startswith("jobd:") and fnmatchcase(each, glob)]
 
 
-def _type_problem(glob: str, *, starts_work: bool) -> str:
+def _type_problem(glob: str, *, starts_work: bool) -> Notice | None:
     if types := _own_types(glob):
         if starts_work and all(each.startswith(START_NOTHING) for each in types):
-            return f"{glob} never starts a job or a run; only a hook with webhook receives it"
-        return ""
+            text = f"{glob} never starts a job or a run"
+            return Notice("impossible_event", text, "only a hook with webhook receives it")
+        return None
     words = re.split("[:./]", glob.lower())
     if words[0] != "jobd" and ":".join(["jobd", *words]) not in EVENT_FIELDS:
-        return ""
+        return None
     meant = ":".join([_SYNONYMS.get(word, word) for word in words]).removeprefix("jobd:")
     known = [*EVENT_FIELDS, *(f"{each.rpartition(':')[0]}:*" for each in EVENT_FIELDS)]
-    return f"JobD emits no event that matches {shown(glob)}{did_you_mean(f'jobd:{meant}', known)}"
+    remedy = suggestion(f"jobd:{meant}", known) or "use a type from the reference of events"
+    return Notice("impossible_event", f"JobD emits no event that matches {shown(glob)}", remedy)
 
 
 def _filter_warnings(
     holder: dict[str, Any], path: Path, globs: Sequence[str]
-) -> Iterator[tuple[Path, str]]:
+) -> Iterator[tuple[Path, Notice]]:
     for key, wanted in (holder.get("filter") or {}).items():
         problems = _filter_problems(key.removeprefix("$."), _listed(wanted), globs)
-        if problem := next(filter(None, problems), ""):
+        if problem := next(filter(None, problems), None):
             yield (*path, "filter", key), problem
 
 
-def _filter_problems(field: str, values: list[Any], globs: Sequence[str]) -> Iterator[str]:
+def _filter_problems(
+    field: str, values: list[Any], globs: Sequence[str]
+) -> Iterator[Notice | None]:
     for glob in globs:
         yield _field_problem(glob, field)
     types = {each for glob in globs for each in _own_types(glob)}
     for value in values:
         if isinstance(value, str) and _PATTERN.search(value):
-            yield f"{shown(value)} is compared exactly, not as a pattern; list the values instead"
+            text = f"{shown(value)} is compared exactly, not as a pattern"
+            yield Notice("pattern_in_filter", text, "list the values instead")
         elif types:
             yield _value_problem(field, value, types)
 
 
-def _field_problem(glob: str, path: str) -> str:
+def _field_problem(glob: str, path: str) -> Notice | None:
     fields = {field for each in _own_types(glob) for field in EVENT_FIELDS[each]}
     first, *rest = path.split(".")
     if first == "cause" and first in fields and rest:
@@ -117,34 +126,41 @@ def _field_problem(glob: str, path: str) -> str:
     elif first in (*_NAMES, *_IDS, *_NUMBERS):  # these have no fields of their own
         first = path
     if first in fields:
-        return ""
+        return None
     meant = path.removeprefix("event.").removeprefix("data.")
     if meant.endswith("name"):
         meant = next((name for name in _NAMES if name in fields), meant)
-    return f"{glob} has no field {shown(path)}{one_of(meant, fields)}"
+    text = f"{glob} has no field {shown(path)}"
+    return Notice("unknown_event_field", text, alternatives(meant, fields))
 
 
 def _misspelled_reason(value: str) -> str:
     """Return a suggestion for events whose reasons are open-ended, if the value looks mistyped."""
     known = frozenset().union(*FAILURE_REASONS.values())
     is_plausible = any(each in value or value in each for each in known)
-    return "" if is_plausible else did_you_mean(value, known, least=0.85)
+    return "" if is_plausible else suggestion(value, known, least=0.85)
 
 
-def _value_problem(field: str, value: Any, types: set[str]) -> str:
+def _value_problem(field: str, value: Any, types: set[str]) -> Notice | None:
     if field in _NUMBERS and type(value) not in (int, float):
-        return f"{field} is a number, so it never equals {shown(value)}"
+        return _never(f"{field} is a number, so it never equals {shown(value)}", "give a number")
     if field in _NAMES and type(value) is not str:
-        return f"{field} is text, so it never equals {shown(value)}; quote the value"
+        return _never(f"{field} is text, so it never equals {shown(value)}", "quote the value")
     if field in _IDS and not is_id(str(value)):
-        return f"{field} is an id, not a name, so it never equals {shown(value)}"
+        text = f"{field} is an id, not a name, so it never equals {shown(value)}"
+        return _never(text, "give an id, or filter by a field that holds a name")
     choices = set(get_args(CauseKind) if field == "cause.kind" else ())
     if field == "state" and types <= _RUN_STATES.keys():
         choices = {state for each in types for state in _RUN_STATES[each]}
     if field == "reason" and types <= FAILURE_REASONS.keys():
         choices = {reason for each in types for reason in FAILURE_REASONS[each]}
     elif field == "reason" and (slip := _misspelled_reason(str(value))):
-        return f"JobD never gives the reason {shown(value)}{slip}"
+        return _never(f"JobD never gives the reason {shown(value)}", slip)
     if choices and value not in choices:
-        return f"{field} is never {shown(value)} in these events{one_of(str(value), choices)}"
-    return ""
+        text = f"{field} is never {shown(value)} in these events"
+        return _never(text, alternatives(str(value), choices))
+    return None
+
+
+def _never(text: str, remedy: str) -> Notice:
+    return Notice("impossible_filter", text, remedy)

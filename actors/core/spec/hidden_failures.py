@@ -11,6 +11,7 @@ from itertools import pairwise
 from typing import Any, Final
 
 from actors.core.spec.problems import Path
+from actors.model.notice import Notice
 
 _SHEBANG: Final = re.compile(r"\ufeff?\s*#!.*")
 _SHELL: Final = re.compile(r"\b(a|ba|da|k|z)?sh\b")
@@ -40,17 +41,19 @@ _HARMLESS: Final = re.compile(
     r"|break|continue|if|for|while|until|case|function)(\s[^|]*)?$"
     r"|(if|while|until)\s|[:\[]|\w+=\S*$|.*(\|\||[&{}();]$)"
 )
-_FAILED_LINE: Final = (
-    "the script continues after a line fails, so the job may still succeed; begin it with "
-    "`set -e`, or with `set +e` if you intend this"
+_FAILED_LINE: Final = Notice(
+    "hidden_failure",
+    "the script continues after a line fails, so the job may still succeed",
+    "begin it with `set -e`, or with `set +e` if you intend this",
 )
-_FAILED_PIPE: Final = (
-    "if the command before `|` fails, the job may still succeed with incomplete output; begin the "
-    "script with `#!/bin/bash -euo pipefail`, or with `set +e` if you intend this"
+_FAILED_PIPE: Final = Notice(
+    "hidden_failure",
+    "if the command before `|` fails, the job may still succeed with incomplete output",
+    "begin the script with `#!/bin/bash -euo pipefail`, or with `set +e` if you intend this",
 )
 
 
-def hidden_failures(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
+def hidden_failures(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield a warning for the script of a command or a container, if it needs one."""
     for key in ("shell", "command"):
         script = job.get(key)
@@ -58,15 +61,15 @@ def hidden_failures(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
             yield (key,), warning
 
 
-def _warning(script: str) -> str:
+def _warning(script: str) -> Notice | None:
     first = _SHEBANG.match(script)
     if (first and not _SHELL.search(first[0])) or _CHECKS.search(script):
-        return ""
+        return None
     code = _CONTINUED.sub(r"\1 ", _NOT_COMMANDS.sub(_placeholder, script))
     options = " ".join((first[0] if first else "", *_SET.findall(code)))
     if _STORING_PIPE.search(code) and "pipefail" not in options and "+e" not in options:
         return _FAILED_PIPE
-    return _FAILED_LINE if not _EXIT_OPTION.search(options) and _continues(code) else ""
+    return _FAILED_LINE if not _EXIT_OPTION.search(options) and _continues(code) else None
 
 
 def _continues(code: str) -> bool:

@@ -14,8 +14,9 @@ from actors.core.security.url_policy import parse_url
 from actors.core.spec.cache import never_cached
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import event_warnings
-from actors.core.spec.form import AS_WRITTEN, SecretName
+from actors.core.spec.form import AS_WRITTEN, COMMON, SecretName
 from actors.core.spec.hidden_failures import hidden_failures
+from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
 from actors.core.spec.job import job_from_mapping, job_warnings, read_job
 from actors.core.spec.kinds import (
     JSON,
@@ -36,13 +37,14 @@ from actors.core.spec.problems import (
     Place,
     Problems,
     TooManyProblemsError,
+    nowhere,
     placed_warnings,
     shown,
 )
 from actors.core.spec.sources import EVENT, FILTER, SECRETS, bounded_duration
 from actors.core.spec.unfilled_templates import unfilled_in_job
 from actors.core.webhook.body import holes_problem
-from actors.errors import InvalidInput, Problem, TooLarge
+from actors.errors import InvalidInput, TooLarge
 from actors.limits import (
     ALERT_DESTINATIONS,
     ALERT_LOG_LINES,
@@ -51,7 +53,9 @@ from actors.limits import (
     SPEC_BYTES,
 )
 from actors.model.hook import Alert, Sending
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
+from actors.model.spec_warning import SpecWarning
 from actors.model.trigger import EventSource
 
 _HEADER: Final = text(r"[A-Za-z0-9!#$%&'*+.^_`|~-]{1,64}", "the name of a header")
@@ -155,6 +159,7 @@ _FIELDS: Final = {
     "alert": Field(
         "alert", record(_ALERT_FIELDS, dict, ("to",)), "messages about broken work, instead of `on`"
     ),
+    "ignore": COMMON["ignore"],
 }
 _ACTIONS: Final = ("webhook", "js", "job", "pipeline", "alert")
 
@@ -168,7 +173,7 @@ class HookSpec(NamedTuple):
     job: JobSpec | None
     pipeline: str
     written: dict[str, Any]
-    warnings: tuple[Problem, ...] = ()
+    warnings: tuple[SpecWarning, ...] = ()
     alert: Alert | None = None
 
 
@@ -213,20 +218,32 @@ def parse_hook(source: bytes, *, now_ms: int, name: str = "") -> HookSpec:
         hook = None
     problems.raise_if_any(place, "hook")
     assert hook is not None, "without a problem there is a hook"
-    warnings = placed_warnings(hook_warnings(document.value), place)
+    warnings = hook_warnings(document.value, place)
     return hook._replace(written=document.value, warnings=tuple(warnings))
 
 
-def hook_warnings(written: dict[str, Any]) -> Iterator[tuple[Path, str]]:
-    """Yield the settings of a valid hook that are probably mistakes."""
+def hook_warnings(written: dict[str, Any], place: Place = nowhere) -> list[SpecWarning]:
+    """Return the settings of a valid hook that are probably mistakes."""
+    return placed_warnings(_mistakes(written), place, ignored_by_hook(written))
+
+
+def ignored_by_hook(written: dict[str, Any]) -> list[str]:
+    """Return the codes in the `ignore` of a hook, and in that of its job."""
+    parts = written, written.get("job"), written.get("js")
+    return [code for part in parts for code in ignored_codes(part)]
+
+
+def _mistakes(written: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
+    yield from unknown_codes(written)
     if written.get("on") is not None:
         yield from event_warnings(written, "on")
     for action in ("job", "js"):
         if isinstance(job := written.get(action), dict):
-            for path, message in chain(
+            job = job | {"type": "js"} if action == "js" else job
+            for path, notice in chain(
                 job_warnings(job), never_cached(job), unfilled_in_job(job), hidden_failures(job)
             ):
-                yield (action, *path), message
+                yield (action, *path), notice
 
 
 def _normal(
@@ -258,6 +275,8 @@ def _normal(
         job = _job("js", {"name": found["name"], **keys, "type": "js"}, problems, now_ms)
     if problems:
         return None
+    if job is not None and found.get("ignore"):
+        job = msgspec.structs.replace(job, ignore=tuple(ignored_by_hook(value)))
     return HookSpec(found["name"], events, sends, job, found.get("pipeline", ""), {})
 
 

@@ -28,12 +28,14 @@ from actors.core.spec.concurrency import check_rates
 from actors.core.spec.date_formats import date_warnings
 from actors.core.spec.docker_commands import docker_warnings
 from actors.core.spec.document import read_document
+from actors.core.spec.entry_parameters import parameter_warnings
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.files import check_files
 from actors.core.spec.foreign_keys import JOB_HINTS
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, REQUIRED, UNREAD_ENV_FILE, SecretName
 from actors.core.spec.gpu_warnings import gpu_variable_warnings
 from actors.core.spec.hidden_failures import hidden_failures
+from actors.core.spec.ignored_codes import unknown_codes
 from actors.core.spec.interactive import check_interactive
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import Values
@@ -46,6 +48,7 @@ from actors.core.spec.problems import (
     Place,
     Problems,
     TooManyProblemsError,
+    nowhere,
     placed_warnings,
     shown,
 )
@@ -55,12 +58,14 @@ from actors.core.spec.template import fill
 from actors.core.spec.unexpanded_values import unexpanded_values
 from actors.core.spec.unfilled_templates import may_have_templates, unfilled_in_job
 from actors.core.spec.upload_folders import upload_warnings
-from actors.errors import InvalidSpec, Problem, TooLarge
+from actors.errors import InvalidSpec, TooLarge
 from actors.limits import CODE_BYTES, DURATION_MS, ENV_BYTES, SPEC_BYTES
 from actors.model.codec import encode
 from actors.model.gpu import GpuRequest
+from actors.model.notice import Notice
 from actors.model.resources import Resources
 from actors.model.spec import SAVE_GRACE_MS, Concurrency, JobSpec, NodeLost, Trigger
+from actors.model.spec_warning import SpecWarning
 
 _KEYS: Final = {type_: COMMON | own.form for type_, own in JOB_TYPES.items()}
 _ALL: Final = {key: field for keys in _KEYS.values() for key, field in keys.items()}
@@ -90,7 +95,7 @@ def parse_job(
     *,
     now_ms: int,
     filename: str = "",
-    warnings: list[Problem] | None = None,
+    warnings: list[SpecWarning] | None = None,
     shares_code: bool = False,
 ) -> JobSpec:
     """Read a job spec from YAML or JSON text. A filename that ends in `.json` means JSON.
@@ -109,7 +114,7 @@ def parse_job(
         is_costly = spec.trigger.defines or spec.checkpoint  # its files go a day after a success
         hidden = hidden_failures(document.value) if is_costly else ()
         found = chain(job_warnings(document.value), events, holes, hidden)
-        warnings += placed_warnings(found, reading.place)
+        warnings += placed_warnings(found, reading.place, spec.ignore)
     return spec
 
 
@@ -119,14 +124,14 @@ def job_from_mapping(obj: dict[str, Any], *, now_ms: int, is_stored: bool = Fals
     With `is_stored`, the spec has been accepted before, so checks that older versions lacked are
     skipped. Raises InvalidSpec with all problems (at line and column 0), or TooLarge.
     """
-    spec = _accept(obj, Problems(), lambda path: (0, 0), now_ms, is_stored=is_stored)
+    spec = _accept(obj, Problems(), nowhere, now_ms, is_stored=is_stored)
     check_size(spec)
     return spec
 
 
 def template_from_mapping(obj: dict[str, Any], *, is_stored: bool) -> JobSpec:
     """Like `job_from_mapping`, for a deployed function, whose calls bring their own input."""
-    spec = _accept(obj, Problems(), lambda path: (0, 0), 0, is_stored=is_stored, is_template=True)
+    spec = _accept(obj, Problems(), nowhere, 0, is_stored=is_stored, is_template=True)
     check_size(_without_shared_code(spec))
     return spec
 
@@ -193,14 +198,14 @@ def check_size(spec: JobSpec) -> None:
         )
 
 
-def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
+def job_warnings(obj: Values) -> Iterator[tuple[Path, Notice]]:
     """Yield settings that are valid but probably mistakes, such as `retry` without attempts."""
     is_server = isinstance(obj.get("trigger"), dict) and obj["trigger"].get("serve") is not None
     for key in () if is_server else ("retry", "on_failure"):  # it sets a server's backoff
         if isinstance(obj.get(key), dict) and obj[key].get("max_attempts") is None:
-            yield (key,), "the job won't be retried unless you set max_attempts"
+            yield (key,), _without_attempts("max_attempts")
     if obj.get("retry_for") and not (obj.get("retry") or obj.get("on_failure")):
-        yield ("retry_for",), "the job won't be retried unless you set retry.max_attempts"
+        yield ("retry_for",), _without_attempts("retry.max_attempts")
     yield from gpu_variable_warnings(obj)
     yield from cache_warnings(obj)
     yield from pool_warnings(obj)
@@ -208,6 +213,12 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
     yield from upload_warnings(obj)
     yield from docker_warnings(obj)
     yield from date_warnings(obj.get("input_schema"), obj.get("input"), ("input",))
+    yield from parameter_warnings(obj)
+    yield from unknown_codes(obj)
+
+
+def _without_attempts(key: str) -> Notice:
+    return Notice("retry_without_attempts", "the job won't be retried", f"set {key}")
 
 
 def read_job(

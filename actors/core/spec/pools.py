@@ -16,6 +16,7 @@ from actors.core.spec.problems import Path, Problems
 from actors.core.supervisor.container_rules import PUSH_INSTEAD
 from actors.core.supervisor.pools.kubernetes import uncollected_start, unkept_start
 from actors.core.supervisor.pools.settings import KINDS
+from actors.model.notice import Notice
 
 _CHOOSES_GPUS: Final = "the pool chooses whole GPUs, so give only their number"
 _CHOOSES_MACHINE: Final = "the pool chooses the machine"
@@ -35,13 +36,17 @@ _IN_ANY_POOL: Final = {
     "trigger.serve": _NO_CONNECTION,
 }
 # The keys that earlier releases refused, and what happens instead.
+_NEW_PROCESS: Final = "each call in a pool starts a new process"
 _HINTS: Final = {
-    "durable": "a durable function runs on a node, so give the pool to its children",
-    "placement.spread": f"`spread` has no effect, because {_CHOOSES_MACHINE}",
-    "preempt": "`preempt` has no effect, because the pool decides which jobs run",
-    "resources.gpu.memory": "the job gets a whole GPU of the pool, whose memory JobD can't check",
-    "idle": "`idle` has no effect, because each call in a pool starts a new process",
-    "reuse": "`reuse` has no effect, because each call in a pool starts a new process",
+    "durable": ("a durable function runs on a node", "give the pool to its children"),
+    "placement.spread": (f"`spread` has no effect, because {_CHOOSES_MACHINE}", "remove it"),
+    "preempt": ("`preempt` has no effect, because the pool decides which jobs run", "remove it"),
+    "resources.gpu.memory": (
+        "the job gets a whole GPU of the pool, whose memory JobD can't check",
+        "give only the number of GPUs",
+    ),
+    "idle": (f"`idle` has no effect, because {_NEW_PROCESS}", "remove it"),
+    "reuse": (f"`reuse` has no effect, because {_NEW_PROCESS}", "remove it"),
 }
 _REFUSED: Final = {
     "ray": {
@@ -66,11 +71,11 @@ def pool_hints(written: Values) -> list[str]:
     return [key for key in keys if _at(written, key) is not None]
 
 
-def pool_warnings(written: Values) -> Iterator[tuple[Path, str]]:
+def pool_warnings(written: Values) -> Iterator[tuple[Path, Notice]]:
     """Yield a warning for each hint that asks for something, and for saves that a Pod loses."""
     asked = [key for key in pool_hints(written) if _at(written, key)]
     for key in ["durable"] if "durable" in asked else asked:
-        yield tuple(key.split(".")), _HINTS[key]
+        yield tuple(key.split(".")), Notice("ignored_in_pool", *_HINTS[key])
     if all(_at(written, key) for key in ("placement.pool", "image", "checkpoint.folder")):
         files = written["files"] if type(written.get("files")) is list else ()
         is_sent = any(not str(_at(each, "target")).startswith("/") for each in files)

@@ -11,12 +11,14 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from itertools import islice
 from typing import Any, Final
 
 from actors.errors import InvalidSpec, Problem
 from actors.limits import SPEC_PROBLEMS
+from actors.model.notice import Notice
+from actors.model.spec_warning import SpecWarning
 
 Path = tuple[str | int, ...]
 Place = Callable[[Path], tuple[int, int]]
@@ -91,12 +93,19 @@ class Problems:
         raise InvalidSpec(listed, remedy=remedy)
 
 
+def nowhere(path: Path) -> tuple[int, int]:
+    """Return the position of a value that has no text."""
+    return 0, 0
+
+
 def placed_warnings(
-    found: Iterable[tuple[Path, str]], place: Place = lambda path: (0, 0)
-) -> list[Problem]:
+    found: Iterable[tuple[Path, Notice]], place: Place = nowhere, ignore: Container[str] = ()
+) -> list[SpecWarning]:
     """Return the first `SPEC_PROBLEMS` warnings with their positions."""
-    first = islice(found, SPEC_PROBLEMS)
-    return [Problem(format_path(path), *place(path), message) for path, message in first]
+    return [
+        SpecWarning(format_path(path), notice, *place(path), is_ignored=notice.code in ignore)
+        for path, notice in islice(found, SPEC_PROBLEMS)
+    ]
 
 
 def format_path(path: Path) -> str:

@@ -6,13 +6,15 @@ The trigger of a job or a pipeline is written in the `trigger` key of that job's
 from __future__ import annotations
 
 import re
+from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from msgspec.structs import replace
 
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import trigger_warnings
-from actors.core.spec.form import AS_WRITTEN
+from actors.core.spec.form import AS_WRITTEN, COMMON
+from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
 from actors.core.spec.job import parse_job
 from actors.core.spec.kinds import NAME, Field, record, text
 from actors.core.spec.problems import TooManyProblemsError, placed_warnings, shown
@@ -21,6 +23,7 @@ from actors.core.webhook.holes import wrong_hole
 from actors.errors import InvalidSpec, Problem, TooLarge
 from actors.limits import HOOK_BYTES
 from actors.model.spec import JobSpec, Trigger
+from actors.model.spec_warning import SpecWarning
 from actors.model.target import Target
 from actors.model.trigger import EventSource, ServeSource, StreamSource, WebhookSource
 
@@ -43,6 +46,7 @@ _FIELDS: Final = {
         "the type of the event to emit; `${headers.x}`, `${body.x}` and `${query.x}` are filled in",
     ),
     "pipeline": Field("pipeline", NAME, "the name of the pipeline to start"),
+    "ignore": COMMON["ignore"],
 }
 
 
@@ -57,7 +61,12 @@ class TriggerSpec(NamedTuple):
     written: dict[str, Any]
     stream: StreamSource | None = None
     serve: ServeSource | None = None
-    warnings: tuple[Problem, ...] = ()
+    warnings: tuple[SpecWarning, ...] = ()
+
+    @property
+    def ignore(self) -> list[str]:
+        """The codes of the warnings that the trigger or its job ignores."""
+        return list(self.template.ignore) if self.template else ignored_codes(self.written)
 
     @classmethod
     def of_job(cls, spec: JobSpec) -> TriggerSpec:
@@ -81,7 +90,7 @@ def parse_trigger_or_job(source: bytes, name: str, now_ms: int) -> TriggerSpec:
     value = read_document(source, "", AS_WRITTEN).value
     if type(value) is not dict or "type" not in value:
         return parse_trigger(source, name=name)
-    warnings: list[Problem] = []
+    warnings: list[SpecWarning] = []
     spec = parse_job(source, now_ms=now_ms, warnings=warnings)
     if spec.name != name:
         raise InvalidSpec([Problem("$.name", 0, 0, f"the name must match the trigger's, {name}")])
@@ -129,6 +138,7 @@ def parse_trigger(source: bytes, *, name: str = "") -> TriggerSpec:
     problems.raise_if_any(place, "trigger")
     assert found is not None, "without a problem there is a trigger"
     pipeline = found.get("pipeline")
+    mistakes = chain(trigger_warnings(value), unknown_codes(value))
     return TriggerSpec(
         found.get("events"),
         found.get("webhook"),
@@ -136,5 +146,5 @@ def parse_trigger(source: bytes, *, name: str = "") -> TriggerSpec:
         _HEADER.sub(lambda hole: hole.group().lower(), found.get("emits", "")),
         None,
         value,
-        warnings=tuple(placed_warnings(trigger_warnings(value), place)),
+        warnings=tuple(placed_warnings(mistakes, place, ignored_codes(value))),
     )

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from actors.core.spec.problems import Path
+from actors.model.notice import Notice
 
 _EXPANSION: Final = re.compile(
     r"""
@@ -24,7 +25,7 @@ _TAKES_CODE: Final = re.compile(r"(.*/)?(\w{0,3}sh|.?awk|jq|envsubst|rsync|scp)|
 _OPTION: Final = re.compile(r"^[\w-]+=")
 
 
-def unexpanded_values(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
+def unexpanded_values(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield the values in which `$NAME`, `$(command)` or `~` will reach the program unchanged."""
     environment = job.get("environment")
     for name, value in environment.items() if isinstance(environment, dict) else ():
@@ -46,5 +47,7 @@ def command_words(job: dict[str, Any]) -> list[tuple[Path, str]]:
     return [(path, word) for path, word in words if type(word) is str]
 
 
-def _warning(text: str, remedy: str) -> str:
-    return f"{text} is not expanded here; write the full value, or {remedy}"
+def _warning(text: str, remedy: str) -> Notice:
+    return Notice(
+        "unexpanded_variable", f"{text} is not expanded here", f"write the full value, or {remedy}"
+    )

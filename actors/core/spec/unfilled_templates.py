@@ -7,7 +7,8 @@ from collections.abc import Collection, Iterator
 from typing import Any, Final
 
 from actors.core.spec.problems import Path
-from actors.core.spec.upload_folders import UPLOAD_REMEDY
+from actors.core.spec.upload_folders import UPLOAD_REMEDY, unfilled
+from actors.model.notice import Notice
 
 _OF_PIPELINES: Final = re.compile(r"\$\{\s*(inputs?|steps?|event|webhook|item|run)\.[\w.-]+\s*\}")
 # Go templates such as {{.Name}} and {{end}} don't match: docker and kubectl take them as arguments.
@@ -34,26 +35,27 @@ def may_have_templates(source: bytes) -> bool:
     return _OPENING.search(source) is not None
 
 
-def unfilled_in_job(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
+def unfilled_in_job(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield the templates of pipelines and of other tools in a job. Its input is only data."""
     for path, text in _texts(job, (), _NOT_TEXT | {"input"}):
         is_upload = (path[0], path[-1]) == ("artifacts", "to")
         remedy = UPLOAD_REMEDY if is_upload else "a job reads its input from $JOBD_INPUT"
         if path[0] not in _FILLED_IN_JOBS and (hole := _OF_PIPELINES.search(text)):
-            yield path, f"{hole[0]} is not filled in here; {remedy}"
+            yield path, unfilled(hole[0], remedy)
         elif found := _FOREIGN.search(text):
             yield path, _foreign(found[0], remedy)
 
 
-def unfilled_in_step(step: dict[str, Any]) -> Iterator[tuple[Path, str]]:
+def unfilled_in_step(step: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield the templates of other tools in a step of a pipeline."""
     for path, text in _texts(step, (), _NOT_TEXT):
         if found := _FOREIGN.search(text):
             yield path, _foreign(found[0], "a pipeline's templates look like ${inputs.NAME}")
 
 
-def _foreign(template: str, remedy: str) -> str:
-    return f"{template} looks like another tool's template, and JobD won't fill it in: {remedy}"
+def _foreign(template: str, remedy: str) -> Notice:
+    text = f"{template} looks like another tool's template, and JobD won't fill it in"
+    return Notice("foreign_template", text, remedy)
 
 
 def _texts(value: Any, path: Path, skipped: Collection[str] = ()) -> Iterator[tuple[Path, str]]:

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from actors.core.spec.problems import Path
 from actors.model.job_files import Upload
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
 UPLOAD_REMEDY: Final = "to give each run its own folder, use $JOBD_DATE or $JOBD_JOB_ID"
@@ -45,7 +46,12 @@ def with_upload_folders(spec: JobSpec, job_id: str, date: str) -> JobSpec:
     return replace(spec, artifacts=replace(spec.artifacts, uploads=uploads))
 
 
-def upload_warnings(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
+def unfilled(template: str, remedy: str) -> Notice:
+    """Return the warning about a template that reaches its job as plain text."""
+    return Notice("unfilled_template", f"{template} is not filled in here", remedy)
+
+
+def upload_warnings(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield each `to` with a placeholder that would become a part of the objects' keys."""
     path: Path = ("artifacts",)
     entries = job.get("artifacts")
@@ -56,4 +62,4 @@ def upload_warnings(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
     for index, entry in enumerate(entries):
         folder = str(entry.get("to")) if isinstance(entry, dict) else ""
         if found := _PLACEHOLDER.search(_VARIABLE.sub("", folder)):
-            yield (*path, index, "to"), f"{found[0]} is not filled in here; {UPLOAD_REMEDY}"
+            yield (*path, index, "to"), unfilled(found[0], UPLOAD_REMEDY)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 from actors.model.provider import Provider, Rule
 
 # Every account at Google, or every repository on GitHub or GitLab, can have these values.
@@ -47,12 +48,12 @@ def admits_strangers(provider: Provider, rule: Rule) -> bool:
     return is_public and rule.claims.keys() <= _SHARED_CLAIMS
 
 
-def rule_warnings(provider: Provider) -> list[str]:
+def rule_warnings(provider: Provider) -> list[Notice]:
     """Return a warning if an earlier release has stored a rule that this release would reject."""
     try:
         check_rules(provider)
     except InvalidInput as error:
-        return [f"{error.message}. {error.remedy}"]
+        return [Notice("unusable_provider", error.message, error.remedy)]
     return []
 
 

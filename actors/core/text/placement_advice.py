@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, Literal
 
+from actors.model.notice import Notice
+
 if TYPE_CHECKING:
     from actors.model.unpinned import Unpinned
 
@@ -21,7 +23,7 @@ _PLACE_BY_SYNTAX: Final = {"decorator": " to its decorator", "javascript": " to 
 _YAML_WORDS: Final = ("true", "false", "null", "yes", "no", "on", "off")
 
 
-def placement_advice(unpinned: Unpinned, syntax: Syntax) -> str:
+def placement_advice(unpinned: Unpinned, syntax: Syntax) -> Notice:
     """Return the problem, the setting that pins the work, and the setting that allows any node."""
     pin, spread = _SETTINGS[syntax]
     node = unpinned.node
@@ -32,4 +34,5 @@ def placement_advice(unpinned: Unpinned, syntax: Syntax) -> str:
     if unpinned.is_example:
         setting = f"a setting like {setting}"
     place = _PLACE_BY_KIND.get(unpinned.kind) or _PLACE_BY_SYNTAX.get(syntax, "")
-    return f"{unpinned.problem}. To pin it, add {setting}{place}. To allow any node, add `{spread}`"
+    remedy = f"To pin it, add {setting}{place}. To allow any node, add `{spread}`"
+    return Notice("unpinned", unpinned.problem, remedy)

@@ -10,7 +10,13 @@ _LISTED: Final = 16
 
 
 def did_you_mean(word: str, known: Iterable[str], least: float = 0.6) -> str:
-    """Return `; did you mean X?` when a known word is close, else nothing.
+    """Return a `suggestion` as the end of a sentence, or ""."""
+    found = suggestion(word, known, least)
+    return f"; {found}" if found else ""
+
+
+def suggestion(word: str, known: Iterable[str], least: float = 0.6) -> str:
+    """Return `did you mean X?` when a known word is close, else nothing.
 
     Close is the same letters in another order, a difflib ratio of at least `least`, or else a word
     that begins so: env.
@@ -23,12 +29,17 @@ def did_you_mean(word: str, known: Iterable[str], least: float = 0.6) -> str:
     close = [other for other in words if sorted(other) == sorted(slip)]
     close = close or difflib.get_close_matches(slip, words, 1, least)
     close = close or [other for other in words if len(slip) > 2 and other.startswith(slip)]
-    return f"; did you mean {words[close[0]]}?" if close else ""
+    return f"did you mean {words[close[0]]}?" if close else ""
 
 
 def one_of(word: str, known: Collection[str]) -> str:
-    """Return `; did you mean X?` when a known word is close, and otherwise list the known words."""
+    """Return the `alternatives` as the end of a sentence."""
+    return f"; {alternatives(word, known)}"
+
+
+def alternatives(word: str, known: Collection[str]) -> str:
+    """Return `did you mean X?` when a known word is close, and otherwise list the known words."""
     listed = ", ".join([each[:_COMPARED_CHARACTERS] for each in sorted(known)[:_LISTED]])
     if len(known) > _LISTED:
         listed += ", …"
-    return did_you_mean(word, known) or f"; use one of {listed}"
+    return suggestion(word, known) or f"use one of {listed}"

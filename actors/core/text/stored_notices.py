@@ -35,6 +35,15 @@ _CODES_BY_WORDS: Final = {
     "a process of the job was killed, because": "process_out_of_memory",
     UNMATCHED: "unmatched_artifacts",
     "symbolic links were not uploaded": "skipped_links",
+    "starts a new process, because it uses": "unreused_worker",
+    "can't share a GPU worker": "unshared_worker",
+    "no environment of the app has": "missing_import",
+    "which its environment lacks": "missing_import",
+    "the app was deployed from Python": "other_python",
+    "on the node, your code declares": "other_app_name",
+    "this version is unchecked": "unchecked_version",
+    "the unchecked version ": "discarded_deploy",
+    "recorded no classes or schedules": "unrestored_definitions",
 }
 _BEFORE_WARNING: Final = "; warning: "
 

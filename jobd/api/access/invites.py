@@ -12,12 +12,13 @@ from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.errors import InvalidInput, Unauthenticated
 from actors.model import keys
 from actors.model.ids import NAME_RE
-from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissions_of
+from jobd.api.access.permissions import Grants, Scopes, grant_notices, permissions_of
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, NoQuery, ReadQuery
 from jobd.api.views.access_views import InvitePage, InviteView, NewInvite
+from jobd.api.views.notice_views import NoticeView
 
 if TYPE_CHECKING:
     from actors.model.token import Token
@@ -105,7 +106,7 @@ async def create_invite(call: Call[ChangeQuery, InviteBody]) -> Reply:
     made = await call.gateway.access.invite_person(
         body.name, scopes, ttl_ms_of(body.ttl), only=only, request=call.request_key("create_invite")
     )
-    return _reply(call.gateway.handout, made, *grant_warnings(call.gateway.view, only))
+    return _reply(call.gateway.handout, made, *grant_notices(call.gateway.view, only))
 
 
 @ROUTES.add(
@@ -187,9 +188,10 @@ def ttl_ms_of(text: str) -> int:
     return ttl_ms
 
 
-def _reply(handout: Handout, made: Invited, *warnings: str) -> Reply:
+def _reply(handout: Handout, made: Invited, *notices: NoticeView) -> Reply:
     if made.invite is None:
         return once(made.written, NewInvite(made.id, None, None))
     expires_at, line = stamp(made.invite.expires_ms), handout.line(made.invite)
-    new = NewInvite(made.id, made.invite.text(), expires_at, list(warnings), line)
+    warnings = [each.notice.message for each in notices]
+    new = NewInvite(made.id, made.invite.text(), expires_at, warnings, line, list(notices))
     return once(made.written, new)

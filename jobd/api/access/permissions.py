@@ -9,12 +9,14 @@ from msgspec import Meta
 from actors import limits
 from actors.core.dag import narrow
 from actors.core.dag.risky_templates import risky_templates
-from actors.core.records.names import unknown
+from actors.core.records.names import missing_reference
 from actors.core.server.status import find_server
 from actors.core.store.view import View
 from actors.core.trigger.by_hand import saved_job
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 from actors.model.token import GRANT_RE, granted
+from jobd.api.views.notice_views import NoticeView
 
 Scopes = list[Literal["read", "run", "write", "admin"]]
 Grants = list[Annotated[str, Meta(extra_json_schema={"pattern": f"^{GRANT_RE.pattern}$"})]]
@@ -44,28 +46,29 @@ def permissions_of(scopes: Scopes, only: Grants) -> tuple[tuple[str, ...], tuple
     return tuple(sorted(set(scopes))), grants
 
 
-def grant_warnings(view: View, grants: tuple[str, ...]) -> list[str]:
-    """Return warnings about granted names that don't exist, and about risky templates."""
-    pipelines = granted(grants, "pipeline")
-    missing = [unknown(view, "pipeline", name) for name in pipelines]
-    missing += [unknown(view, "app", name) for name in granted(grants, "app")]
-    missing += [
-        unknown(view, "trigger", name) or _not_a_server(view, name)
-        for name in granted(grants, "trigger")
+def grant_notices(view: View, grants: tuple[str, ...]) -> list[NoticeView]:
+    """Return warnings about the grants that allow nothing, and about risky templates."""
+    useless = [_useless(view, *grant.split("/")) for grant in grants]
+    specs = filter(None, narrow.reached_from(view, granted(grants, "pipeline")).values())
+    risks = [warning for spec in specs for warning in risky_templates(spec)]
+    return [
+        *(NoticeView(*notice) for notice in useless if notice),
+        *(NoticeView(*risk.notice, ignored=risk.is_ignored) for risk in risks),
     ]
-    missing += [
-        f"there is no saved job {name}; its grant starts only a job with `trigger: manual`"
-        for name in granted(grants, "job")
-        if saved_job(view, name) is None
-    ]
-    specs = filter(None, narrow.reached_from(view, pipelines).values())
-    risks = [warning for spec in specs for _, warning in risky_templates(spec)]
-    return [*filter(None, missing), *risks]
 
 
-def _not_a_server(view: View, name: str) -> str:
-    if find_server(view, name) is not None:
-        return ""
+def _useless(view: View, kind: str, name: str) -> Notice | None:
+    if kind == "job":
+        if saved_job(view, name) is not None:
+            return None
+        remedy = "its grant starts only a job with `trigger: manual`"
+        return Notice("missing_reference", f"there is no saved job {name}", remedy)
+    if view.get(f"{kind}/{name}") is None:
+        return missing_reference(view, kind, name)
+    if kind != "trigger" or find_server(view, name) is not None:
+        return None
     if saved_job(view, name) is not None:
-        return f"{name} is a saved job, so trigger/{name} allows nothing; grant job/{name} instead"
-    return f"the trigger {name} is not a server, so its grant allows nothing"
+        text = f"{name} is a saved job, so trigger/{name} allows nothing"
+        return Notice("useless_grant", text, f"grant job/{name} instead")
+    text = f"the trigger {name} is not a server, so its grant allows nothing"
+    return Notice("useless_grant", text, "leave the grant out")

@@ -15,13 +15,15 @@ from actors.core.sso.rule_checks import check_rules, rule_warnings
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
+from actors.model.notice import Notice
 from actors.model.provider import ClientAuth, Provider, Rule
 from jobd.api.access.invites import check_name, ttl_ms_of
-from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissions_of
+from jobd.api.access.permissions import Grants, Scopes, grant_notices, permissions_of
 from jobd.api.gateway.sso import missing_extra
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
+from jobd.api.views.notice_views import NoticeView
 from jobd.api.views.page import Page
 from jobd.discovery import is_loopback
 
@@ -69,6 +71,7 @@ class ProviderView(msgspec.Struct, frozen=True):
     name: str
     spec: ProviderBody
     warnings: list[str] = []
+    notices: list[NoticeView] = []
 
 
 class ProviderPage(Page[ProviderView], frozen=True):
@@ -80,7 +83,11 @@ async def list_providers(call: Call[ReadQuery, None]) -> Reply:
     """List the identity providers with their rules."""
     entries = call.gateway.view.scan(keys.PROVIDERS)
     items = [
-        ProviderView(keys.last(key), _spec(entry.record), rule_warnings(entry.record))
+        _view(
+            keys.last(key),
+            entry.record,
+            [NoticeView(*each) for each in rule_warnings(entry.record)],
+        )
         for key, entry in entries
     ]
     return Reply(ProviderPage(items, None))
@@ -107,15 +114,22 @@ async def put_provider(call: Call[ChangeQuery, ProviderBody]) -> Reply:
     check_rules(provider)
     in_doubt = await call.gateway.sso.put(name, provider)
     grants = sorted({grant for rule in provider.rules for grant in rule.only})
-    warnings = grant_warnings(call.gateway.view, tuple(grants))
+    notices = grant_notices(call.gateway.view, tuple(grants))
     if in_doubt:
-        warnings.append(
+        notice = Notice(
+            "doubtful_sign_ins",
             "a new rule may give these sign-ins less access, but JobD hasn't stored the claims to "
-            f"tell: {', '.join(in_doubt)}; they keep their access until you run `jobctl sso revoke`"
+            f"tell: {', '.join(in_doubt)}",
+            "they keep their access until you run `jobctl sso revoke`",
         )
+        notices.append(NoticeView(*notice))
     if error := missing_extra():
-        warnings.append(f"{error.message}; {error.remedy}")
-    return Reply(ProviderView(name, _spec(provider), warnings))
+        notices.append(NoticeView(*Notice("unusable_provider", error.message, error.remedy)))
+    return Reply(_view(name, provider, notices))
+
+
+def _view(name: str, provider: Provider, notices: list[NoticeView]) -> ProviderView:
+    return ProviderView(name, _spec(provider), [each.notice.message for each in notices], notices)
 
 
 @ROUTES.add("DELETE", "/sso/providers/{name}", "admin", "Delete an identity provider", status=204)

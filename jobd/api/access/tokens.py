@@ -12,7 +12,7 @@ from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
-from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissions_of
+from jobd.api.access.permissions import Grants, Scopes, grant_notices, permissions_of
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.declaration import Routes
@@ -96,7 +96,8 @@ async def create_token(call: Call[ChangeQuery, TokenBody]) -> Reply:
     minted = await call.gateway.tokens.create(
         body.name, scopes, expires_ms, only=only, request=call.request_key("create_token")
     )
-    value = Minted(minted.token_id, minted.text, grant_warnings(call.gateway.view, only))
+    notices = grant_notices(call.gateway.view, only)
+    value = Minted(minted.token_id, minted.text, [each.notice.message for each in notices], notices)
     return once(minted.written, value, etag=minted.written.revision)
 
 

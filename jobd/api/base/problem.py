@@ -6,11 +6,14 @@ code to its HTTP status.
 
 from __future__ import annotations
 
+from collections.abc import Container, Iterable
 from typing import Final, Literal
 
 import msgspec
 
 from actors import errors
+from actors.model.notice import Notice
+from actors.model.spec_warning import SpecWarning, marked
 from actors.model.unpinned import Unpinned
 
 STATUS: Final[dict[str, tuple[int, str]]] = {
@@ -54,6 +57,9 @@ class Place(msgspec.Struct, frozen=True, omit_defaults=True):
 
     `line` and `column` start at 1, and are 0 if they are unknown. A warning that asks for a
     placement has `unpinned`, so that a client can give the advice in its own syntax.
+
+    A warning has a stable `code`, and its `message` joins its `text` and its `remedy`. It is
+    `ignored` if the spec lists that code in `ignore`. Nodes before 0.8.0 send only the message.
     """
 
     path: str
@@ -61,6 +67,20 @@ class Place(msgspec.Struct, frozen=True, omit_defaults=True):
     column: int
     message: str
     unpinned: Unpinned | None = None
+    code: str = ""
+    text: str = ""
+    remedy: str = ""
+    ignored: bool = False
+
+    @property
+    def notice(self) -> Notice:
+        """The warning without its place."""
+        return Notice(self.code, self.text or self.message, self.remedy)
+
+
+def places_of(warnings: Iterable[SpecWarning], ignore: Container[str] = ()) -> list[Place]:
+    """Return a spec's warnings as the API lists them. `ignore` has the codes that it ignores."""
+    return [Place(**warning.as_fields()) for warning in marked(warnings, ignore)]
 
 
 class ProblemDetails(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):

@@ -12,6 +12,8 @@ from actors import limits
 from actors.core.broadcast.members import status
 from actors.core.spec.broadcast import broadcast_schema, parse_broadcast
 from actors.model.broadcast import BROADCAST_TERMINAL, BroadcastState
+from actors.model.spec_warning import SpecWarning
+from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.broadcasts.broadcast_views import broadcast_detail, broadcast_view
 from jobd.api.jobs.jobs import YAML, CancelBody
@@ -81,12 +83,14 @@ async def start_broadcast(call: Call[BroadcastStart, bytes]) -> Reply:
     broadcast is still running when `wait` expires.
     """
     gateway, wait_s = call.gateway, wait_seconds(call.query.wait)
-    spec = await read_text(partial(parse_broadcast, call.body, now_ms=call.clock()), len(call.body))
+    warnings: list[SpecWarning] = []
+    parse = partial(parse_broadcast, call.body, now_ms=call.clock(), warnings=warnings)
+    spec = await read_text(parse, len(call.body))
     written, group_id = await gateway.broadcasts.start(
         spec, request=call.request_key("broadcast"), cause=await submitter_of(call)
     )
     await gateway.broadcasts.wait(group_id, wait_s)
-    detail = _detail(gateway, group_id)
+    detail = replace(_detail(gateway, group_id), spec_warnings=places_of(warnings))
     reply = once(written, detail, headers={"Location": f"/api/v1/broadcast/{group_id}"})
     return replace(reply, status=200 if detail.ended_at else 202, revision=None)
 

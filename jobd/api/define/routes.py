@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Annotated, Any, Final
 
 from msgspec import Meta
@@ -14,13 +15,14 @@ from actors.core.pipeline_spec import ReadPipeline
 from actors.core.records.source_text import with_source
 from actors.core.spec.document import read_document
 from actors.core.spec.form import AS_WRITTEN
-from actors.core.spec.hook import HookSpec
+from actors.core.spec.hook import HookSpec, ignored_by_hook
 from actors.core.spec.trigger_document import TriggerSpec
 from actors.errors import InvalidInput, InvalidSpec, Problem
 from actors.model import keys
 from actors.model.ids import NAME_RE
 from actors.model.spec_kind import kind_of_spec
-from jobd.api.base.problem import Place
+from actors.model.spec_warning import SpecWarning
+from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.define.effect import effect_of
 from jobd.api.gateway.definitions import Expected
@@ -109,7 +111,9 @@ async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
     revision = await call.gateway.definitions.put(request, _expected(call, request), observe)
     if not isinstance(request.spec, ReadPipeline):  # its own warnings name the missing objects
         warnings += definition_warnings(view, request.key)
-    effect = replace(effects[-1], revision=revision, warnings=warnings)
+    effect = replace(
+        effects[-1], revision=revision, warnings=places_of(warnings, _ignored(request))
+    )
     if not call.principal.may("read"):
         effect = replace(effect, before=None, applied_from=None)
     return Reply(effect, revision=revision, etag=revision)
@@ -135,10 +139,19 @@ async def plan_definition(call: Call[PlanQuery, bytes]) -> Reply:
     """
     request, warnings = await _read(call)
     defined = call.gateway.definitions.plan(request, _expected(call, request))
-    return Reply(replace(effect_of(call.gateway.view, request, defined), warnings=warnings))
+    effect = effect_of(call.gateway.view, request, defined)
+    return Reply(replace(effect, warnings=places_of(warnings, _ignored(request))))
 
 
-async def _read(call: Call[Any, bytes]) -> tuple[DefineRequest, list[Place]]:
+def _ignored(request: DefineRequest) -> Sequence[str]:
+    """Return the codes in a definition's `ignore`."""
+    spec = request.spec
+    if isinstance(spec, HookSpec):
+        return ignored_by_hook(spec.written)
+    return spec.spec.ignore if isinstance(spec, ReadPipeline) else spec.ignore
+
+
+async def _read(call: Call[Any, bytes]) -> tuple[DefineRequest, list[SpecWarning]]:
     """Return the request that a call makes, and the warnings about its spec."""
     owner = _owner_in(call.query)
     request, warnings = await _read_spec(call, name_of(call.path("name")))
@@ -153,7 +166,7 @@ def _owner_in(query: DefineQuery | PlanQuery) -> Files | None:
     return None
 
 
-async def _read_spec(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, list[Place]]:
+async def _read_spec(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, list[SpecWarning]]:
     view, principal = call.gateway.view, call.principal.token_id
     kind = await read_text(lambda: _kind_of(call.body), len(call.body))
     if kind == "pipeline":
@@ -173,8 +186,8 @@ def _kind_of(text: bytes) -> str:
     return kind_of_spec(read_document(text, "", AS_WRITTEN).value)
 
 
-async def _read_job(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, list[Place]]:
-    view, found = call.gateway.view, list[Problem]()
+async def _read_job(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, list[SpecWarning]]:
+    view, found = call.gateway.view, list[SpecWarning]()
     spec = await read_spec(call.body, call.clock(), found)
     if spec.name != name:
         raise InvalidSpec([Problem("$.name", 0, 0, f"the name must match the request's, {name}")])
@@ -184,11 +197,9 @@ async def _read_job(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, l
     found += fit_warnings(call.gateway, spec)
     if call.principal.may("run"):  # checking the code starts a process
         found += await check_code(call.gateway, spec)
-    for message in stream_warnings(view, spec.trigger.stream):
-        found.append(Problem("$.trigger.stream.topic", 0, 0, message))
+    found += stream_warnings(view, spec.trigger.stream)
     spec = with_origin(call, with_source(view, spec, call.body))
-    warnings = [Place(*warning) for warning in found]
-    return DefineRequest.of_job(spec, call.principal.token_id), warnings
+    return DefineRequest.of_job(spec, call.principal.token_id), found
 
 
 def _check_scopes(call: Call[Any, bytes], request: DefineRequest) -> None:

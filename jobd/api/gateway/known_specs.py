@@ -23,8 +23,9 @@ from actors import limits
 from actors.core.job.shared_code import can_share_code
 from actors.core.spec.job import parse_job, with_other_input
 from actors.core.store.view import View
-from actors.errors import InvalidInput, NotFound, Problem
+from actors.errors import InvalidInput, NotFound
 from actors.model.spec import JobSpec
+from actors.model.spec_warning import SpecWarning
 from jobd.api.base.reading import read_text
 
 _KEYS: Final = msgspec.json.Decoder(dict[str, msgspec.Raw])
@@ -35,7 +36,7 @@ class ReadSpec(NamedTuple):
     """A submitted spec. `base` is the digest by which the node now knows it, or ""."""
 
     spec: JobSpec
-    warnings: list[Problem]
+    warnings: list[SpecWarning]
     body_hash: str
     base: str = ""
 
@@ -44,7 +45,7 @@ class _Base(NamedTuple):
     text: bytes
     hashed: hashlib._Hash
     spec: JobSpec
-    warnings: list[Problem]
+    warnings: list[SpecWarning]
     awaits_input: bool
     has_templates: bool  # which the input fills in
 
@@ -106,7 +107,7 @@ class KnownSpecs:
         shares_code = can_share_code(self._view)
 
         def parse() -> ReadSpec:
-            warnings: list[Problem] = []
+            warnings: list[SpecWarning] = []
             spec = parse_job(body, now_ms=now_ms, warnings=warnings, shares_code=shares_code)
             return ReadSpec(spec, warnings, hashlib.sha256(body).hexdigest())
 

@@ -14,10 +14,10 @@ from actors.core.python.variables import PROJECT_PYTHON, PYLOCK, SETTINGS
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.store.view import View
 from actors.core.text.placement_advice import placement_advice
-from actors.errors import Problem
 from actors.model import keys
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
-from jobd.api.base.problem import Place
+from actors.model.spec_warning import SpecWarning
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -28,52 +28,53 @@ _PROJECT_PARTS: Final = {
     SETTINGS: (10, "ignore the project's settings for uv, and may install other packages"),
     PROJECT_PYTHON: (10, "may use another Python than your project does"),
 }
+NO_ALERTS: Final = Notice("no_alerts", "nobody will be notified", "run `jobctl alert add`")
 
 
-def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
+def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     """Return warnings if the job would wait in an idle cluster, risk its work or notify nobody."""
     found = _placement_warnings(gateway, spec)
     if spec.notify and not destinations(gateway.view):
-        text = "nobody will be notified, unless you run `jobctl alert add` before the job ends"
-        found.append(Problem("$.notify", 0, 0, text))
+        found.append(SpecWarning("$.notify", NO_ALERTS))
     return found
 
 
-def unpinned_warnings(view: View, key: str, sign: str) -> list[Place]:
+def unpinned_warnings(view: View, key: str, sign: str) -> list[SpecWarning]:
     """Return a warning if a definition with this sign of its machine could run on another."""
     unpinned = find_unpinned(view, key, sign)
     if unpinned is None:
         return []
-    return [Place("$", 0, 0, placement_advice(unpinned, syntax_of(view, key)), unpinned)]
+    return [SpecWarning("$", placement_advice(unpinned, syntax_of(view, key)), unpinned=unpinned)]
 
 
-def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
+def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     if spec.placement.pool is None:
         found = _gpu_warnings(gateway, spec) + _project_warnings(gateway.view, spec)
         return found + list(_checkpoint_warnings(gateway.view, spec))
     return [
-        Problem("$.placement.pool", 0, 0, f"the job will wait: {reason['message']}")
+        _waiting("$.placement.pool", reason["message"], "choose another pool, or set this one up")
         for reason in pool_reasons(gateway.view, list(gateway.rooms()), spec)
         if reason["code"] == "pool_unknown" or reason.get("problem") == "dataset"
     ]
 
 
-def _checkpoint_warnings(view: View, spec: JobSpec) -> Iterator[Problem]:
+def _checkpoint_warnings(view: View, spec: JobSpec) -> Iterator[SpecWarning]:
     """Yield the warnings about a job whose machine may vanish, or has."""
     if spec.checkpoint is None:
         return
     if (node := spec.placement.node) and not is_known(view, node):
-        text = f"the job will wait: there is no node {node}; `jobctl job update --node` moves it"
-        yield Problem("$.placement.node", 0, 0, text)
+        remedy = "`jobctl job update --node` moves it"
+        yield _waiting("$.placement.node", f"there is no node {node}", remedy)
     if spec.is_resumable and spec.checkpoint.copy_every_ms and spec.artifacts is None:
-        text = (
-            "when the job succeeds, its copies are deleted and only its node has its files; "
-            "name its results with --get (`artifacts`), so that they reach another machine"
+        notice = Notice(
+            "unnamed_results",
+            "when the job succeeds, its copies are deleted and only its node has its files",
+            "name its results with --get (`artifacts`), so that they reach another machine",
         )
-        yield Problem("$.checkpoint.copy_every", 0, 0, text)
+        yield SpecWarning("$.checkpoint.copy_every", notice)
 
 
-def _project_warnings(view: View, spec: JobSpec) -> list[Problem]:
+def _project_warnings(view: View, spec: JobSpec) -> list[SpecWarning]:
     """Return a warning for each part of a project that some nodes are too old to follow."""
     warnings = []
     for variable, (schema, effect) in _PROJECT_PARTS.items():
@@ -81,12 +82,12 @@ def _project_warnings(view: View, spec: JobSpec) -> list[Problem]:
             continue
         nodes = [entry.record for _, entry in view.scan(keys.NODES)]
         if older := sorted(node.name for node in nodes if node.level < schema):
-            text = f"these nodes {effect}, until you upgrade them: {', '.join(older)}"
-            warnings.append(Problem("$.project", 0, 0, text))
+            text = f"these nodes {effect}: {', '.join(older)}"
+            warnings.append(SpecWarning("$.project", Notice("older_nodes", text, "upgrade them")))
     return warnings
 
 
-def _gpu_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
+def _gpu_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     if spec.gpu is None:
         return []
     view = gateway.view
@@ -100,5 +101,8 @@ def _gpu_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
     if never:
         room, found = never[0]
         why = f"on node {room.capacity.name}, it {found.text}"
-    text = f"the job will wait until a suitable GPU is added; {why}"
-    return [Problem("$.resources.gpu", 0, 0, text)]
+    return [_waiting("$.resources.gpu", why, "add a suitable GPU, or change the request")]
+
+
+def _waiting(path: str, why: str, remedy: str) -> SpecWarning:
+    return SpecWarning(path, Notice("no_fitting_node", f"the job will wait: {why}", remedy))

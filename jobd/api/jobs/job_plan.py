@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any, Final
 
 from actors.core.spec import job_schema
-from actors.errors import Problem
 from actors.model.spec import JobSpec
-from jobd.api.base.problem import Place
+from actors.model.spec_warning import SpecWarning
+from jobd.api.base.problem import places_of
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.jobs.jobs import EXAMPLE, YAML, read_spec
 from jobd.api.routing.call import Call, Reply
@@ -34,7 +34,7 @@ ROUTES: Final = Routes()
 )
 async def plan_job(call: Call[ReadQuery, bytes]) -> Reply:
     """Return what would happen if the spec were submitted now, without submitting it."""
-    warnings: list[Problem] = []
+    warnings: list[SpecWarning] = []
     spec = await read_spec(call.body, call.clock(), warnings)
     outlook = call.gateway.forecast(spec)
     return Reply(
@@ -46,7 +46,7 @@ async def plan_job(call: Call[ReadQuery, bytes]) -> Reply:
             reasons=outlook["reasons"],
             nodes=outlook["nodes"],
             cron=await cron_preview(spec.trigger.recurrence, spec.name, call.clock()),
-            warnings=[Place(*warning) for warning in warnings],
+            warnings=places_of(warnings),
         )
     )
 

@@ -35,9 +35,10 @@ from actors.errors import (
 from actors.model import keys
 from actors.model.cause import Cause, retried
 from actors.model.spec import JobSpec
+from actors.model.spec_warning import SpecWarning
 from actors.model.target import Target
 from jobd.api.base.exchange import BASE_HEADER
-from jobd.api.base.problem import Place, problem_of
+from jobd.api.base.problem import Place, places_of, problem_of
 from jobd.api.base.reading import read_text
 from jobd.api.gateway import Submitted
 from jobd.api.gateway.known_specs import ReadSpec
@@ -164,7 +165,7 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
     """
     spec, found, body_hash, base = await _read(call)
     spec = permitted(call, with_origin(call, with_source(call.gateway.view, spec, call.body)))
-    warnings = [Place(*warning) for warning in found + fit_warnings(call.gateway, spec)]
+    warnings = found + fit_warnings(call.gateway, spec)
     if spec.trigger.defines:
         return await _define(call, spec, warnings)
     if resumes := call.query.resume or "":
@@ -180,8 +181,8 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
         cause=await submitter_of(call) or await _stated_cause(call),
     )
     if resumes:
-        warnings += resume_warnings(call.gateway.view, resumes, made.job_id, spec)
-    return accepted(made, warnings, base)
+        warnings += resume_warnings(call.gateway.view, resumes, made.job_id)
+    return accepted(made, places_of(warnings, spec.ignore), base)
 
 
 async def _stated_cause(call: Call[SubmitQuery, bytes]) -> Cause | None:
@@ -250,8 +251,8 @@ async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
                 raise
             return BatchItem(problem=problem_of(e))
         replayed += made.replayed
-        unfit = [Place(*warning) for warning in fit_warnings(call.gateway, specs[i])]
-        return BatchItem(made.job_id, made.key, warnings=warnings[i] + unfit)
+        found = warnings[i] + fit_warnings(call.gateway, specs[i])
+        return BatchItem(made.job_id, made.key, warnings=places_of(found, specs[i].ignore))
 
     # The first stands for all: its key says whether this very batch was sent before.
     first = await submit(0)
@@ -418,7 +419,8 @@ async def retry_job(call: Call[RetryQuery, RetryBody]) -> Reply:
     )
     view, old_id, query = call.gateway.view, call.path("id"), call.query
     warnings = retry_warnings(view, old_id, made.job_id, resume=query.resume, latest=query.latest)
-    return accepted(made, list(warnings))
+    spec = view.get(keys.spec(made.job_id))
+    return accepted(made, places_of(warnings, spec.record.ignore if spec else ()))
 
 
 def _detail(call: Call[Any, Any], view: View, job_id: str) -> Reply:
@@ -426,7 +428,9 @@ def _detail(call: Call[Any, Any], view: View, job_id: str) -> Reply:
     return Reply(shown_to(call.principal, detail), etag=detail.revision)
 
 
-async def _define(call: Call[SubmitQuery, bytes], spec: JobSpec, warnings: list[Place]) -> Reply:
+async def _define(
+    call: Call[SubmitQuery, bytes], spec: JobSpec, warnings: list[SpecWarning]
+) -> Reply:
     """Create or update the schedule or trigger that a spec defines."""
     if call.query.resume:
         raise Conflict(
@@ -441,13 +445,12 @@ async def _define(call: Call[SubmitQuery, bytes], spec: JobSpec, warnings: list[
     noun = "schedule" if spec.trigger.recurrence is not None else "trigger"
     gateway = call.gateway
     warnings = [*warnings, *replacement_warnings(gateway.view, spec, noun)]
-    warnings += [Place(*warning) for warning in await check_code(gateway, spec)]
+    warnings += await check_code(gateway, spec)
     request = DefineRequest.of_job(spec, call.principal.token_id)
     written = await gateway.definitions.put_once(request, call.request_key("submit_job"))
-    of_topic = stream_warnings(gateway.view, spec.trigger.stream)
-    warnings = [*warnings, *[Place("$.trigger.stream.topic", 0, 0, each) for each in of_topic]]
+    warnings += stream_warnings(gateway.view, spec.trigger.stream)
     warnings += definition_warnings(gateway.view, f"{noun}/{spec.name}")
-    defined = Accepted("", written.key, f"{noun}/{spec.name}", warnings)
+    defined = Accepted("", written.key, f"{noun}/{spec.name}", places_of(warnings, spec.ignore))
     headers = {"Location": f"/api/v1/{noun}s/{spec.name}"}
     reply = once(written, defined, headers=headers)
     return reply if written.replayed else replace(reply, status=201)
@@ -459,19 +462,19 @@ def accepted(made: Submitted, warnings: Sequence[Place] = (), base: str = "") ->
     return once(made, Accepted(made.job_id, made.key, warnings=list(warnings)), headers=headers)
 
 
-async def read_spec(body: bytes, now_ms: int, warnings: list[Problem] | None = None) -> JobSpec:
+async def read_spec(body: bytes, now_ms: int, warnings: list[SpecWarning] | None = None) -> JobSpec:
     """Parse a body, and append to `warnings`. Raises InvalidSpec, TooLarge, Busy."""
     return await read_text(lambda: parse_job(body, now_ms=now_ms, warnings=warnings), len(body))
 
 
-def _parse_all(bodies: list[bytes], now_ms: int) -> tuple[list[JobSpec], list[list[Place]]]:
+def _parse_all(bodies: list[bytes], now_ms: int) -> tuple[list[JobSpec], list[list[SpecWarning]]]:
     """Parse the specs of a batch, and return them with the warnings of each."""
     specs, warnings, problems = [], [], []
     for i, body in enumerate(bodies):
-        found: list[Problem] = []
+        found: list[SpecWarning] = []
         try:
             specs.append(parse_job(body, now_ms=now_ms, warnings=found))
-            warnings.append([Place(*warning) for warning in found])
+            warnings.append(found)
             if specs[-1].trigger.defines:
                 text = "a batch can't create a schedule or a trigger; send this spec to POST /jobs"
                 problems.append(Problem(f"$.jobs[{i}].trigger", 0, 0, text))

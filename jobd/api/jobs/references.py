@@ -8,11 +8,11 @@ from typing import Final
 from actors import limits
 from actors.core.health.references import Reference, missing, references_of
 from actors.core.health.usual_nodes import sign_of_definition
-from actors.core.records.names import unknown
+from actors.core.records.names import missing_reference
 from actors.core.store.view import View
 from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
-from jobd.api.base.problem import Place
+from actors.model.spec_warning import SpecWarning
 from jobd.api.gateway.referrers import referrers_of
 from jobd.api.jobs.fit import unpinned_warnings
 from jobd.api.routing.call import Call, Reply
@@ -31,20 +31,20 @@ class ReferenceQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only
     to: str = ""
 
 
-def reference_warnings(view: View, references: Iterable[Reference]) -> list[Place]:
+def reference_warnings(view: View, references: Iterable[Reference]) -> list[SpecWarning]:
     """Return a warning for each name that leads nowhere. Only admins may see similar secrets."""
     return [
-        Place(
+        SpecWarning(
             each.path,
-            0,
-            0,
-            unknown(view, each.kind, each.name, suggests=i < _COMPARED and each.kind != "secret"),
+            missing_reference(
+                view, each.kind, each.name, suggests=i < _COMPARED and each.kind != "secret"
+            ),
         )
         for i, each in enumerate(missing(view, references))
     ]
 
 
-def definition_warnings(view: View, key: str) -> list[Place]:
+def definition_warnings(view: View, key: str) -> list[SpecWarning]:
     """Return the warnings about the references and the placement of a stored definition."""
     unplaced = unpinned_warnings(view, key, sign_of_definition(view, key))
     return reference_warnings(view, references_of(view, key)) + unplaced

@@ -16,98 +16,96 @@ from actors.core.spec.form import PROGRAM_KEYS
 from actors.core.spec.problems import shown
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.run_changes import RunChanges
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
-from jobd.api.base.problem import Place
+from actors.model.spec_warning import SpecWarning
 from jobd.api.jobs.written_job import written_job
 
 _NESTED: Final = ("checkpoint", "environment", "labels", "placement", "resources")
 _OF_ONE_RUN: Final = ("args", "command", "environment", "tasks")
-_NOT_MISSED: Final = PROGRAM_KEYS - {"image"} | {"idempotency", "input_digest", "module_digest"}
+_NOT_MISSED: Final = PROGRAM_KEYS - {"image"} | {
+    "idempotency",
+    "ignore",
+    "input_digest",
+    "module_digest",
+}
 
 
 def retry_warnings(
     view: View, old_id: str, new_id: str, *, resume: bool, latest: bool
-) -> Iterator[Place]:
+) -> Iterator[SpecWarning]:
     """Yield the warnings for a new job that has an old job's spec or input."""
     if (old := load_job(view, old_id)) is None:
         return
     if old.job.state != "succeeded" and saved(view, old_id) and has_saved(view, old):
-        text = (
-            "the new job starts from scratch; to continue from the checkpoint instead, cancel it "
-            f"and run `jobctl job retry {old_id} --resume`"
+        remedy = (
+            "to continue from the checkpoint instead, cancel it and run "
+            f"`jobctl job retry {old_id} --resume`"
         )
-        yield Place("$.checkpoint", 0, 0, text)
+        notice = Notice("unused_checkpoint", "the new job starts from scratch", remedy)
+        yield SpecWarning("$.checkpoint", notice)
     if (new := load_job(view, new_id)) is not None:
         copies = copies_of(view, new_id, new.job)
         for each in copies.kept:
             if each.set == copies.restores and each.busy:
                 text = f"the older copy is partial too, and lacks the latest version of {each.busy}"
-                yield Place("$.checkpoint", 0, 0, text)
+                notice = Notice("partial_copy", text, "check that your program can load it")
+                yield SpecWarning("$.checkpoint", notice)
     if old.spec.app_call is not None and not resume:  # it gets its app's current version
         return
     if latest:
         yield from _latest_warnings(view, old, new_id)
     elif is_outdated(view, old_id):
-        text = (
-            f"the definition of {old.job.name} has changed, but the new job has the old spec; to "
-            f"use the current spec, run `jobctl retry {old_id} --latest`"
-        )
-        yield Place("$", 0, 0, text)
+        text = f"the definition of {old.job.name} has changed, but the new job has the old spec"
+        remedy = f"to use the current spec, run `jobctl retry {old_id} --latest`"
+        yield SpecWarning("$", Notice("outdated_spec", text, remedy))
     elif _has_sent_files(old.spec):
         flag = "--send" if old.spec.build is None else "--build"
         remedy = f"use `jobctl run --resume JOB {flag} PATH`" if resume else "submit the job anew"
-        text = f"the new job runs the old files, without your later edits; to send them, {remedy}"
-        yield Place("$.files", 0, 0, text)
+        text = "the new job runs the old files, without your later edits"
+        yield SpecWarning("$.files", Notice("old_files", text, f"to send them, {remedy}"))
 
 
-def resume_warnings(view: View, old_id: str, new_id: str, given: JobSpec) -> Iterator[Place]:
+def resume_warnings(view: View, old_id: str, new_id: str) -> Iterator[SpecWarning]:
     """Yield the differences between a resumed job and its successor that are easy to overlook."""
     old, new = resumed_spec(view, old_id), resumed_spec(view, new_id)
     if old is None or new is None:
         return
-    if new.is_resumable and not given.is_resumable:
-        text = "the new job is resumable too, because its progress is in the working directory"
-        yield Place("$.checkpoint.folder", 0, 0, text)
     if dropped := _dropped_keys(old, new):
-        yield Place("$", 0, 0, f"the new job drops these keys of the old job: {', '.join(dropped)}")
+        text = f"the new job drops these keys of the old job: {', '.join(dropped)}"
+        yield SpecWarning("$", Notice("dropped_settings", text, "to keep a setting, repeat it"))
     before = {each.dataset: each.set for each in old.datasets}
     for each in new.datasets:
         if before.get(each.dataset, each.set) != each.set:
             text = f"the dataset {each.dataset} has changed, and the new job gets its new contents"
-            yield Place("$.files", 0, 0, text)
+            remedy = "if the checkpoint needs the old contents, start from scratch"
+            yield SpecWarning("$.files", Notice("changed_dataset", text, remedy))
 
 
-def _latest_warnings(view: View, old: Work, new_id: str) -> Iterator[Place]:
+def _latest_warnings(view: View, old: Work, new_id: str) -> Iterator[SpecWarning]:
     """Name the old input that hides the definition's, and the values that the new job lacks."""
     new, template = view.get(keys.spec(new_id)), template_of(view, old.job)
     if new is None or template is None:
         return
     own, given = template.record.input, whole(view, new.record).input
+    changes = new.record.changes
+    if changes is not None and not changes.whole_input:  # it differs only in what the user has set
+        return
     for key, value in own.items() if isinstance(own, dict) and isinstance(given, dict) else ():
         if given.get(key) != value:
             text = (
                 f"the input {key} is {shown(given.get(key))}, not the definition's {shown(value)}"
             )
-            yield Place("$.input", 0, 0, text)
-    if (changes := new.record.changes) is not None:
-        yield from _recorded_changes(changes, has_other_input=given != whole(view, old.spec).input)
+            remedy = "for the definition's input, use `jobctl start`"
+            yield SpecWarning("$.input", Notice("old_input", text, remedy))
+    if changes is not None:
         return
     # Without a record, any of these differences may have been a change for the old job alone.
     before, after = written_job(old.spec), written_job(new.record)
     if others := [key for key in _OF_ONE_RUN if before.get(key) != after.get(key)]:
         text = f"the new job has the definition's {' and '.join(others)}, not the old job's"
-        yield Place("$", 0, 0, text)
-
-
-def _recorded_changes(changes: RunChanges, *, has_other_input: bool) -> Iterator[Place]:
-    parts = {"arguments": changes.args, "tasks": changes.tasks, "sent files": changes.file_sets}
-    kept = [*changes.variables, *(part for part, is_changed in parts.items() if is_changed)]
-    if kept:
-        yield Place("$", 0, 0, f"the new job keeps the changes of the old job: {', '.join(kept)}")
-    if has_other_input and not changes.whole_input:
-        text = "the new job has the definition's current input, except for the keys that you set"
-        yield Place("$.input", 0, 0, text)
+        remedy = "to change them for one run, use `jobctl start`"
+        yield SpecWarning("$", Notice("dropped_settings", text, remedy))
 
 
 def _has_sent_files(spec: JobSpec) -> bool:

@@ -19,22 +19,25 @@ from actors.core.health.references import references_of_filter, references_of_st
 from actors.core.health.usual_nodes import signs_of_steps
 from actors.core.job.run_date import date_of
 from actors.core.pipeline_spec import ReadPipeline, parse_pipeline, pipeline_schema, written_form
+from actors.core.pipeline_spec.ignoring import marked_in_pipeline
 from actors.core.records.names import check_known
+from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.spec.job import readable_part
-from actors.core.spec.problems import TooManyProblemsError
+from actors.core.spec.problems import TooManyProblemsError, format_path
 from actors.core.store.view import View
 from actors.errors import InvalidInput, InvalidSpec, NotFound, Problem
 from actors.model import keys
 from actors.model.cause import retried
 from actors.model.pipeline import PipelineSpec
 from actors.model.run import Run
+from actors.model.spec_warning import SpecWarning
 from actors.model.token import granted
 from jobd.api.base.catch_up import catch_up_of_request
-from jobd.api.base.problem import Place
+from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.gateway.definitions import Expected
 from jobd.api.history.past_runs import summary_of
-from jobd.api.jobs.fit import unpinned_warnings
+from jobd.api.jobs.fit import NO_ALERTS, unpinned_warnings
 from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import reference_warnings
 from jobd.api.routing.call import Call, Reply, once
@@ -112,7 +115,7 @@ async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
         name=request.name,
         revision=revision,
         steps=len(read.spec.steps),
-        warnings=await pipeline_warnings(call.gateway.view, read),
+        warnings=places_of(await pipeline_warnings(call.gateway.view, read)),
     )
     return Reply(body, revision=revision, etag=revision)
 
@@ -156,7 +159,7 @@ async def validate_pipeline(call: Call[ReadQuery, bytes]) -> Reply:
         PipelineRead(
             spec=spec,
             steps=len(read.spec.steps),
-            warnings=await pipeline_warnings(view, read),
+            warnings=places_of(await pipeline_warnings(view, read)),
             differs=spec != stored,
             graph=[
                 GraphStep(name, node.kind, sorted(node.waits_for), node.spec.is_final)
@@ -278,36 +281,49 @@ async def _check_pools(call: Call[Any, bytes], spec: PipelineSpec) -> None:
             await asyncio.sleep(0)
 
 
-async def pipeline_warnings(view: View, read: ReadPipeline) -> list[Place]:
+async def pipeline_warnings(view: View, read: ReadPipeline) -> list[SpecWarning]:
     """Return warnings about anything that can't be verified, and about missing objects."""
     events = read.source.events if read.source else None
     named = *references_of_steps(read.spec), *references_of_filter(events)
     lines = {child.path: (child.line, child.column) for child in read.children}
-    absent = [
-        Place(each.path, *lines.get(each.path, (0, 0)), each.message)
-        for each in reference_warnings(view, named)
-    ]
-    own = [Place(*warning) for warning in read.warnings]
-    gates = (step.job.get("notify") for step in read.spec.steps if step.needs_approval)
-    if (read.spec.notify or any(gates)) and not destinations(view):
-        own.append(Place("$", 0, 0, "nobody will be notified until you run `jobctl alert add`"))
-    sign = next(filter(None, signs_of_steps(read.spec)), "")
-    own += unpinned_warnings(view, keys.pipeline(read.spec.name), sign)
-    return [*own, *absent, *_risks(view, read), *await _unshared_key(view, read.spec)]
+    added = [*_unheard(view, read.spec), *_unpinned(view, read.spec)]
+    for warning in reference_warnings(view, named):
+        line, column = lines.get(warning.path, (0, 0))
+        added.append(warning._replace(line=line, column=column))
+    added += [*_risks(view, read), *await _unshared_key(view, read.spec)]
+    return [*read.warnings, *marked_in_pipeline(read.spec, added)]
 
 
-async def _unshared_key(view: View, spec: PipelineSpec) -> list[Place]:
+def _unheard(view: View, spec: PipelineSpec) -> list[SpecWarning]:
+    """Return a warning about the first `notify` of the pipeline or a gate, if nobody listens."""
+    gates = [step for step in spec.steps if step.needs_approval and step.job.get("notify")]
+    if not (spec.notify or gates) or destinations(view):
+        return []
+    owner = () if spec.notify else gates[0].path
+    return [SpecWarning(format_path((*owner, "notify")), NO_ALERTS)]
+
+
+def _unpinned(view: View, spec: PipelineSpec) -> list[SpecWarning]:
+    """Return the advice on placement. It is ignored if each step that causes it ignores it."""
+    sign = next(filter(None, signs_of_steps(spec)), "")
+    warnings = unpinned_warnings(view, keys.pipeline(spec.name), sign)
+    heeding = tuple(step for step in spec.steps if "unpinned" not in ignored_codes(step.job))
+    is_ignored = not any(signs_of_steps(msgspec.structs.replace(spec, steps=heeding)))
+    return [warning._replace(is_ignored=is_ignored) for warning in warnings]
+
+
+async def _unshared_key(view: View, spec: PipelineSpec) -> list[SpecWarning]:
     """Return a warning about the first pipeline with which a concurrency key only looks shared."""
     has_key = spec.concurrency is not None and spec.concurrency.key
     for _, entry in list(view.scan(keys.PIPELINES)) if has_key else ():
         other = dag.plan_of(view, entry.record.definition)
-        if other is not None and (message := sharing_warning(spec, other.spec)):
-            return [Place("$.concurrency.key", 0, 0, message)]
+        if other is not None and (notice := sharing_warning(spec, other.spec)):
+            return [SpecWarning("$.concurrency.key", notice)]
         await asyncio.sleep(0)  # decoding all definitions at once would block the node
     return []
 
 
-def _risks(view: View, read: ReadPipeline) -> list[Place]:
+def _risks(view: View, read: ReadPipeline) -> list[SpecWarning]:
     """Return warnings about risky templates, if a narrow token can start the pipeline."""
     grants = [grant for _, entry in view.scan(keys.token("")) for grant in entry.record.only]
     for _, provider in view.scan(keys.PROVIDERS):
@@ -316,5 +332,5 @@ def _risks(view: View, read: ReadPipeline) -> list[Place]:
         return []
     risks = list(risky_templates(read.spec))
     for child in filter(None, narrow.reached_from(view, narrow.children_of(read.spec)).values()):
-        risks += [("$", warning) for _, warning in risky_templates(child)]
-    return [Place(path, 0, 0, warning) for path, warning in risks]
+        risks += [warning._replace(path="$") for warning in risky_templates(child)]
+    return risks

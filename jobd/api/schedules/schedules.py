@@ -14,7 +14,8 @@ from actors.core.spec import job_schema
 from actors.errors import InvalidSpec, Problem
 from actors.model import keys
 from actors.model.spec import JobSpec
-from jobd.api.base.problem import Place
+from actors.model.spec_warning import SpecWarning
+from jobd.api.base.problem import places_of
 from jobd.api.gateway.definitions import Expected
 from jobd.api.jobs.code_check import check_code
 from jobd.api.jobs.fit import fit_warnings
@@ -82,7 +83,7 @@ async def put_schedule(call: Call[ChangeQuery, bytes]) -> Reply:
 
     Supports `If-Match` and `If-None-Match: *`.
     """
-    found: list[Problem] = []
+    found: list[SpecWarning] = []
     name, spec = call.path("name"), await read_spec(call.body, call.clock(), found)
     _check_put(name, spec)
     call.principal.check_defines()
@@ -158,12 +159,14 @@ def _detail(
     call: Call[Any, Any],
     name: str,
     revision: int | None = None,
-    found: Iterable[Problem] = (),
+    found: Iterable[SpecWarning] = (),
 ) -> Reply:
     entry = entry_of(call.gateway.view, name)
     detail: ScheduleDetail = detail_of(call.gateway.view, name, entry, call.clock())
     missing = definition_warnings(call.gateway.view, keys.schedule(name)) if revision else []
-    detail = msgspec.structs.replace(detail, warnings=[*(Place(*each) for each in found), *missing])
+    template = call.gateway.view.get(keys.template(name))
+    warnings = places_of([*found, *missing], template.record.ignore if template else ())
+    detail = msgspec.structs.replace(detail, warnings=warnings)
     return Reply(detail, revision=revision, etag=entry.revision)
 
 

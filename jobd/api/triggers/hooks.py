@@ -7,8 +7,7 @@ from typing import Any, Final
 
 from actors.core.attention.standing import last_failure
 from actors.core.define.request import DefineRequest
-from actors.core.spec.hook import HookSpec, hook_schema, hook_warnings, parse_hook
-from actors.core.spec.problems import placed_warnings
+from actors.core.spec.hook import HookSpec, hook_schema, hook_warnings, ignored_by_hook, parse_hook
 from actors.core.store.view import Entry, View
 from actors.core.trigger.deliveries import backlog, webhook_id
 from actors.core.trigger.start import shortage
@@ -16,8 +15,9 @@ from actors.errors import Forbidden, InvalidInput, NotFound
 from actors.model import keys
 from actors.model.event import parse_event_id
 from actors.model.hook import Delivery, HookRecord
+from actors.model.spec_warning import SpecWarning
 from actors.model.target import Target
-from jobd.api.base.problem import Place
+from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.gateway.definitions import Expected
@@ -65,8 +65,9 @@ async def get_hook(call: Call[ReadQuery, None]) -> Reply:
     view, name = call.gateway.view, name_of(call.path("name"))
     entry = _hook(view, name)
     hook = entry.record
-    found = placed_warnings(hook_warnings(hook.spec))
-    warnings = await with_pipeline_warnings(view, found, hook.target, hook.events)
+    found = hook_warnings(hook.spec)
+    found = await with_pipeline_warnings(view, found, hook.target, hook.events)
+    warnings = places_of(found, ignored_by_hook(hook.spec))
     detail = HookDetail(**_fields(view, name, entry), spec=hook.spec, warnings=warnings)
     return Reply(detail, etag=entry.revision)
 
@@ -99,7 +100,8 @@ async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
     )
     warnings = await warnings_of_hook(call.gateway.view, spec)
     warnings += definition_warnings(call.gateway.view, keys.hook(name))
-    return Reply(HookPut(name, revision, warnings), revision=revision, etag=revision)
+    stored = HookPut(name, revision, places_of(warnings, ignored_by_hook(spec.written)))
+    return Reply(stored, revision=revision, etag=revision)
 
 
 async def read_hook(call: Call[Any, bytes]) -> HookSpec:
@@ -119,7 +121,7 @@ def check_may_put_hook(call: Call[Any, bytes], spec: HookSpec) -> None:
         )
 
 
-async def warnings_of_hook(view: View, spec: HookSpec) -> list[Place]:
+async def warnings_of_hook(view: View, spec: HookSpec) -> list[SpecWarning]:
     """Return the warnings about a hook's spec, and about the pipeline that it starts."""
     target = Target("pipeline", spec.pipeline) if spec.pipeline else None
     return await with_pipeline_warnings(view, spec.warnings, target, spec.events)

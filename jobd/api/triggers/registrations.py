@@ -17,6 +17,7 @@ from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery
 from jobd.api.triggers.source_warnings import source_warnings
 from jobd.api.triggers.triggers import name_of
+from jobd.api.views.notice_views import NoticeView
 
 ROUTES: Final = Routes()
 
@@ -27,6 +28,7 @@ class Registered(msgspec.Struct, frozen=True):
     name: str
     finished: bool
     warnings: tuple[str, ...] = ()
+    notices: tuple[NoticeView, ...] = ()
 
 
 @ROUTES.add(
@@ -50,12 +52,16 @@ async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
     call.principal.check_defines()
     revision = await call.gateway.registrations.put(name, spec, principal=call.principal.token_id)
     finished = is_finished(call.gateway.view, name, call.clock())
-    warnings = stream_warnings(call.gateway.view, spec.stream)
-    warnings += tuple([warning.message for warning in source_warnings(spec.events)])
+    warnings = stream_warnings(call.gateway.view, spec.stream) + source_warnings(spec.events)
+    notices = [warning.notice for warning in warnings]
     key = keys.schedule(name) if spec.cron else keys.trigger(name)
     if advice := advice_for(call.gateway.view, key):
-        warnings += (advice,)
-    return Reply(Registered(name, finished, warnings), revision=revision)
+        notices.append(advice)
+    template = call.gateway.view.get(keys.template(name))
+    ignore = template.record.ignore if template else ()
+    messages = tuple(notice.message for notice in notices)
+    views = tuple(NoticeView(*notice, ignored=notice.code in ignore) for notice in notices)
+    return Reply(Registered(name, finished, messages, views), revision=revision)
 
 
 @ROUTES.add(

@@ -11,14 +11,14 @@ from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.problems import placed_warnings
 from actors.core.store.view import View
 from actors.core.trigger.namesakes import taken_names
-from actors.errors import Problem
 from actors.model import keys
+from actors.model.notice import Notice
+from actors.model.spec_warning import SpecWarning
 from actors.model.target import Target
 from actors.model.trigger import EventSource, WebhookSource
-from jobd.api.base.problem import Place
 
 
-def source_warnings(source: EventSource | WebhookSource | None) -> list[Problem]:
+def source_warnings(source: EventSource | WebhookSource | None) -> list[SpecWarning]:
     """Return the warnings for the types and the filter of a source that is already parsed."""
     if source is None:
         return []
@@ -29,26 +29,28 @@ def source_warnings(source: EventSource | WebhookSource | None) -> list[Problem]
 
 
 async def with_pipeline_warnings(
-    view: View, warnings: Iterable[Problem], target: Target | None, events: EventSource | None
-) -> list[Place]:
+    view: View, warnings: Iterable[SpecWarning], target: Target | None, events: EventSource | None
+) -> list[SpecWarning]:
     """Add warnings about a target that lacks an input, and about a step that the filter skips."""
-    places = [Place(*warning) for warning in warnings]
+    found = list(warnings)
     plan = current_plan(view, target.name) if target and target.kind == "pipeline" else None
-    if plan and (message := missing_input(plan.spec.inputs, "event" if events else "webhook")):
-        places.append(Place("$.pipeline", 0, 0, message))
-    if message := await _skipped_step(view, taken_names(view, events, target)):
-        places.append(Place("$.filter.name", 0, 0, message))
-    return places
+    if plan and (notice := missing_input(plan.spec.inputs, "event" if events else "webhook")):
+        found.append(SpecWarning("$.pipeline", notice))
+    if notice := await _skipped_step(view, taken_names(view, events, target)):
+        found.append(SpecWarning("$.filter.name", notice))
+    return found
 
 
-async def _skipped_step(view: View, names: list[str]) -> str:
+async def _skipped_step(view: View, names: list[str]) -> Notice | None:
     for key, _ in list(view.scan(keys.PIPELINES)) if names else ():
         plan = current_plan(view, pipeline := keys.last(key))
         for step in plan.spec.steps if plan else ():
             if (name := step.job.get("name", step.name)) in names:
-                return (
+                return Notice(
+                    "ambiguous_filter",
                     f"{name} means the jobs of that schedule or trigger, not the step in the "
-                    f"pipeline {pipeline}; to match the step instead, add `pipeline: {pipeline}`"
+                    f"pipeline {pipeline}",
+                    f"to match the step instead, add `pipeline: {pipeline}`",
                 )
         await asyncio.sleep(0)  # decoding all definitions at once would block the node
-    return ""
+    return None

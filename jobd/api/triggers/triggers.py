@@ -9,10 +9,12 @@ import msgspec
 
 from actors.core.consumer.consumer import consumers_of
 from actors.core.consumer.definition import waits_for
+from actors.core.dag.definition import current_plan
 from actors.core.define.request import DefineRequest
 from actors.core.records.source_text import with_source
 from actors.core.registration import is_finished, registered_by
 from actors.core.server.status import find_server
+from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.spec.trigger_document import TriggerSpec, parse_trigger_or_job, trigger_schema
 from actors.core.store.view import Entry, View
 from actors.core.trigger.definition import find_trigger
@@ -21,6 +23,7 @@ from actors.model import keys
 from actors.model.event import event_id
 from actors.model.spec import Trigger
 from actors.model.trigger import EventSource, StreamSource, TriggerRecord
+from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.gateway.definitions import Expected
@@ -72,14 +75,15 @@ async def get_trigger(call: Call[ReadQuery, None]) -> Reply:
     view, name = call.gateway.view, name_of(call.path("name"))
     entry = find_trigger(view, name)
     found = source_warnings(entry.record.events or entry.record.webhook)
+    found = await with_pipeline_warnings(view, found, entry.record.target, entry.record.events)
+    spec, plan = trigger_spec(view, entry.record), current_plan(view, name)
+    ignore = plan.spec.ignore if plan and spec is None else ignored_codes(spec)
     detail = TriggerDetail(
         **_fields(call.gateway, name, entry),
-        spec=trigger_spec(view, entry.record),
+        spec=spec,
         registered_by=registered_by(view, name),
         finished=is_finished(view, name, call.clock()),
-        warnings=await with_pipeline_warnings(
-            view, found, entry.record.target, entry.record.events
-        ),
+        warnings=places_of(found, ignore),
     )
     return Reply(detail, etag=entry.revision)
 
@@ -116,7 +120,8 @@ async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
         call.gateway.view, spec.warnings, spec.target, spec.events
     )
     warnings += definition_warnings(call.gateway.view, keys.trigger(name))
-    return Reply(TriggerPut(name, revision, warnings), revision=revision, etag=revision)
+    stored = TriggerPut(name, revision, places_of(warnings, spec.ignore))
+    return Reply(stored, revision=revision, etag=revision)
 
 
 async def read_trigger(call: Call[Any, bytes]) -> TriggerSpec:

@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace
 
 from actors.core.attention.unpinned import advice_for
 from actors.core.deploy.definitions import key_of, owned
+from actors.core.deploy.notices import judged
 from actors.core.deploy.unfit import why_unfit
-from actors.core.job.deployed import stored_spec
+from actors.core.job.deployed import code_of, stored_spec
 from actors.core.placement import NodeRoom
 from actors.core.security.succession import standing
 from actors.core.store.view import View
+from actors.core.text.stored_notices import stored_notice
 from actors.model import keys
 from actors.model.app import Version
 from actors.model.deploy import Deploy
+from actors.model.notice import Notice, NoticeGroup
 from jobd.api.base.stamp import stamp
 from jobd.api.views.deploy_views import DeployView, VersionView
+from jobd.api.views.notice_views import NoticeView
 
 
 def version_view(version: Version, undone: tuple[int, ...] = ()) -> VersionView:
@@ -51,11 +55,7 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
         for check in deploy.checks
     ]
     job = next((check.job for check in deploy.checks if check.job), deploy.failed_job)
-    warnings = [*deploy.warnings, *_expiry_warnings(view, deploy.version)]
-    if deploy.state == "done":
-        warnings += filter(
-            None, (advice_for(view, key_of(view, name)) for name in owned(view, app))
-        )
+    notices = [NoticeView.of(group) for group in _notices(view, app, deploy)]
     return DeployView(
         version=version,
         state="waiting" if is_waiting else deploy.state,
@@ -63,23 +63,39 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
         unchecked=unchecked,
         job=job or None,
         problem=problem or None,
-        warnings=warnings,
+        warnings=[each.notice.message for each in notices],
+        notices=notices,
         discarded=deploy.discarded or None,
     )
 
 
-def _expiry_warnings(view: View, version: Version) -> list[str]:
+def _notices(view: View, app: str, deploy: Deploy) -> Iterator[NoticeGroup]:
+    for stored in deploy.warnings:
+        yield NoticeGroup(stored_notice(stored))
+    for stored in deploy.ignored_warnings:
+        yield NoticeGroup(stored_notice(stored), is_ignored=True)
+    if expiry := _expiry(view, deploy.version):
+        yield judged(code_of(view, deploy.version), expiry)
+    for name in owned(view, app) if deploy.state == "done" else ():
+        if advice := advice_for(view, key_of(view, name)):
+            template = view.get(keys.template(name))
+            is_ignored = template is not None and advice.code in template.record.ignore
+            yield NoticeGroup(advice, is_ignored=is_ignored)
+
+
+def _expiry(view: View, version: Version) -> Notice | None:
     found = standing(view, version.principal)
     if found is None or not found.token.expires_ms:
-        return []
+        return None
     if found.token.identity is not None:  # the work of a sign-in outlasts the sign-in
-        return []
+        return None
     day, _, time = stamp(found.token.expires_ms).partition("T")
-    return [
+    return Notice(
+        "expiring_token",
         f"the app acts as the token {found.token.name}, which expires on {day} at {time[:5]} UTC. "
-        "After that, its functions can't call each other or the API until you deploy again. To "
-        "avoid this, deploy with a token that has no --ttl."
-    ]
+        "After that, its functions can't call each other or the API until you deploy again",
+        "To avoid this, deploy with a token that has no --ttl.",
+    )
 
 
 def _is_waiting(view: View, deploy: Deploy) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from jobd.api.base.stamp import Stamp
+from jobd.api.views.notice_views import NoticeView
 from jobd.api.views.page import Page
 
 
@@ -20,6 +21,7 @@ class NewInvite(msgspec.Struct, frozen=True, omit_defaults=True):
     expires_at: Stamp | None
     warnings: list[str] = []
     install_line: str | None = None
+    notices: list[NoticeView] = []
 
 
 class SecretView(msgspec.Struct, frozen=True, kw_only=True):
@@ -84,11 +86,13 @@ class Minted(msgspec.Struct, frozen=True, omit_defaults=True):
 
     If you lose the first response, revoke the token by its id and create another. `warnings`
     lists granted names that don't exist, and templates that let a narrow token choose code.
+    `notices` has the same warnings with their codes.
     """
 
     id: str
     token: str | None
     warnings: list[str] = []
+    notices: list[NoticeView] = []
 
 
 class ClientKeyView(msgspec.Struct, frozen=True, kw_only=True):

@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 
 from actors.model.broadcast import BroadcastState, MemberState, NodeCounts, Strategy
+from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.notice_views import NoticeView
 from jobd.api.views.page import Page
@@ -66,6 +67,7 @@ class BroadcastDetail(BroadcastProgress, frozen=True):
     pending: list[NodeResult]
     warnings: list[str] = []
     notices: list[NoticeView] = []
+    spec_warnings: list[Place] = []  # only in the response that starts it
 
 
 class BroadcastPage(Page[BroadcastView], frozen=True):

@@ -7,6 +7,7 @@ from typing import Literal
 import msgspec
 
 from jobd.api.base.stamp import Stamp
+from jobd.api.views.notice_views import NoticeView
 
 
 class VersionView(msgspec.Struct, frozen=True, kw_only=True):
@@ -35,7 +36,7 @@ class DeployView(msgspec.Struct, frozen=True, kw_only=True):
     the version is current, and the cluster is `storing` its classes and schedules, or is `done`.
     `unchecked` names a function or a class for each check that is left. A rollback to the current
     version has only `discarded` the deploy of the version with that number. A waiting version has
-    a `problem` if no known node could run it.
+    a `problem` if no known node could run it. `notices` has the `warnings` with their codes.
     """
 
     version: VersionView
@@ -46,3 +47,4 @@ class DeployView(msgspec.Struct, frozen=True, kw_only=True):
     problem: str | None = None
     warnings: list[str] = []
     discarded: int | None = None
+    notices: list[NoticeView] = []

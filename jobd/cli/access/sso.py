@@ -14,6 +14,7 @@ from jobd.cli.base.output import note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.job_spec import read_spec
 from jobd.client.endpoints import Ops
+from jobd.client.work_notices import shown_notices
 
 _TEXTS: Final = frozenset(("audience", "client_id", "rules"))  # even if they look like numbers
 _KEYS: Final = """\b
@@ -84,8 +85,8 @@ def list_(session: Session, form: str) -> None:
     page = session.client.call(Ops.list_providers())
     print_items(form, page, kind="provider", columns=_COLUMNS, key="name", layout=_LAYOUT)
     for item in page["items"]:
-        for warning in item["warnings"]:
-            warn(f"provider/{item['name']}: {warning}")
+        for notice in shown_notices(item):
+            warn(notice, f"provider/{item['name']}")
 
 
 @sso.command()

@@ -23,6 +23,7 @@ from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.short_ids import id_with_end
+from jobd.client.work_notices import shown_notices
 
 SCOPES: Final = click.Choice(["read", "run", "write", "admin"])
 only_option = click.option(
@@ -48,8 +49,8 @@ def allowed(item: dict[str, Any]) -> str:
 
 def note_grant_warnings(made: dict[str, Any]) -> None:
     """Print the warnings about the grants of a new token or invite."""
-    for warning in made.get("warnings", ()):  # older nodes send none
-        warn(warning)
+    for notice in shown_notices(made):
+        warn(notice)
 
 
 _TOKENS: Final[tuple[Column, ...]] = (

@@ -6,8 +6,8 @@ import os
 from collections.abc import Iterator
 from typing import Any, Final
 
-from jobd.cli.base.output import note
-from jobd.cli.specs.documents import Document, values_of
+from actors.model.notice import Notice
+from jobd.cli.specs.documents import Document, values_of, warn_about
 from jobd.cli.specs.module_files import local_module
 from jobd.files.local_paths import jobs_in
 
@@ -20,7 +20,7 @@ def note_absent_scripts(document: Document) -> None:
     for script in dict.fromkeys(str(job.get("cmd")) for job in commands):
         is_local = script.startswith("./") and "${" not in script
         if is_local and not os.path.lexists(document.folder / script):
-            note(f"{document.place}: warning: there is no file {script} beside the spec")
+            _warn(document, f"there is no file {script} beside the spec")
 
 
 def note_absent_modules(document: Document) -> None:
@@ -29,7 +29,11 @@ def note_absent_modules(document: Document) -> None:
     for module, type_ in types.items():
         if module and "${" not in module and local_module(module, document.folder) is None:
             stored = ", so it has to be a stored module" if type_ == "js" else ""
-            note(f"{document.place}: warning: there is no file {module} beside the spec{stored}")
+            _warn(document, f"there is no file {module} beside the spec{stored}")
+
+
+def _warn(document: Document, text: str) -> None:
+    warn_about(document, Notice("missing_program", text, "correct the path, or add the file"))
 
 
 def _self_contained(document: Document) -> Iterator[dict[str, Any]]:

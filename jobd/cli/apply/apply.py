@@ -329,7 +329,8 @@ def _plan(client: Client, marks: Applied, document: Document) -> dict[str, Any]:
     spec = effect["after"]
     if kind == "pipeline":
         steps = len(spec["jobs"]) + len(spec.get("finally", ()))
-        message = f"{steps} steps, {len(effect['warnings'])} warnings"
+        warnings = [warning for warning in effect["warnings"] if not warning.get("ignored")]
+        message = f"{steps} steps, {len(warnings)} warnings"
     else:
         message = f"on {spec.get('on') or spec.get('event') or spec.get('webhook') or 'health'}"
     return {

@@ -8,9 +8,9 @@ from contextlib import suppress
 from typing import Any, Final
 
 from actors.errors import JobdError
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
-from jobd.cli.base.output import note
-from jobd.cli.specs.documents import Document, values_of
+from jobd.cli.specs.documents import Document, values_of, warn_about
 from jobd.client.endpoints import Ops
 
 _ASKS: Final = ("type", "resources", "placement")  # what a node may lack
@@ -29,12 +29,17 @@ def note_unplaceable(client: Client, document: Document) -> None:
             plan = client.call(Ops.plan_job(body=asked))
             for reason in plan["reasons"]:
                 if reason["code"] in ("pool_unknown", "pool_unfit"):
-                    note(f"{document.place}: warning: {about} will wait: {reason['message']}")
+                    _warn(document, f"{about} will wait: {reason['message']}")
             nodes = plan["nodes"]
             lacks = [[r["message"] for r in node["reasons"] if r["permanent"]] for node in nodes]
             if lacks and all(lacks):
                 why = "; ".join(dict.fromkeys(message for each in lacks for message in each))
-                note(f"{document.place}: warning: no node can run {about} now: {why}")
+                _warn(document, f"no node can run {about} now: {why}")
+
+
+def _warn(document: Document, text: str) -> None:
+    remedy = "add a node or a pool that fits, or change the job's resources or placement"
+    warn_about(document, Notice("no_fitting_node", text, remedy))
 
 
 def _jobs(values: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
@@ -44,6 +49,8 @@ def _jobs(values: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
     jobs = {f"{name}/{key}": step for key, step in steps.items()} if steps else {name: values}
     seen = set()
     for about, job in jobs.items():
+        if "no_fitting_node" in (job.get("ignore") or ()):
+            continue
         asked = {key: job[key] for key in _ASKS if job.get(key) and "${" not in str(job[key])}
         if asked.get("type") in _RUNS and (text := json.dumps(asked)) not in seen:
             seen.add(text)

@@ -12,6 +12,8 @@ from typing import Any, Final
 
 from actors.errors import Conflict, NotFound
 from actors.model.mark import Mark, is_named
+from actors.model.notice import Notice
+from actors.model.spec_warning import SpecWarning
 from jobd.api.base.failure import NO_ROUTE
 from jobd.cli.apply import older_node
 from jobd.cli.apply.applied import Applied, name_of
@@ -20,12 +22,20 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.deletion import warn_about_referrers
 from jobd.cli.base.output import note, note_warnings
 from jobd.cli.base.remarks import say_next_run
-from jobd.cli.specs.documents import Document, findings, id_of, kind_of, noun_of, values_of
+from jobd.cli.specs.documents import (
+    Document,
+    findings,
+    id_of,
+    kind_of,
+    noun_of,
+    values_of,
+    warn_about,
+)
 from jobd.client.endpoints import Endpoint, Ops
 
 Effect = dict[str, Any]  # a `DefinitionPut`
 # `apply` is meant to replace the work of a name, and has its own warnings about placement.
-_UNWANTED: Final = ("$.name", "$.placement.pool", "$.resources.gpu")
+_UNWANTED: Final = ("replaced_work", "dropped_settings", "no_fitting_node")
 _OFFERED: Final = 64  # the ids that fit into the URL of a request
 
 
@@ -60,7 +70,7 @@ def plan_definition(client: Client, marks: Applied, document: Document) -> Effec
     try:
         effect = _send(client, Ops.plan_definition, marks, document, _offered(marks, document))
     except Conflict as conflict:  # another of the files may be about to resolve it
-        note(f"{document.place}: warning: {conflict.message}", f"  {conflict.remedy}")
+        warn_about(document, Notice("taken_name", conflict.message, conflict.remedy))
         effect = None
     effect = effect or older_node.plan(client, document)
     if kind_of(document) == "pipeline":
@@ -79,10 +89,18 @@ def row_of(document: Document, result: str) -> dict[str, Any]:
 def note_node_warnings(document: Document, found: list[dict[str, Any]]) -> None:
     """Print a node's warnings, except for those that the check of the file has printed."""
     if found and kind_of(document) != "pipeline":
-        printed = {warning.message for warning in findings(document)[1]}
-        found = [warning for warning in found if warning["message"] not in printed]
-        found = [warning for warning in found if warning["path"] not in _UNWANTED]
+        printed = findings(document)[1]
+        found = [
+            warning for warning in found if not any(_repeats(warning, each) for each in printed)
+        ]
+        found = [warning for warning in found if older_node.code_of(warning) not in _UNWANTED]
     note_warnings(document.file, document.placed_in_file(found))
+
+
+def _repeats(of_node: dict[str, Any], printed: SpecWarning) -> bool:
+    """An older node sends no code, and may word the same warning differently."""
+    code = printed.notice.code
+    return (of_node["path"], of_node.get("code", code)) == (printed.path, code)
 
 
 def _put(
@@ -181,4 +199,6 @@ def _note_syntax_error(document: Document) -> None:
         with warnings.catch_warnings(action="ignore"):
             ast.parse(values["code"])
     except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
-        note(f"{document.place}: warning: jobctl's Python can't read the job's code: {error}")
+        text = f"jobctl's Python can't read the job's code: {error}"
+        remedy = "correct the code, unless the job has a newer Python"
+        warn_about(document, Notice("syntax_error", text, remedy))

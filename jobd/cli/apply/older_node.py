@@ -5,13 +5,25 @@ Such a node can't replace a definition of another kind in one step, so you delet
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from actors.errors import Conflict
 from jobd.cli.apply.applied import Applied, operation_on
 from jobd.cli.base.client import Client
 from jobd.cli.specs.documents import Document, id_of, kind_of, noun_of, values_of
 from jobd.client.endpoints import Ops, endpoint_named
+
+# Nodes before 0.8.0 send no codes. These keys of a definition had only one kind of warning.
+_CODES_BY_PATH: Final = {
+    "$.name": "replaced_work",
+    "$.placement.pool": "no_fitting_node",
+    "$.resources.gpu": "no_fitting_node",
+}
+
+
+def code_of(warning: dict[str, Any]) -> str:
+    """Return the code of a node's warning, or "" if an older node's code is unknown."""
+    return str(warning.get("code") or _CODES_BY_PATH.get(warning["path"], ""))
 
 
 def plan(client: Client, document: Document) -> dict[str, Any]:

@@ -13,12 +13,14 @@ from contextlib import suppress
 from typing import Any, Final
 
 from actors.errors import Forbidden
+from actors.model.notice import Notice
 from jobd.cli.apply.applied import Applied, operation_on
+from jobd.cli.apply.definition import note_node_warnings
 from jobd.cli.apply.leftovers import is_waiting, registrations, starts_job
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.output import items_of, note
-from jobd.cli.specs.documents import Document, values_of
+from jobd.cli.specs.documents import Document, values_of, warn_about
 from jobd.client.endpoints import Ops
 from jobd.client.operation import as_it_is, json_body
 
@@ -41,7 +43,7 @@ def apply_job(client: Client, marks: Applied, document: Document) -> dict[str, A
     if values.get("trigger") and (twin := _waiting_twin(client, document, earlier)):
         job_id, is_new = twin, False
     else:
-        job_id, is_new = _submit(client, marks, values, earlier)
+        job_id, is_new = _submit(client, marks, document, earlier)
         job_id = marked[0] if marked and not is_new else job_id
     marks.jobs[id_] = job_id
     if values.get("trigger") or values.get("type") == "js":
@@ -67,14 +69,18 @@ def apply_job(client: Client, marks: Applied, document: Document) -> dict[str, A
 
 
 def _submit(
-    client: Client, marks: Applied, values: dict[str, Any], earlier: list[dict[str, Any]]
+    client: Client, marks: Applied, document: Document, earlier: list[dict[str, Any]]
 ) -> tuple[str, bool]:
     """Return a spec's job, and whether it is new. A reverted edit needs a new job and key."""
+    values = values_of(document)
     key = first_key = f"apply-{_digest(values)}"
     while True:
         answer = client.call(Ops.submit_job(body=_text(values)).with_key(key).reading(as_it_is))
-        job_id = json_body(answer)["id"]
+        accepted = json_body(answer)
+        job_id = accepted["id"]
         if answer.headers.get("Idempotent-Replayed") != "true":
+            unplaced = [warning | {"line": 0} for warning in accepted.get("warnings", ())]
+            note_node_warnings(document, unplaced)
             return job_id, True
         after = f"{first_key}-{job_id}"
         if key == after or not _was_replaced(client, marks, values, job_id, earlier):
@@ -121,11 +127,13 @@ def _note_namesakes(
         )
     for job in earlier if marks.names[name] == 1 else ():
         if is_waiting(job) and job["id"] not in replaced:
-            note(f"{place}: warning: job {shown_id(job['id'])} has the same name, and waits too")
+            text = f"job {shown_id(job['id'])} has the same name, and waits too"
+            warn_about(document, Notice("namesake", text, "cancel it if this spec replaces it"))
     for id_ in {f"schedule/{name}", f"trigger/{name}"} - marks.contained - {*marks.dropped(name)}:
         if starts_job(client.find(operation_on("get", id_)) or {}):
-            note(f"{place}: warning: {id_} stays as it is, because these files didn't create it")
-            note("  To replace it with a saved job, add `trigger: manual` and apply with --adopt.")
+            text = f"{id_} stays as it is, because these files didn't create it"
+            remedy = "To replace it with a saved job, add `trigger: manual` and apply with --adopt."
+            warn_about(document, Notice("namesake", text, remedy))
 
 
 def _earlier(client: Client, marks: Applied, name: str) -> list[dict[str, Any]]:

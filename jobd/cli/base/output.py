@@ -171,14 +171,15 @@ def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
     ]
 
 
-def note_problems(file: str | None, problems: Iterable[dict[str, Any]], word: str = "") -> None:
+def note_problems(file: str | None, problems: Iterable[dict[str, Any]]) -> None:
     """Print each problem of a spec, with its position if that is known."""
     for problem in problems:
-        line, column = problem["line"], problem["column"]
-        place = ""
-        if file:
-            place = f"{file}:{line}:{column}: " if line else f"{file}: "
-        note(f"{place}{word}{problem['path']}: {problem['message']}")
+        place = f"{_position(file, problem)}: " if file else ""
+        note(f"{place}{problem['path']}: {problem['message']}")
+
+
+def _position(file: str, found: dict[str, Any]) -> str:
+    return f"{file}:{found['line']}:{found['column']}" if found["line"] else file
 
 
 def rejected_spec(file: str | None, error: InvalidSpec) -> Failure:
@@ -189,8 +190,27 @@ def rejected_spec(file: str | None, error: InvalidSpec) -> Failure:
 
 
 def note_warnings(file: str | None, warnings: Iterable[dict[str, Any]]) -> None:
-    """Print the warnings of a spec that is valid."""
-    note_problems(file, warnings, "warning: ")
+    """Print the warnings of a valid spec, apart from those that it ignores."""
+    for warning in warnings:
+        if warning.get("ignored"):
+            continue
+        from jobd.cli.base.typed_flags import label_of  # few commands have a warning
+
+        notice = _notice_in(warning)
+        if label := label_of(warning["path"], has_file=bool(file)):
+            notice = notice._replace(text=f"{label}: {notice.text}")
+        warn(notice, _position(file, warning) if file else "")
+
+
+def warning_lines(definition: dict[str, Any]) -> list[str]:
+    """Return the warnings of a stored hook or trigger, apart from those that it ignores."""
+    warnings = definition.get("warnings", ())
+    return [_notice_in(warning).line for warning in warnings if not warning.get("ignored")]
+
+
+def _notice_in(warning: dict[str, Any]) -> Notice:
+    text = warning.get("text") or warning["message"]  # older nodes send only the message
+    return Notice(warning.get("code", ""), text, warning.get("remedy", ""))
 
 
 def write_bytes(data: bytes) -> None:

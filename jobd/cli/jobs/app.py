@@ -15,7 +15,7 @@ import click
 import jobd
 from actors.errors import Conflict
 from jobd.cli.base.complete import APP
-from jobd.cli.base.output import note
+from jobd.cli.base.output import note, warn
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.app_view import COLUMNS, LAYOUT, with_status
@@ -122,6 +122,7 @@ def rollback(session: Session, name: str, version: int | None) -> None:
     its calls act as your token. Each further rollback goes further back.
     """
     from jobd.client.apps import rolling_back
+    from jobd.client.work_notices import notices_of
 
     done = session.client.run(rolling_back(name, version))
     current = done.version
@@ -131,8 +132,8 @@ def rollback(session: Session, name: str, version: int | None) -> None:
     discarded = f"discarded the deploy of version {done.discarded}; " if done.discarded else ""
     verb = "stays" if discarded else "is"
     note(f"{name}: {discarded}version {current.version} {verb} current{source}{commit}{edits}")
-    for warning in done.warnings:
-        note(f"{name}: warning: {warning}")
+    for notice in notices_of(done):
+        warn(notice, name)
     if done.problem:
         raise Conflict(done.problem)
 

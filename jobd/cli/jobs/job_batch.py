@@ -106,8 +106,11 @@ def _report(form: str, items: list[dict[str, Any]], places: list[str], *more: Co
     if made:
         say_done(f"Submitted {count(len(made), 'job')}.")
     refused = [item["problem"] for item in items if "problem" in item]
+    printed: list[dict[str, Any]] = []
     for place, item in zip(places, items, strict=True):
-        note_warnings(place, item.get("warnings", ()))
+        warnings = [warning for warning in item.get("warnings", ()) if warning not in printed]
+        note_warnings(place, warnings)
+        printed += warnings
         if "problem" in item:
             note(f"{place}: {item['problem']['detail']}")
     if refused:

@@ -216,7 +216,7 @@ def _warnings_of(made: dict[str, Any], request: Request) -> Iterator[dict[str, A
             from actors.model.unpinned import Unpinned
 
             unpinned = msgspec.convert(warning["unpinned"], Unpinned)
-            yield warning | {"message": placement_advice(unpinned, "flags")}
+            yield warning | placement_advice(unpinned, "flags")._asdict()
         else:
             yield warning
 

@@ -61,8 +61,8 @@ def retry(
             source = session.client.call(Ops.get_job_source(job_id))["source"]
             given["body"] = {"input": as_single_job(source, inputs)["input"]}
         made = session.client.call(Ops.retry_job(job_id, **given))
-        for warning in made.get("warnings", ()):
-            note(f"jobctl: {warning['message']}")
+        whole = [warning | {"path": "$"} for warning in made.get("warnings", ())]
+        note_warnings(None, whole)  # you have written none of its keys
     else:
         spec = _changed_spec(session, job_id, file, inputs, resume=resume)
         made = submit_spec(

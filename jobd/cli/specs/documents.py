@@ -22,10 +22,12 @@ import click
 from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.errors import InvalidInput, InvalidSpec, Problem, TooLarge
 from actors.model.ids import NAME_RE
+from actors.model.notice import Notice
 from actors.model.spec_kind import KIND_BY_KEY, kind_of_spec
+from actors.model.spec_warning import SpecWarning
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.given_input import input_key
-from jobd.cli.base.output import note, note_problems, note_warnings
+from jobd.cli.base.output import note, note_problems, note_warnings, warn
 from jobd.cli.specs.job_spec import read_spec
 from jobd.cli.specs.module_files import map_steps
 from jobd.files.spec_values import default_warnings, read_spec_values
@@ -267,7 +269,7 @@ def is_valid(document: Document, *, warns: bool) -> bool:
     if any(each.path in _BROADCAST_KEYS for each in problems):
         note(f"  To start a broadcast, use `jobctl broadcast run -f {document.file}`.")
     if warns:
-        note_warnings(document.file, [each._asdict() | unplaced for each in warnings])
+        note_warnings(document.file, [each.as_fields() | unplaced for each in warnings])
     return not problems
 
 
@@ -280,7 +282,7 @@ def _name_in_status(document: Document) -> str:
     return ""
 
 
-def findings(document: Document) -> tuple[Sequence[Problem], Sequence[Problem]]:
+def findings(document: Document) -> tuple[Sequence[Problem], Sequence[SpecWarning]]:
     """Return a document's problems and warnings. Raises TooLarge.
 
     Paths of this machine are no problem, because they are resolved before the spec is sent.
@@ -335,7 +337,7 @@ def _with_root_cwd(job: dict[str, Any]) -> dict[str, Any]:
     return job | {"cwd": "/"} if has_local_cwd(job) else job
 
 
-def _parse(document: Document) -> Sequence[Problem]:
+def _parse(document: Document) -> Sequence[SpecWarning]:
     """Return the warnings of a document. Raises InvalidSpec, TooLarge."""
     now_ms, kind = time.time_ns() // 1_000_000, kind_of(document)
     if kind == "hook":
@@ -352,9 +354,17 @@ def _parse(document: Document) -> Sequence[Problem]:
         return parse_pipeline(document.text, now_ms=now_ms, filename=document.file).warnings
     from actors.core.spec import parse_job
 
-    warnings: list[Problem] = []
+    warnings: list[SpecWarning] = []
     parse_job(document.text, now_ms=now_ms, filename=document.file, warnings=warnings)
     return warnings
+
+
+def warn_about(document: Document, notice: Notice) -> None:
+    """Print a warning about a whole document, unless the document ignores that warning."""
+    from actors.core.spec.ignored_codes import ignored_codes
+
+    if notice.code not in ignored_codes(values_of(document)):
+        warn(notice, document.place)
 
 
 def check(documents: Iterable[Document], *, warns: bool = True) -> None:

@@ -87,7 +87,7 @@ def settle_document(session: Session, document: Document) -> Document:
         check([document], warns=False)  # while its lines are those of the file
     if kind_of(document) == "pipeline":
         found = default_warnings(document.text, document.file)
-        note_warnings(document.file, [each._asdict() for each in found])
+        note_warnings(document.file, [each.as_fields() for each in found])
     text = json.dumps(settle(session, whole, start)).encode()
     return document._replace(text=text, original=document.text)
 

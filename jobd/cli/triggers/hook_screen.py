@@ -9,6 +9,7 @@ from jobd.cli.base.drawing.details import facts, next_step, paragraph, sections,
 from jobd.cli.base.drawing.layout import Layout
 from jobd.cli.base.drawing.values import value_text
 from jobd.cli.base.drawing.words import relative, state_label
+from jobd.cli.base.output import warning_lines
 
 
 def _problem(hook: dict[str, Any]) -> str:
@@ -56,7 +57,7 @@ def hook_screen(hook: dict[str, Any]) -> list[str]:
     deliveries = next_step("To see its deliveries", f"jobctl hook deliveries {name}")
     return sections(
         [*summary(state, name, f"is {state}"), *paragraph(_detail(hook), "  ")],
-        warnings(warning["message"] for warning in hook.get("warnings", ())),
+        warnings(warning_lines(hook)),
         facts(
             {
                 "On": _events(hook),

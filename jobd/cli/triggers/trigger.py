@@ -11,7 +11,7 @@ from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import joined, relative, short, state_label
 from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
-from jobd.cli.base.output import age
+from jobd.cli.base.output import age, warning_lines
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session
 from jobd.cli.specs.working_directory import read_settled
@@ -105,7 +105,7 @@ def show(session: Session, name: str, *, form: str) -> None:
     body = readable(form, session.client.call(Ops.get_trigger(name)))
     if form == "table" and body.get("manual"):  # the API calls it an event, for older clients
         body |= {"kind": "manual", "event": None, "manual": None}
-    problems = [warning["message"] for warning in body.get("warnings", ())]
+    problems = warning_lines(body)
     # The header already has the types of events, so only further details deserve a line.
     is_plain = not any(map(body.get, ("webhook", "stream", "serve", "waits", "skipped")))
     own_facts = {

@@ -405,7 +405,8 @@ def test_the_same_file_again_changes_nothing(node: NodeProcess, tmp_path: Path) 
     assert b"unchanged" in jobctl("apply", "-f", str(file)).out
 
 
-def test_a_trigger_on_a_missing_topic_gets_a_warning(node: NodeProcess, tmp_path: Path) -> None:
+def test_a_trigger_on_a_misspelt_topic_gets_a_warning(node: NodeProcess, tmp_path: Path) -> None:
+    produce(node, "orders", "first")
     code = 'await jobd.register({ name: "typo", function: "run", stream: { topic: "ordrs" } });'
     job = ended(node, f"export async function run() {{ {code} }}")
     assert "there is no topic ordrs yet" in "".join(lines(node, job, "stderr"))

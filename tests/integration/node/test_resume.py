@@ -154,4 +154,7 @@ def test_a_step_resumes_with_the_artifacts_that_it_got(client, jobctl):
     }
     client.pipelines.put("weekly", {"name": "weekly", "jobs": steps})
     assert client.runs.wait(client.pipelines.trigger("weekly")).state == "failed"
-    assert "warning: $:" not in jobctl("run", "--resume", "weekly/fit", "-e", "DATA=.", code=0).err
+    assert (
+        "[dropped_settings]"
+        not in jobctl("run", "--resume", "weekly/fit", "-e", "DATA=.", code=0).err
+    )

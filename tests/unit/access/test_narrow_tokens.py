@@ -283,7 +283,9 @@ def test_a_grant_for_a_trigger_that_is_not_a_server_is_warned_about(shop):
     for name, trigger in (("ollama", {"serve": {}}), ("orders", {"event": "order:*"})):
         shop.call("POST", "/jobs", STEP | {"name": name, "trigger": trigger})
     made = shop.call("POST", "/tokens", {"name": "t", "only": ["trigger/ollama", "trigger/orders"]})
-    assert made["warnings"] == ["the trigger orders is not a server, so its grant allows nothing"]
+    assert [each["text"] for each in made["notices"]] == [
+        "the trigger orders is not a server, so its grant allows nothing"
+    ]
 
 
 @pytest.mark.parametrize(
@@ -315,7 +317,7 @@ def test_a_grant_for_a_trigger_that_is_not_a_server_is_warned_about(shop):
 )
 def test_which_templates_are_risky(job, key):
     spec = PipelineSpec(name="p", steps=(StepSpec(name="s", job=job),))
-    assert [path for path, _ in risky_templates(spec)] == ([f"$.jobs.s.{key}"] if key else [])
+    assert [each.path for each in risky_templates(spec)] == ([f"$.jobs.s.{key}"] if key else [])
 
 
 @pytest.mark.parametrize(

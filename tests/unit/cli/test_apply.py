@@ -234,7 +234,9 @@ def test_a_pipeline_that_there_is_not_is_told_with_what_may_be_meant(
     jobctl("apply", "-f", str(file), code=0)
     file.write_text("name: other\njobs:\n  a:\n    pipeline: chidl\n")
     parent = jobctl("apply", "-f", str(file))
-    message = "$.jobs.a.pipeline: there is no pipeline chidl; did you mean child?"
+    message = (
+        "$.jobs.a.pipeline: there is no pipeline chidl; did you mean child? [missing_reference]"
+    )
     assert (parent.code, parent.err.splitlines()[0]) == (0, f"{file}:4:5: warning: {message}")
     file.write_text("name: go\non: x\npipeline: paretn\n")
     hook = jobctl("apply", "-f", str(file))
@@ -247,7 +249,7 @@ def test_a_pipeline_that_there_is_not_is_told_with_what_may_be_meant(
 
 UNPROVED = """name: unproved
 jobs:
-  a: {type: command, cmd: "true"}
+  a: {type: command, cmd: "true", output_schema: {type: integer}, continue_on_failure: true}
   b: {type: command, cmd: "true", input_from: {job: a}, input_schema: {type: integer}}
 """
 
@@ -258,7 +260,7 @@ def test_what_is_not_proved_is_said_once(jobctl: InProcess, tmp_path: Path, comm
     file.write_text(UNPROVED)
     told = [line for line in jobctl(command, "-f", str(file)).err.splitlines() if ":4:" in line]
     assert len(told) == 1
-    assert "warning: $.jobs.b.input_from: a has no output_schema" in told[0]
+    assert "warning: $.jobs.b.input_from: if a does not succeed" in told[0]
 
 
 def test_the_kind_named_is_that_of_the_spec(jobctl: InProcess, tmp_path: Path) -> None:

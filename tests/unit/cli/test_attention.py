@@ -282,7 +282,7 @@ def test_the_status_of_an_older_node_has_its_unhealthy_definitions(site, jobctl,
 
 def test_a_filter_for_a_missing_pipeline_warns_and_is_unhealthy(site, jobctl):
     [warning] = site.pipeline("report", trigger=AFTER_INGEST)["warnings"]
-    assert warning["message"] == "there is no pipeline ingest"
+    assert warning["text"] == "there is no pipeline ingest"
     assert site.listed() == [("pipeline/report", "incomplete", 0)]
     site.pipeline("ingest")
     assert site.listed() == []
@@ -325,7 +325,7 @@ def test_a_filter_for_a_missing_pipeline_warns_and_is_unhealthy(site, jobctl):
 )
 def test_saving_warns_about_each_kind_of_name(site, method, path, spec, missing):
     warnings = site.call(method, path, spec)["warnings"]
-    assert f"there is no {missing}" in [each["message"] for each in warnings]
+    assert f"there is no {missing}" in [each["text"] for each in warnings]
     assert [each["detail"] for each in site.items()] == [f"there is no {missing}"]
 
 

@@ -96,8 +96,9 @@ def test_a_retry_that_tries_nothing_again_is_a_warning(
         file.write_text(f"{job}{key}: {value}\n")
         ran = jobctl("job", "create", "-f", str(file), "-o", "name")
         assert ran.out == f"job/{newest(served)}\n".encode()
-        warning = f"warning: $.{key}: the job won't be retried unless you set max_attempts\n"
-        assert ran.err == warning
+        advice = "the job won't be retried; set max_attempts [retry_without_attempts]"
+        warning = f"warning: $.{key}: {advice}\n"
+        assert ran.err == f"jobctl: {warning}"
         assert jobctl("apply", "-f", str(file)).err.startswith(f"{file}:4:1: {warning}")
     file.write_text(f"{job}retry: {{delay: 5s, max_attempts: 1}}\n")
     assert jobctl("job", "create", "-f", str(file)).err == ""

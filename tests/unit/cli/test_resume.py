@@ -206,7 +206,7 @@ def test_a_whole_spec_names_the_keys_that_it_drops(run, whole):
     Path("job.yaml").write_text("{name: j, type: command, cmd: du}")
     run("--checkpoint --get model -e LR=3 ls -l")
     spec, said = run(f"--resume ls {whole}")
-    assert "of the old job: artifacts, environment.LR\n" in said
+    assert "of the old job: artifacts, environment.LR; " in said
     assert "artifacts" not in spec
 
 
@@ -214,7 +214,7 @@ def test_a_file_can_t_make_a_resumable_job_start_from_scratch(run):
     Path("job.yaml").write_text("{name: j, type: command, cmd: du}")
     run("--resumable ls")
     spec, said = run("--resume ls -f job.yaml")
-    assert (spec["checkpoint"], "resumable too" in said) == ({"folder": True}, True)
+    assert (spec["checkpoint"], "warning" in said) == ({"folder": True}, False)
 
 
 @pytest.mark.slow

@@ -47,7 +47,7 @@ def test_latest_applies_the_changes_to_the_new_definition(jobctl, served, kind):
     assert spec["environment"] == {"CUSTOMER": "beta", "DRY": "1", "URL": "b"}
     assert spec["input"] == {"a": 1, "b": 2, "c": 3, "d": 4}
     assert (spec["argv"], spec["tasks"]) == (["printf", "mine"], 2)
-    assert "CUSTOMER, DRY, arguments, tasks" in ran.err and "beta" not in ran.err
+    assert "warning" not in ran.err
     assert "beta" not in repr(served.node.state.get(keys.spec(old)).record.changes)
 
 

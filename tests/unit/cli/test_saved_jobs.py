@@ -319,7 +319,7 @@ def test_the_client_library_runs_and_retries_a_saved_job(served):
         assert spec_of(served, old)["argv"] == ["echo", "x"]
         again = client.retry(old, latest=True)
     assert spec_of(served, again.id)["argv"] == ["echo", "x"]
-    assert "keeps the changes of the old job: arguments" in again.warnings[0].message
+    assert not again.warnings
 
 
 def test_run_starts_a_manual_spec_once_and_names_that_way_for_a_schedule(jobctl, served, tmp_path):

@@ -105,11 +105,11 @@ def test_a_rollback_discards_a_waiting_version(shop, number, current):
     shop.start_node(PC)
     shop.advance()
     assert (shop.code, shop.app.version) == (str(number), current)
-    assert (shop.latest.discarded, shop.app.principal, shop.latest.warnings) == (
-        (3, "deployer", [])
-        if number == current
-        else (None, "colleague", ["the unchecked version 3 was discarded"])
-    )
+    assert (
+        shop.latest.discarded,
+        shop.app.principal,
+        [each.code for each in shop.latest.notices],
+    ) == ((3, "deployer", []) if number == current else (None, "colleague", ["discarded_deploy"]))
 
 
 def test_the_request_of_a_released_client_takes_effect_at_once(shop):

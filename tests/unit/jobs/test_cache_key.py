@@ -164,12 +164,14 @@ def test_a_cache_that_cannot_hit_gets_a_warning():
     for trigger in ({"event": "order:made"}, {"webhook": {}}, {"every": "1h"}):
         found = [text for _, text in job_warnings(job | {"trigger": trigger})]
         assert ("can never hit" in str(found)) == ("every" not in trigger)
-    assert [path for path, _ in hook_warnings({"job": job})] == [("job", "cache")]
+    assert [each.path for each in hook_warnings({"job": job})] == ["$.job.cache"]
 
 
 def test_a_path_on_the_node_gets_a_warning_unless_there_is_a_version():
     def warnings(shell, cache="1h"):
-        return [text for _, text in job_warnings(COMMAND | {"shell": shell, "cache": cache})]
+        return [
+            notice.text for _, notice in job_warnings(COMMAND | {"shell": shell, "cache": cache})
+        ]
 
     assert "even if /srv/data changes" in warnings("sort --from=/srv/data")[0]
     for path in ("/usr/local/bin/prepare", "$HOME/data", "${HOME}/data", "~/.config/model"):

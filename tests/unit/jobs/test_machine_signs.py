@@ -79,6 +79,6 @@ def test_a_job_has_the_same_sign_as_written_and_as_stored(job, sign):
 
 @pytest.mark.parametrize("node", ["pc", "4090", "1e3", "null", "true"])
 def test_the_advised_pin_is_valid_yaml_for_any_name(node):
-    pin = placement_advice(Unpinned("", "schedule", node, False), "yaml").split("`")[1]
+    pin = placement_advice(Unpinned("", "schedule", node, False), "yaml").remedy.split("`")[1]
     text = f"name: a\ntype: command\ncmd: ls\n{pin}"
     assert parse_job(text.encode(), now_ms=0).placement.node == node

@@ -92,7 +92,7 @@ def test_a_pipeline_runs_once_at_a_moment_or_after_a_delay(served: Facade) -> No
     node.clock.time_ms += 61_000
     assert (fired(), fired()) == (2, 2)
     (warning,) = apply(f'{{at: "{at}"}}')["warnings"]
-    assert warning["message"] == "this time is in the past, so it will not start a run"
+    assert warning["code"] == "past_time"
 
 
 def test_the_name_of_a_jobs_schedule_is_taken(served: Facade) -> None:

@@ -382,7 +382,7 @@ def test_a_chain_of_all_steps_is_read_in_time() -> None:
         ({"type": "integer"}, {"type": "number"}, ""),
         ({"type": "number"}, {"type": "integer"}, "error"),
         ({"type": "string"}, {"pattern": "^a"}, "warning"),
-        (None, {"type": "string"}, "warning"),
+        (None, {"type": "string"}, ""),
         ({"type": "object", "properties": {"n": {}}}, {"required": ["n"]}, "error"),
     ],
 )

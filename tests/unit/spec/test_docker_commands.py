@@ -10,7 +10,7 @@ from actors.core.spec.job import job_warnings
 
 
 def warnings_of(job):
-    return [text for _, text in job_warnings(job)]
+    return [notice.message for _, notice in job_warnings(job)]
 
 
 def forms_of(line):

@@ -16,8 +16,8 @@ TWO_GPUS = {"resources": {"gpu": {"count": 2}}}
 @pytest.mark.parametrize(
     ("job", "name", "value", "warning"),
     [
-        (CONTAINER, "NVIDIA_VISIBLE_DEVICES", "all", "won't get a GPU unless"),
-        (CONTAINER, "NVIDIA_VISIBLE_DEVICES", 0, "won't get a GPU unless"),
+        (CONTAINER, "NVIDIA_VISIBLE_DEVICES", "all", "won't get a GPU"),
+        (CONTAINER, "NVIDIA_VISIBLE_DEVICES", 0, "won't get a GPU"),
         (CONTAINER, "NVIDIA_VISIBLE_DEVICES", "void", None),
         (CONTAINER | GPU, "NVIDIA_VISIBLE_DEVICES", "all", "JobD replaces this value"),
         (CONTAINER | GPU, "CUDA_VISIBLE_DEVICES", "1", "numbered from 0"),
@@ -27,7 +27,7 @@ TWO_GPUS = {"resources": {"gpu": {"count": 2}}}
         (CONTAINER | GPU, "CUDA_VISIBLE_DEVICES", 0, None),
         (CONTAINER | TWO_GPUS, "CUDA_VISIBLE_DEVICES", "1, 0", None),
         (CONTAINER | TWO_GPUS, "CUDA_VISIBLE_DEVICES", "2,3", "numbered from 0"),
-        (CONTAINER, "CUDA_VISIBLE_DEVICES", "0", "won't get a GPU unless"),
+        (CONTAINER, "CUDA_VISIBLE_DEVICES", "0", "won't get a GPU"),
         (CONTAINER, "CUDA_VISIBLE_DEVICES", "-1", None),
         (COMMAND | GPU, "CUDA_VISIBLE_DEVICES", "1", "JobD replaces this value"),
         (COMMAND | GPU, "CUDA_DEVICE_ORDER", "FASTEST_FIRST", "JobD replaces this value"),

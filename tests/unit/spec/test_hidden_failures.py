@@ -67,7 +67,7 @@ def test_no_false_alarm(script: str) -> None:
 )
 def test_a_pipe_that_stores_the_output_of_a_failed_command(script: str) -> None:
     [(_, warning)] = hidden_failures({"shell": script})
-    assert "pipefail" in warning
+    assert "pipefail" in warning.remedy
 
 
 def test_only_unattended_work_and_jobs_with_a_checkpoint_get_the_warning() -> None:

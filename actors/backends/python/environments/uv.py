@@ -66,7 +66,7 @@ class UvError(Exception):
         text = text if len(text) <= _REASON_CHARS else f"{text[:_REASON_CHARS]}…"
         own = python_version(environment)
         advice = other_python(own, os.environ.get(DEPLOYER_PYTHON, ""))
-        return f"{remedy}uv failed: {text} ({advice or f'with Python {own}'})"
+        return f"{remedy}uv failed: {text} ({advice.message if advice else f'with Python {own}'})"
 
 
 def configure_uv(environment: Path) -> None:

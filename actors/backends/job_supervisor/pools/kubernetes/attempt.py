@@ -253,8 +253,8 @@ class PodAttempt:
         await self._cluster.holding.confirm()
         await self._cluster.pods.release(pod)
         self._is_released = True
-        if self._launch.folder and (warning := unkept_start(self._launch.cwd)):
-            self._cluster.events.noted(self._key, warning)
+        if self._launch.folder and (notice := unkept_start(self._launch.cwd)):
+            self._cluster.events.noted(self._key, notice.message)
         return 0
 
     def _commit_to(self, pod: Pod) -> End | None:

@@ -16,22 +16,24 @@ export function Empty({ command, children }: { command?: string; children: React
 }
 
 function Places({ places }: { places: Place[] }) {
-  return places.map(({ line, column, path, message }, index) => (
+  return places.map(({ line, column, path, message, code }, index) => (
     <p key={index}>
       <span className="mono mute">
         {line ? `Line ${line}, column ${column}` : path !== "$" && path}
       </span>{" "}
       {prose(message)}
+      {code && <span className="mono mute"> [{code}]</span>}
     </p>
   ));
 }
 
 /** The settings of a valid spec that are probably mistakes. */
 export function SpecWarnings({ warnings = [] }: { warnings?: Place[] }) {
-  if (!warnings.length) return null;
+  const heeded = warnings.filter((warning) => !warning.ignored);
+  if (!heeded.length) return null;
   return (
     <div className="notice ask">
-      <Places places={warnings} />
+      <Places places={heeded} />
     </div>
   );
 }

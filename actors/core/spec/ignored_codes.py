@@ -1,0 +1,29 @@
+"""Read the key `ignore` of a written spec, and warn about its misspelt codes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from actors.core.spec.problems import Path, shown
+from actors.core.text.spelling import suggestion
+from actors.model.notice import Notice
+
+
+def ignored_codes(written: Any) -> list[str]:
+    """Return the codes in the `ignore` of a job, a step or another spec, which may be invalid."""
+    codes = written.get("ignore") if isinstance(written, dict) else None
+    return [str(code) for code in codes] if isinstance(codes, list | tuple) else []
+
+
+def unknown_codes(written: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
+    """Yield a warning for each code that silences nothing. A later release may know that code."""
+    if not (codes := ignored_codes(written)):
+        return
+    from actors.core.notice_codes import CODES  # few specs need these long tables
+
+    for index, code in enumerate(codes):
+        if code not in CODES:
+            remedy = suggestion(code, CODES) or "copy the code from the brackets after a warning"
+            notice = Notice("unknown_code", f"no warning has the code {shown(code)}", remedy)
+            yield ("ignore", index), notice

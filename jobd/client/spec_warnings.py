@@ -1,0 +1,30 @@
+"""Log the warnings with which a node has accepted a spec."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+from actors.core.text.placement_advice import Syntax, placement_advice
+from jobd.notices import report
+
+if TYPE_CHECKING:
+    from jobd.api.base.problem import Place
+
+
+def log_spec_warnings(
+    warnings: Iterable[Place], *, is_job: bool, about: str = "", syntax: Syntax | None = None
+) -> None:
+    """Log the warnings that aren't ignored. Those of a job appear once, even in a loop.
+
+    `about` replaces each warning's path. `syntax` is that of the advice on placement.
+    """
+    for warning in warnings:
+        if warning.ignored:
+            continue
+        notice = warning.notice
+        if syntax is not None and warning.unpinned is not None:
+            notice = placement_advice(warning.unpinned, syntax)
+        if (subject := about or warning.path) != "$":
+            notice = notice._replace(text=f"{subject}: {notice.text}")
+        report(notice, once=is_job)
