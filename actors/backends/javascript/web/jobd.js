@@ -255,8 +255,7 @@
     const made = await askInOrder("put_registration", { params: byName(name), body });
     if (made.finished)
       host.notice("finished_registration", `${name} has reached its limit`, "deregister it to start over");
-    for (const { code, text, remedy } of made.notices ?? []) host.notice(code, `${name}: ${text}`, remedy);
-    for (const warning of made.notices ? [] : (made.warnings ?? [])) // of a node before 0.8.0
+    for (const warning of made.warnings ?? [])
       host.notice("doubtful_registration", `${name}: ${warning}`, "check what the script registers");
     unchecked.push({ name, wanted });
     if (host.lookUp !== undefined) checkFunctions();
