@@ -860,6 +860,9 @@ LEFT_FOLDERS: Final = 700
 OVERDUE_RESULTS: Final = 500
 # The share of the Windows drive that those results may use under WSL, whose disk never shrinks.
 OVERDUE_DISK_PERCENT: Final = 10
+# The share of the Windows drive's free space that built images and the build cache may use under
+# WSL. Beyond that, the oldest images go, except the latest, and then the cache.
+WSL_BUILDS_PERCENT: Final = 25
 # The share of any node's disk from which `jobctl status` names the largest of those results.
 OVERDUE_NOTED_PERCENT: Final = 25
 # The search for such files. After that, the folder stays, and the job names the files found so far.

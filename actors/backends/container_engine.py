@@ -81,12 +81,14 @@ def describe_engine(path: str, target: str = "/info") -> dict[str, Any]:
     return described
 
 
-def measure_engine(path: str, timeout_s: float) -> Any:
+def measure_engine(
+    path: str, timeout_s: float, kinds: tuple[str, ...] = ("volume", "container", "build-cache")
+) -> Any:
     """Return the disk usage of volumes, containers and the build cache. Raises OSError."""
     if not _MEASURING.acquire(timeout=timeout_s):
         raise OSError("an earlier measurement is still running")
     try:
-        target = "/system/df?type=volume&type=container&type=build-cache&verbose=1"
+        target = "/system/df?" + "".join(f"type={kind}&" for kind in kinds) + "verbose=1"
         usage = call_engine(path, "GET", target, timeout_s)
     finally:
         _MEASURING.release()

@@ -24,6 +24,7 @@ from actors.core.storage.cleaning import (
     named_items,
     next_deletion,
     results_to_delete,
+    surplus_builds,
 )
 from actors.core.storage.disk_users import DiskItem, Disks, DiskUser, ResultOwner, UnmeasuredError
 from actors.core.text.sizes import size_text
@@ -64,6 +65,7 @@ class DiskCleaner:
         self._owners = owners
         self._ageing = Ageing(clock)
         self._turn = asyncio.Lock()
+        self.builders: Sequence[DiskUser] = ()  # the users that list built images or their cache
         self.deletable: tuple[DiskItem, ...] | None = None  # as in `Disks`
         self.overdue: list[DiskItem] = []  # largest first, if they take much of the disk
 
@@ -120,6 +122,16 @@ class DiskCleaner:
         items, disks = await self._results(), await self._disks(size_bytes - 1)
         if can_make_room(items, disks, self._ageing.now_ms()):
             await self._clean(size_bytes)
+
+    async def trim_builds(self) -> None:
+        """Keep built images and their cache within their share of a Windows drive."""
+        if not (disks := await self._disks()).data.is_windows_drive:
+            return
+        async with self._turn:
+            users, _ = await _listed(self.builders)
+            for item in surplus_builds(users, disks):
+                if problem := await _delete(users[item], item, item.size_bytes):
+                    _log.warning("builds have filled their share of the disk, and %s", problem)
 
     async def trim(self) -> None:
         """Keep the overdue results within their limits, and note them if they are bulky."""

@@ -11,6 +11,7 @@ import msgspec
 # With `localhost`, Docker and Podman spell the name alike, and no public registry can supply it.
 _REPOSITORY: Final = "localhost/jobd-build"
 _TAG_CHARS: Final = 32
+LAST_BUILD: Final = "last-build"  # a file that the job supervisor touches before each build
 DOCKERFILE: Final = "Dockerfile"
 DOCKERIGNORE: Final = ".dockerignore"
 OUTER_DOCKERFILE: Final = ".jobd-dockerfile"  # in a set: a Dockerfile from outside the context

@@ -62,6 +62,10 @@ class CriStore:
         """Measure the volumes."""
         return {("volume", each.name): size_of(each) for each in self._volumes.glob("*")}
 
+    def unused_build_cache_bytes(self) -> int:
+        """Return 0, because containerd builds no images."""
+        return 0
+
     def remove_build_cache(self) -> None:
         """Do nothing, because containerd builds no images."""
 

@@ -91,6 +91,11 @@ class DockerStore:
             sizes[BUILD_CACHE] = sum(each["Size"] for each in cache if not each.get("Shared"))
         return sizes
 
+    def unused_build_cache_bytes(self) -> int:
+        """Measure the parts of the build cache that no build is using."""
+        usage = measure_engine(self._socket, limits.DISK_REQUEST_S, ("build-cache",))
+        return sum(each["Size"] for each in usage.get("BuildCache") or () if not each.get("InUse"))
+
     def remove_build_cache(self) -> None:
         """Delete the parts of the build cache that no build is using."""
         self._call("POST", "/build/prune?all=1")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -92,6 +92,7 @@ class Images:
             is_spare=bool(pulled_as) and has_only_our_tags,
             kept_for=next(users, image.user),
             is_in_engine=True,
+            is_built=is_built(pulled_as),
         )
 
 
@@ -99,11 +100,15 @@ class EngineData:
     """Implements `DiskUser` for volumes, containers and the build cache.
 
     None of them is spare, because it may belong to another program or exist nowhere else.
+    Once JobD `has_built` an image, `BuildCache` lists the cache instead.
     """
 
-    def __init__(self, store: EngineStore, running: RunningJobs) -> None:
+    def __init__(
+        self, store: EngineStore, running: RunningJobs, has_built: Callable[[], object] = bool
+    ) -> None:
         self._store = store
         self._running = running
+        self._has_built = has_built
 
     def _users(self) -> dict[str, str]:
         return {
@@ -116,6 +121,7 @@ class EngineData:
     async def items(self) -> list[DiskItem]:
         """List the items. A volume with too many files to measure must still be deletable."""
         volumes = await asyncio.to_thread(self._store.volumes)
+        has_cache = not await asyncio.to_thread(self._has_built)
         try:
             async with asyncio.timeout(limits.DISK_STEP_S * 2 / 3):
                 sizes = await asyncio.to_thread(self._store.sizes)
@@ -123,8 +129,10 @@ class EngineData:
             cause = str(error) or "measuring them takes too long"
             raise UnmeasuredError(
                 f"the sizes of volumes, containers and the build cache are unknown: {cause}",
-                self._items(volumes, {BUILD_CACHE: 0}),
+                self._items(volumes, {BUILD_CACHE: 0} if has_cache else {}),
             ) from None
+        if not has_cache:
+            sizes.pop(BUILD_CACHE, None)
         return self._items(volumes, sizes)
 
     def _items(self, volumes: list[Stored], sizes: Mapping[tuple[str, str], int]) -> list[DiskItem]:

@@ -39,6 +39,9 @@ class EngineStore(Protocol):
     def sizes(self) -> dict[tuple[str, str], int]:
         """Measure volumes, containers and the build cache, by kind and name. This can be slow."""
 
+    def unused_build_cache_bytes(self) -> int:
+        """Measure what `remove_build_cache` would delete, even if an image has the same layers."""
+
     def remove_build_cache(self) -> None:
         """Delete the parts of the build cache that no build is using."""
 

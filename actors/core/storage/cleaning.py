@@ -12,7 +12,7 @@ from actors.core.text.image_names import short_name
 from actors.core.worth import Result, Worth, beyond, breaks_promise, for_room, worth_of
 from actors.model.keeping import Reason
 
-CLEANING_ORDER: Final = ("tree", "files", "environment", "image")
+CLEANING_ORDER: Final = ("tree", "files", "environment", "image", "cache")
 _NAMED: Final = 3  # items that an alert suggests deleting; more wouldn't fit its message
 _WHICH_CACHES: Final = (
     "; `jobctl node disk` lists the caches of the system service and of isolated jobs, "
@@ -49,6 +49,25 @@ def next_deletion(
 
 def _is_deferred(used_ms: int, disk: DiskUsage, now_ms: int) -> bool:
     return disk.spare_bytes > 0 and now_ms - used_ms < limits.DISK_GRACE_S * 1000
+
+
+def surplus_builds(items: Iterable[DiskItem], disks: Disks) -> list[DiskItem]:
+    """Return the built images, and then their cache, that exceed their share of a Windows drive.
+
+    WSL's virtual disk doesn't shrink, so it would be too late once the drive is low. An engine out
+    of the node's sight is Docker Desktop, whose disk grows in the same way. The latest image stays.
+    """
+    built = [e for e in items if e.is_built and (disks.of(e) or disks.data).is_windows_drive]
+    share_bytes = disks.data.free_bytes * limits.WSL_BUILDS_PERCENT // 100
+    excess_bytes = sum(item.size_bytes for item in built) - share_bytes
+    images = (item for item in built if item.kind == "image")
+    latest = max(images, key=lambda image: image.used_ms, default=None)
+    going = []
+    for item in in_cleaning_order(built):
+        if excess_bytes > 0 and item != latest:
+            going.append(item)
+            excess_bytes -= item.size_bytes
+    return going
 
 
 def results_to_delete(

@@ -32,6 +32,7 @@ class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     is_spare: bool = False
     kept_for: str = ""
     is_in_engine: bool = False
+    is_built: bool = False  # an image that JobD has built, or the cache of such builds
     result: Result | None = None
     other_kind: str = ""  # a prune also finds the item under this kind
     job_name: str = ""  # of artifacts and inputs, whose `name` is the id of their job

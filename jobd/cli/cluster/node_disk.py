@@ -85,8 +85,9 @@ def prune(session: Session, /, reference: str, form: str, **asked: Any) -> None:
     """Free space on a node, even if its disk is full.
 
     By default, this deletes everything that is unused and can be recreated, such as pulled images,
-    Python environments and spare copies of files. If you name items, it deletes only those. The
-    exit code is 1 if an item is missing, is in use, or can't be deleted.
+    Python environments, spare copies of files, and the build cache if JobD has built an image. If
+    you name items, it deletes only those. The exit code is 1 if an item is missing, is in use, or
+    can't be deleted.
     """
     for key in ("checkpoints", "caches"):  # older nodes reject these fields
         if not asked[key]:

@@ -15,6 +15,7 @@ from actors import addresses, limits
 from actors.backends.container_engine import engine_sockets, find_engine, lacks_extra
 from actors.backends.disk import MIN_FREE, disk_usage
 from actors.backends.disk_reserve import Reserve
+from actors.backends.disk_users.build_cache import BuildCache
 from actors.backends.disk_users.directories import OldLogs, OtherData
 from actors.backends.disk_users.engine import EngineData, Images, open_store, with_engine
 from actors.backends.disk_users.environments import Environments
@@ -147,6 +148,7 @@ class DiskSpace:
             await asyncio.sleep(_TRIM_EVERY_S)
             with suppress(JobdError, OSError):  # the disk refuses: the next round does it
                 await logs.trim()
+                await self._cleaner.trim_builds()
                 if round_ % _ROUNDS_PER_OVERDUE_CHECK == 0:
                     await self._cleaner.trim()
 
@@ -177,8 +179,11 @@ class DiskSpace:
         data = self._directory.path
         store = await asyncio.to_thread(open_store, address, data)
         self._engine_roots = await asyncio.to_thread(store.roots)
-        self._users.append(Images(store, data / "containers/images", self._running))
-        self._manual.append(EngineData(store, self._running))
+        records = data / "containers/images"
+        cache = BuildCache(store, records)
+        self._cleaner.builders = Images(store, records, self._running), cache
+        self._users.extend(self._cleaner.builders)
+        self._manual.append(EngineData(store, self._running, cache.built_ms))
 
     def _measure(self) -> Disks:
         self._directory.check_in_place()

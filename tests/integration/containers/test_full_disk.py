@@ -10,6 +10,7 @@ import pytest
 
 from jobd.client import Client
 from jobd.dev.free_port import free_port
+from tests.integration.containers.builds import log_of, project, submit
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.engines import IMAGE, running_engine
 from tests.integration.faults.full_disk import fill, fill_to
@@ -116,3 +117,21 @@ def test_an_engine_with_its_own_full_disk_stops_only_containers(engine, tmp_path
         assert "so the node starts no containers" in laptop.says("node", "doctor", "pc", code=1)
         filler.unlink()
         laptop.succeeds(waiting)
+
+
+def test_the_cache_of_builds_goes_before_any_log(engine, tmp_path):
+    disk = engine.directory / "data"
+    with machines(tmp_path, disk / "pc", engine) as (laptop, _):
+        laptop.succeeds(laptop.container("touch /c/model", volumes=["models:/c"]))
+        steps = "COPY . /app\nRUN head -c 30000000 /dev/urandom >/packages\nCMD echo trained"
+        jobs = []
+        for edit in "12":
+            jobs.append(submit(laptop.cloud, project(tmp_path / "app", steps, {"edit": edit})))
+            laptop.succeeds(jobs[-1])
+        until(lambda: not engine.containers())
+        assert laptop.says("node", "disk", "pc").count("cache build") == 1
+        filler = fill_to(disk, 97)
+        until(lambda: shutil.disk_usage(disk).free > 60_000_000)
+        assert all("trained" in log_of(laptop.cloud, job) for job in jobs)
+        assert any(disk.glob("**/volumes/models/**/model"))
+        filler.unlink()

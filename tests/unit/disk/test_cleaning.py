@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from actors.backends.disk_users.build_cache import BuildCache
 from actors.backends.disk_users.cri_store import CriStore
 from actors.backends.disk_users.engine import EngineData
 from actors.core.attention.lost_results import bulky_results
@@ -18,6 +19,7 @@ from actors.core.store.state import State
 from actors.core.worth import Result
 from actors.errors import AskTimeout, Busy, Conflict
 from actors.execution.disk_cleaner import DiskCleaner
+from actors.model.build import BuildKeys
 from actors.model.keeping import FOREVER_MS
 from actors.runtime.hosts.clock import SystemClock
 from jobd.api.view_builders.disks import disk_report
@@ -277,3 +279,41 @@ def test_status_names_the_largest_overdue_results_once_they_take_a_quarter_of_th
         "250 B, and the largest are the checkpoint of train (200 B), the checkpoint of tune"
         in detail
     )
+
+
+def built(kind, name, size_bytes, used_ms=0, **more):
+    facts = {"is_spare": True, "is_in_engine": True, "is_built": True, **more}
+    return item(kind, name, size_bytes, used_ms=used_ms, **facts)
+
+
+def test_the_build_cache_goes_after_the_images_and_before_a_log_or_a_model_cache():
+    cache = built("cache", "build", 200)
+    disk = Disk(0, LOGS, item("cache", "home/huggingface", 500), cache, IMAGE, *PRECIOUS)
+    asyncio.run(disk.cleaner.clean())
+    assert disk.deleted == [IMAGE, cache]
+
+
+@pytest.mark.parametrize(
+    ("free", "is_windows_drive", "going"),
+    [(800, True, []), (600, True, ["1"]), (200, True, ["1", "2", "build"]), (200, False, [])],
+)
+@pytest.mark.limits("WSL_BUILDS_PERCENT")
+def test_builds_get_a_share_of_a_windows_drive_that_has_room(free, is_windows_drive, going):
+    images = (built("image", name, 40, used_ms=int(name)) for name in "321")
+    busy = built("image", "busy", 10, kept_for="job 7")
+    disk = Disk(free, built("cache", "build", 50), *images, busy, IMAGE, LOGS, *PRECIOUS)
+    usage = DiskUsage(1000 - free, 1000, is_windows_drive=is_windows_drive)
+    cleaner = DiskCleaner(SystemClock(), lambda: Disks(usage, is_shared=True), [])
+    cleaner.builders = [disk]
+    asyncio.run(cleaner.trim_builds())
+    assert [each.name for each in disk.deleted] == going
+
+
+def test_a_build_of_an_earlier_release_counts_even_after_its_image_has_gone(tmp_path):
+    (images := tmp_path / "images").mkdir()
+    (images / "1").write_text("busybox:latest")
+    assert not BuildCache(None, images).built_ms()
+    (images / "2").write_text(BuildKeys().image)
+    assert BuildCache(None, images).built_ms()
+    (images / "2").unlink()
+    assert BuildCache(None, images).built_ms()

@@ -23,6 +23,7 @@ from actors.backends.job_supervisor.containers.tags import Tags
 from actors.core.supervisor.launch import Container
 from actors.core.text.image_names import short_name
 from actors.limits import IMAGE_KEEP_S
+from actors.model.build import LAST_BUILD
 
 _TELL_S: Final = 5.0  # between two words on a pull; of a long one, a quarter of its time
 
@@ -70,6 +71,8 @@ class Images:
 
     def build(self, container: Container, log: Log, is_given_up: Callable[[], bool]) -> Image:
         """Return the image of a job with a build. Raises CannotStartError."""
+        with suppress(OSError):  # on a full disk, the build reports the cause
+            self._directory.with_name(LAST_BUILD).touch()
         image = self._builds.get(container, log, is_given_up)
         if image is not NO_IMAGE:
             self._remember(image, container.image)
