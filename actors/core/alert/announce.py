@@ -71,21 +71,16 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
             news = news_for(view, hook, subject, health, last, now_ms) if has_room else None
             if news:
                 notices.append(_notice(view, subject, health, last := news))
-            recovers = news is not None and news.news == "recovered"
-            if health.skipped and destination in health.skipped.told:
-                told_of_days[subject] += (destination,)
-            elif has_room and (
-                days := skipped_news(view, hook, subject, health, recovers=recovers, now_ms=now_ms)
-            ):
-                notices.append(Notice(subject, subject_name(view, subject), SKIPPED, days))
-                told_of_days[subject] += (destination,)
             if last is not None:
                 announced[subject][destination] = last
-            if destination in health.told_of_move:
+            remarks = (
+                _remarks(view, hook, destination, subject, health, news, now_ms) if has_room else {}
+            )
+            notices += remarks.values()
+            if MOVED in remarks or destination in health.told_of_move:
                 told_of_move[subject] += (destination,)
-            elif has_room and health.move and health.move.at_ms >= hook.updated_ms:
-                notices.append(Notice(subject, subject_name(view, subject), MOVED, health.move))
-                told_of_move[subject] += (destination,)
+            if SKIPPED in remarks or (health.skipped and destination in health.skipped.told):
+                told_of_days[subject] += (destination,)
         failures, left = _failure_news(view, destination, hook, known)
         for told in failures:
             last = announced[told.subject].get(destination)
@@ -110,7 +105,40 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
         )
         for key, health in known.items()
     }
-    txn = record_health(view, {**found, **updated}, now_ms)
+    return _with_deliveries(
+        view, record_health(view, {**found, **updated}, now_ms), messages, now_ms
+    )
+
+
+def _remarks(
+    view: View,
+    hook: HookRecord,
+    destination: str,
+    subject: str,
+    health: HealthRecord,
+    news: Announced | None,
+    now_ms: int,
+) -> dict[str, Notice]:
+    """Return the notices of a move and of skipped days that a destination lacks, by their news."""
+    findings = {}
+    is_new_move = health.move is not None and health.move.at_ms >= hook.updated_ms
+    if is_new_move and destination not in health.told_of_move:
+        findings[MOVED] = health.move
+    if health.skipped is None or destination not in health.skipped.told:
+        recovers = news is not None and news.news == "recovered"
+        findings[SKIPPED] = skipped_news(
+            view, hook, subject, health, recovers=recovers, now_ms=now_ms
+        )
+    return {
+        kind: Notice(subject, subject_name(view, subject), kind, finding)
+        for kind, finding in findings.items()
+        if finding is not None
+    }
+
+
+def _with_deliveries(
+    view: View, txn: Txn | None, messages: Mapping[str, list[OwnMessage]], now_ms: int
+) -> Txn | None:
     for name, own in messages.items():
         assert txn is not None, "news changes its subject's record"
         queued = enqueue_own(view, name, own, now_ms)

@@ -26,9 +26,11 @@ def standing_items(view: View, subject: str, health: HealthRecord, now_ms: int) 
     days = skipped_days(view, name, schedule, health, now_ms) if schedule else None
     if schedule is None or days is None:
         return [problem] if problem else []
-    if not days.times:  # a backfill has made up for a missed run
-        is_made_up = problem is not None and problem.problem == "missed"
-        return [problem] if problem and not is_made_up else []
+    if not days.times:
+        is_miss = problem is not None and problem.problem == "missed"
+        if problem is None or (is_miss and problem.since_ms <= days.counted[0]):
+            return []  # a backfill has made up for it
+        return [problem]
     advice = backfill_advice(name, schedule, days)
     if problem and problem.problem in _SKIPS_DAYS:
         return [problem._replace(detail=f"{problem.detail}; {advice}")]

@@ -24,6 +24,7 @@ CAMPAIGNS = [
     f"env JOBD_TEST_SEEDS={FIRST}+20 scripts/test tests/integration/week",
     f"env JOBD_TEST_SEEDS={FIRST}+100 scripts/test tests/unit/cli/test_apply_converges.py",
     f"env JOBD_TEST_SEEDS={FIRST}+1 scripts/test tests/unit/rules/test_scheduled_days.py",
+    "env JOBD_TEST_SEEDS=0+1 scripts/test tests/environments/upgrade/test_rolling.py -k 0.4.0",
     "env JOBD_TEST_BACKUPS=50 scripts/test tests/cluster/test_usual_node.py",
     "env JOBD_TEST_BACKUPS=50 scripts/test tests/environments/upgrade/test_usual_node.py",
     f"scripts/fuzz properties --seed {FIRST}",

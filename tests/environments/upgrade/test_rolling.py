@@ -156,7 +156,11 @@ class Upgrade:
         jobctl("pipeline", "trigger", "p", "--wait", code=0)
 
 
-@pytest.fixture(params=COMMITS)
+# CI has time for six releases, and test_everything.py upgrades a cluster of 0.4.0.
+ROLLED = [each for each in COMMITS if each != "0.4.0" or "JOBD_TEST_SEEDS" in os.environ]
+
+
+@pytest.fixture(params=ROLLED)
 def upgrade(request, tmp_path):
     with receiving() as receiver:
         made = Upgrade(request.param, tmp_path, receiver)

@@ -239,6 +239,11 @@ def _questions(ids: dict[str, str]) -> list[str]:
         *(f"/jobs/{ids['for_good']}{part}" for part in ("", "/files")),
         "/apps/prices",
         f"/runs/{ids['unpaid']}",
+    ]
+
+
+def _questions_about_definitions(ids: dict[str, str]) -> list[str]:
+    return [
         *(f"/schedules/{name}" for name in ("backup", "resting")),
         *(f"/triggers/{name}" for name in ("tally", "image", "broken")),
         *(f"/jobs/{ids['group']}{part}" for part in ("", "/output")),
@@ -495,7 +500,8 @@ def main(name: str) -> None:
                 ids = fill(node, programs, receiver.url, holder="data", sleep="4m")
                 ids |= _fill_newer_kinds(node, programs) | _fill_saved_work(node, programs)
                 ids |= _fill_definitions(node, programs)
-            answers = {path: node.call("GET", path) for path in _questions(ids)}
+            questions = _questions(ids) + _questions_about_definitions(ids)
+            answers = {path: node.call("GET", path) for path in questions}
             go = Path(place) / "go"
             wait = f"until test -e {go}; do sleep 0.1; done; echo end"
             ids["left"] = node.submit(name="left", shell=wait, concurrency=_TURN)
