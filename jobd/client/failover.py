@@ -16,13 +16,14 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from actors.errors import ConfigError, JobdError
+from actors.model.notice import Notice
 from jobd.api.base.exchange import ApiReply, ClientRequest
 from jobd.api.base.local_listeners import LISTENERS_HEADER
 from jobd.client.endpoints import Ops
 from jobd.client.job_context import worker_token
 from jobd.client.local_network import LocalNetwork
-from jobd.client.notices import Notices
 from jobd.client.operation import Operation, json_body
+from jobd.client.troubles import Troubles, unused_url_part
 from jobd.discovery.choice import GIVEN, Found
 from jobd.discovery.places import is_direct, is_url, others_of
 
@@ -32,8 +33,8 @@ T = TypeVar("T")
 class Nodes:
     """The places of a cluster's nodes, and the credentials for them. Threads may share it."""
 
-    def __init__(self, locate: Callable[[], Found], notices: Notices | None = None) -> None:
-        self.notices = notices or Notices()
+    def __init__(self, locate: Callable[[], Found], troubles: Troubles | None = None) -> None:
+        self.troubles = troubles or Troubles()
         self.found = locate()
         self.local = LocalNetwork(self.found)
         self._follows_calls = bool(self.found.token) and self.found.token == worker_token()
@@ -82,7 +83,7 @@ class Nodes:
 
             root = self.roots[url] = api_root(url, self.token, self.found.ca, timeout_s)
             if root != url:
-                self.notices.once("path", f"warning: ignoring the URL's path, and using {root}")
+                self.troubles.once("path", unused_url_part("path", root))
         return self.roots.get(url, url)
 
     def greeting(self, place: str) -> ClientRequest | None:
@@ -152,14 +153,16 @@ class Nodes:
             if "X-JobD-Stale" not in answer.headers:
                 if not is_local and LISTENERS_HEADER in answer.headers:
                     self.local.learn(answer.headers[LISTENERS_HEADER])
-                self.notices.close(place)
+                self.troubles.close(place)
                 if answer.status < 400:
-                    self.notices.served()
+                    self.troubles.served()
             elif is_local or asked.awaits_end or (asked.is_read and asked.takes_s):
-                self.notices.once(
-                    place,
+                text = (
                     f"the node at {place} has no contact with a majority of the voters, so its "
-                    "responses may be out of date",
+                    "responses may be out of date"
+                )
+                self.troubles.once(
+                    place, Notice("no_majority", text, "bring the other voters back")
                 )
                 self.failed(place)
         return asked.value_of(answer)

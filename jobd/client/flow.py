@@ -12,7 +12,7 @@ from collections.abc import Callable, Container, Generator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, TypeAlias, TypeVar, Union
 
 from actors.errors import AskTimeout
-from actors.model.notice import Notice
+from jobd.client.lost_data import missing_history
 from jobd.client.operation import Operation
 from jobd.notices import report
 
@@ -73,12 +73,6 @@ def log_warning(text: str) -> None:
     import logging
 
     logging.getLogger("jobd.client").warning("%s", text)
-
-
-def missing_history(noun: str) -> Notice:
-    """Say what a partial page lacks."""
-    text = f"the history is not responding, so finished {noun}s may have been overlooked"
-    return Notice("history_unavailable", text, "try again later")
 
 
 def pages(listed: Operation[Any], page: type[Page[T]], *, limit: int | None = None) -> Items[T]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import math
 import time
 from collections.abc import Generator, Iterable, Mapping
@@ -47,15 +46,16 @@ from jobd.client.event_pages import event_pages
 from jobd.client.flow import Flow, Items, pages, until
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
+from jobd.client.lost_data import expired_log
 from jobd.client.operation import Operation, Spec
 from jobd.client.output_writer import Destination, Writer, read_output
 from jobd.client.sent_files import sent_values, with_origin, with_spec
 from jobd.client.spec_warnings import log_spec_warnings
 from jobd.client.verb import Verbs, listing, verb
 from jobd.client.work_notices import log_notices
+from jobd.notices import report
 
 C = TypeVar("C")
-_log: Final = logging.getLogger("jobd.client")
 _ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 
 
@@ -119,11 +119,7 @@ def _log_page(job_id: str, query: dict[str, Any]) -> Generator[Operation[Any], A
     """Return a page of a log, and warn if the log has expired."""
     page: LogPageView = yield Ops.read_logs(job_id, **query).into(LogPageView)
     if page.expired:
-        _log.warning(
-            "the log of job %s is older than the retention period, so any lines have been deleted; "
-            "to keep logs longer, use set_retention(logs=...)",
-            job_id,
-        )
+        report(expired_log(job_id, "set_retention(logs=...)"))
     return page
 
 

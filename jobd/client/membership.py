@@ -13,7 +13,6 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import os
 import re
 import secrets
@@ -23,28 +22,27 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from actors.errors import Conflict, Corrupt, JobdError, NotFound
+from actors.model.notice import Notice
 from jobd.api.base.message import ApiReply
 from jobd.api.views.group_views import Assignment
 from jobd.api.views.topic_views import END, NEXT, START
 from jobd.client.endpoints import Ops
 from jobd.client.groups import StartFrom
 from jobd.client.json_value import json_of
+from jobd.client.lost_data import removed_records
 from jobd.client.operation import Operation, as_it_is
 from jobd.client.prefetch import Chunk, Consumed, Held, Prefetch
+from jobd.client.troubles import waiting_for_cluster
+from jobd.notices import report
 
 if TYPE_CHECKING:
     from jobd.client.async_client import AsyncClient
 
 
 T = TypeVar("T")
-_log: Final = logging.getLogger(__name__)
 _COMMIT_PAUSE_S: Final = 0.1  # between two commits in the background
 _ERROR_PAUSE_S: Final = 0.5
 _FETCH_WAIT_S: Final = 20
-_BEYOND_THE_END: Final = (
-    "%s ends at offset %d, but the group %s is at %d, so it skips the records in between; "
-    "reset the group to read them"
-)
 
 
 class Terms(NamedTuple):
@@ -157,7 +155,9 @@ class Membership:
             try:
                 assignment = await self._persist(self._heartbeat(self._terms.timeout_s / 3))
             except NotFound:
-                _log.warning("%s is no longer a member of %s", self.id, self._terms.group)
+                text = f"{self.id} is no longer a member of {self._terms.group}, so it joins again"
+                remedy = "if this recurs, raise its `timeout_s`, or don't block its event loop"
+                report(Notice("lost_membership", text, remedy))
                 self._lose(self._held.values())
                 assignment = await self._persist(self._joining())
             await self._adopt(assignment)
@@ -216,10 +216,17 @@ class Membership:
                 return
             start, end = int(reply.headers[START]), int(reply.headers[NEXT])
             if start > offset:
-                _log.warning("retention has removed %s from %d up to %d", place, offset, start)
+                report(
+                    removed_records(f"retention has removed {place} from {offset} up to {start}")
+                )
             if end <= offset:
                 if (last := int(reply.headers[END])) < offset:
-                    _log.warning(_BEYOND_THE_END, place, last, self._terms.group, offset)
+                    text = (
+                        f"{place} ends at offset {last}, but the group {self._terms.group} is at "
+                        f"{offset}, so it skips the records in between"
+                    )
+                    remedy = "reset the group to read them"
+                    report(Notice("group_beyond_end", text, remedy))
                 held.room.release()
                 continue
             self._prefetch.add(Chunk(held, reply.body, max(offset, start), end))
@@ -290,7 +297,9 @@ class Membership:
             except JobdError as error:
                 if not error.retryable:
                     raise
-                _log.warning("%s of %s is retrying: %s", self.id, self._terms.group, error)
+                report(
+                    waiting_for_cluster(f"{self.id} of {self._terms.group} is retrying: {error}")
+                )
             await asyncio.sleep(_ERROR_PAUSE_S)
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:

@@ -11,6 +11,7 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import TYPE_CHECKING, cast
 
 from actors.errors import ActorUnavailable
+from actors.model.notice import Notice
 from jobd.client.failover import Nodes
 from jobd.client.retry import HURRY_S
 from jobd.discovery.places import is_url
@@ -130,11 +131,9 @@ class Pool:
                 root, nodes.token, nodes.ca_for(place), nodes.local.connect_s(place, timeout_s)
             )
             if opened.exposes_token:
-                nodes.notices.once(
-                    "exposure",
-                    f"warning: your token travels unencrypted to {place}",
-                    "  Set http.public on the node, and use `jobctl invite` and `jobctl login`.",
-                )
+                text = f"your token travels unencrypted to {place}"
+                remedy = "Set http.public on the node, and use `jobctl invite` and `jobctl login`"
+                nodes.troubles.once("exposure", Notice("unencrypted_token", text, remedy))
             return opened
         from actors.runtime.transport.zmq_context import ZmqContext
         from jobd.transport.connection import Connection

@@ -231,18 +231,18 @@ class Retry:
         self._rounds += 1
         bound_s = min(_LONGEST_PAUSE_S, _FIRST_PAUSE_S * 2.0 ** min(self._rounds, 10))
         pause_s = bound_s * (os.urandom(1)[0] + 1) / 256  # `random` would slow the start of jobctl
-        now_s, notices = time.monotonic(), self._nodes.notices
+        now_s, troubles = time.monotonic(), self._nodes.troubles
         if not self._nodes.reached and (isinstance(error, Untrusted) or not self._insists):
             raise self._final(error)
         if self._outlasts(error, now_s):
             self._deadline_s = now_s + pause_s + self._timeout_s
             advice = self._block.advice if self._block else ()
-            notices.outlasting(error, now_s - self._failing_since_s, advice)
+            troubles.outlasting(error, now_s - self._failing_since_s, advice)
             return pause_s
         is_over = now_s + pause_s > min(self._deadline_s, self._cutoff_s)
         if is_over or error.code in self._patience.final:
             raise self._final(error)
-        notices.retrying(error, now_s - self._failing_since_s)
+        troubles.retrying(error, now_s - self._failing_since_s)
         return pause_s
 
     def _outlasts(self, error: JobdError, now_s: float) -> bool:

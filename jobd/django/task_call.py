@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import sys
 import traceback
 from dataclasses import replace
 from datetime import datetime
@@ -17,7 +16,9 @@ from django.utils.module_loading import import_string
 
 from actors.core.python.failures import class_name
 from actors.core.python.variables import APP_ENTRY, DEPLOYED
+from actors.model.notice import Notice
 from jobd.django.framework import HAS_METADATA, SUCCESSFUL, base, signals
+from jobd.notices import report
 
 
 def call_of(task: Any, args: Any, kwargs: Any) -> dict[str, Any]:
@@ -44,12 +45,15 @@ def key_mark() -> str:
         return ""
 
 
-def _key_warning(site_mark: str | None) -> str:
+def _key_notice(site_mark: str | None) -> Notice | None:
     if not site_mark or site_mark == key_mark():
-        return ""
-    return (
+        return None
+    text = (
         "the tasks have another SECRET_KEY than the site, which will reject the tokens and "
-        "signatures that they make; give them the site's key in the backend's `environment`"
+        "signatures that they make"
+    )
+    return Notice(
+        "other_secret_key", text, "give them the site's key in the backend's `environment`"
     )
 
 
@@ -57,7 +61,8 @@ def try_tasks(paths: list[str], site_mark: str) -> str:
     """Import the tasks of a new version, and return a warning or "". Raises ImportError."""
     for path in paths:
         import_string(path)
-    return _key_warning(site_mark)
+    notice = _key_notice(site_mark)
+    return notice.message if notice else ""
 
 
 def _as_json(value: Any) -> Any:
@@ -109,8 +114,8 @@ def run_call(call: dict[str, Any]) -> Any:
     if DEPLOYED in os.environ:
         os.environ[APP_ENTRY] = entry_of(call["backend"])
     task, now = task_of(call), timezone.now()
-    if warning := _key_warning(call.get("key_mark")):
-        sys.stderr.write(f"warning: {warning}\n")
+    if notice := _key_notice(call.get("key_mark")):
+        report(notice)
     result = ready_result(task, call, call.get("id") or os.environ["JOBD_JOB_ID"])
     sender = type(task.get_backend())
     workers = [os.environ.get("JOBD_NODE", "")] * int(os.environ["JOBD_ATTEMPT"])

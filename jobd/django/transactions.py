@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable
-from functools import cache, partial
+from functools import partial
 from typing import Any
 
 from django.db import connections
+
+from actors.model.notice import Notice
+from jobd.notices import report_once
 
 
 def uncommitted() -> list[Any]:
@@ -36,10 +38,10 @@ def after_commits(awaited: list[Any], action: Callable[[], None]) -> None:
         connection.on_commit(partial(committed, connection))
 
 
-@cache
 def _warn_of_manual_commits(alias: str) -> None:
-    logging.getLogger("jobd.client").warning(
-        "autocommit is off for the database %s, so tasks are submitted at once, even if you roll "
-        "back; enqueue them after your commit",
-        alias,
+    text = (
+        f"autocommit is off for the database {alias}, so tasks are submitted at once, even if you "
+        "roll back"
     )
+    remedy = "enqueue them after your commit"
+    report_once(Notice("autocommit_off", text, remedy))

@@ -4,19 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import copy
-import logging
 import math
 import time
 from collections import deque
 from collections.abc import Generator
 from contextlib import AbstractContextManager, nullcontext, suppress
-from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final, Generic, Self, TypeVar, overload
 
 from actors.core.python.conversion import UNCHANGED
 from actors.core.python.durable import running
 from actors.errors import InvalidInput, JobdError, NotFound
 from actors.model.job import TERMINAL, JobState
+from actors.model.notice import Notice
 from jobd.client import Accepted, Client, JobDetail, JobProgress, LogLine
 from jobd.client.flow import Flow
 from jobd.client.jobs import wait_for, wait_for_output
@@ -28,6 +27,7 @@ from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
 from jobd.functions.log_echo import LogEcho
 from jobd.functions.results import marked_output
+from jobd.notices import report_once
 from jobd.transport.own_threads import OwnThreads, requests
 
 if TYPE_CHECKING:
@@ -193,13 +193,10 @@ class Call(Generic[R]):
         await requests.run(self.cancel)
 
 
-@lru_cache(maxsize=1024)
 def _warn_of_base64(function: str) -> None:
-    logging.getLogger("jobd.client").warning(
-        "the bytes that %s returns arrive as base64 text, unless they are large; to always get "
-        "bytes, give get_function the result's type, as in returns=bytes",
-        function,
-    )
+    text = f"the bytes that {function} returns arrive as base64 text, unless they are large"
+    remedy = "to always get bytes, give get_function the result's type, as in returns=bytes"
+    report_once(Notice("bytes_as_base64", text, remedy))
 
 
 def _deadline(timeout_s: float | None) -> float:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import ast
-import logging
 from collections import Counter
 from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Final
 
+from actors.model.notice import Notice
 from jobd.functions.source import MAIN_GUARDS
+from jobd.notices import report_once
 
 _LITERAL_CHARS: Final = 4096  # each submission compares them
 _MUTATORS: Final = ("add", "append", "extend", "insert", "pop", "setdefault", "sort", "update")
@@ -23,17 +24,12 @@ def warn_of_changed_constants(module: Any, code: str) -> None:
         with suppress(Exception):  # an array in a list can't be compared
             if type(value) is type(written) and value == written:
                 continue
-        _warn(module.__name__, name)
-
-
-@lru_cache(maxsize=256)
-def _warn(module: str, name: str) -> None:
-    logging.getLogger("jobd.client").warning(
-        "%s.%s has changed in this process, but jobs get the value in its file; pass the new value "
-        "as an argument",
-        module,
-        name,
-    )
+        text = (
+            f"{module.__name__}.{name} has changed in this process, but jobs get the value in its "
+            "file"
+        )
+        remedy = "pass the new value as an argument"
+        report_once(Notice("changed_constant", text, remedy))
 
 
 @lru_cache(maxsize=256)

@@ -17,6 +17,7 @@ from jobd.functions.definition import Definition
 from jobd.functions.failure import ServerUnavailable
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.remote import RemoteServer
+from jobd.notices import ignoring
 
 _OF_SERVE: Final = ("idle", "yield_after", "wait", "start_timeout")
 _OF_METHODS: Final = ("threads", "call_timeout", "idempotent")
@@ -65,7 +66,8 @@ def server_definition(cls: type, loaded: LoadedModule, keys: dict[str, Any]) -> 
             "defaults, or pass them in `environment`"
         ) from None
     definition = Definition(cls, loaded, _nested(keys), None)
-    warn_of_changed_constants(loaded.module, definition.code)
+    with ignoring(definition.options):
+        warn_of_changed_constants(loaded.module, definition.code)
     return definition
 
 

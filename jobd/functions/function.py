@@ -131,6 +131,7 @@ class JobFunction(Generic[P, R, Returned]):
         from jobd.functions.changed_constants import warn_of_changed_constants
         from jobd.functions.definition import Definition
         from jobd.functions.spec_keys import with_class_names
+        from jobd.notices import ignoring
 
         now = self._current()
         now._follow_stored_settings()
@@ -140,7 +141,8 @@ class JobFunction(Generic[P, R, Returned]):
                 keys[APP].as_stored(now, keys, now._options) if APP in keys else keys
             )
             now._cached = Definition(now._function, now._loaded, keys, now._client)
-        warn_of_changed_constants(now._loaded.module, now._cached.code)
+        with ignoring(now._cached.options):
+            warn_of_changed_constants(now._loaded.module, now._cached.code)
         return now._cached
 
     @property
@@ -290,7 +292,7 @@ class JobFunction(Generic[P, R, Returned]):
         from jobd.functions.mapping import map_items, warn_of_sent_code
 
         if app and app.deployed and os.getenv(APP_VARIABLE) != app.name:
-            warn_of_sent_code(app.name, self.__name__)
+            warn_of_sent_code(app.name, definition)
         return map_items(definition, items, return_exceptions=return_exceptions, ordered=ordered)
 
 

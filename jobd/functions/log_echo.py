@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-import logging
 import sys
 import threading
 from typing import Final
 
 from actors.errors import JobdError
+from actors.model.notice import Notice
 from jobd.client import Client, LogLine
+from jobd.notices import report
 
 _SILENCE_S: Final = 10  # after which a finished job's result no longer waits for its log
-_warn: Final = logging.getLogger("jobd.client").warning
 
 
 class LogEcho:
@@ -37,7 +37,7 @@ class LogEcho:
             before = self._records
             self._thread.join(_SILENCE_S)
         if self._thread.is_alive():
-            _warn("the end of the log didn't arrive; try `jobctl job logs %s`", self._job_id)
+            self._warn(f"the end of the log of job {self._job_id} didn't arrive")
 
     def _print(self) -> None:
         try:
@@ -46,11 +46,14 @@ class LogEcho:
                     return
                 self._records += 1
                 if not isinstance(record, LogLine):
-                    _warn("some lines of the log of job %s are missing", self._job_id)
+                    self._warn(f"some lines of the log of job {self._job_id} are missing")
                     continue
                 stream = sys.stdout if record.stream == "stdout" else sys.stderr
                 stream.write(record.text or (record.base64 or b"").decode(errors="replace"))
                 stream.flush()
         except JobdError as error:
             if not self._is_stopped:
-                _warn("the log of job %s can't be shown: %s", self._job_id, error.message)
+                self._warn(f"the log of job {self._job_id} can't be shown: {error.message}")
+
+    def _warn(self, text: str) -> None:
+        report(Notice("incomplete_log", text, f"try `jobctl logs {self._job_id}`"))

@@ -15,12 +15,10 @@ Invariants
 from __future__ import annotations
 
 import atexit
-import logging
 import time
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import cache
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
@@ -44,6 +42,7 @@ from actors.core.python.map_progress import MAP, RANGE, REPEATS, TOTAL
 from actors.core.python.plain_json import NotJson
 from actors.errors import AskTimeout, Conflict, JobdError, NodeUnreachable, NotFound, TooLarge
 from actors.limits import MAP_WAITING_BYTES, REQUEUES
+from actors.model.notice import Notice
 from actors.model.spec import Retry
 from jobd.client import JobDetail
 from jobd.client.jobs import wait_for
@@ -61,7 +60,7 @@ from jobd.functions.map_width import MapWidth
 from jobd.functions.progress import Progress
 from jobd.functions.results import sized_output
 from jobd.functions.spec_keys import NOT_FOR_MAPS
-from jobd.notices import log_notice
+from jobd.notices import ignoring, log_notice, report_once
 
 _FIRST_POLL_S: Final = 0.1
 _POLL_S: Final = 1.0  # at least this often, other jobs are collected and the progress is redrawn
@@ -111,14 +110,13 @@ def map_items(
     return _Map(definition, items, return_exceptions=return_exceptions).results(ordered=ordered)
 
 
-@cache
-def warn_of_sent_code(app: str, name: str) -> None:
+def warn_of_sent_code(app: str, definition: Definition) -> None:
     """Say once that a map, unlike `submit`, bypasses the deployed version of an app."""
-    logging.getLogger("jobd.client").warning(
-        "%s.map sends your local code, which may differ from the deployed version of %s; to run "
-        "that version, use %s",
-        *(name, app, f'jobd.get_function("{app}", "{name}").map'),
-    )
+    name = definition.name
+    text = f"{name}.map sends your local code, which may differ from the deployed version of {app}"
+    remedy = f'to run that version, use jobd.get_function("{app}", "{name}").map'
+    with ignoring(definition.options):
+        report_once(Notice("map_sends_local_code", text, remedy))
 
 
 class _Map:

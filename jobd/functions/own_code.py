@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import logging
 import os
 from collections.abc import Iterator
 from functools import lru_cache
@@ -18,12 +17,13 @@ from actors.core.python.variables import (
     PROJECT_ROOT,
 )
 from actors.errors import Forbidden, InvalidInput
+from actors.model.notice import Notice
 from jobd.files.project import code_folder, nearest_project, take_choices, with_defaults
 from jobd.files.selection import select_modules
 from jobd.functions.clients import blocking_client
 from jobd.functions.source import MAIN_GUARDS, Source
+from jobd.notices import report_once
 
-_log: Final = logging.getLogger("jobd.client")
 _FALSE_IN_JOBS: Final = (*MAIN_GUARDS, "TYPE_CHECKING", "typing.TYPE_CHECKING")
 
 
@@ -129,5 +129,7 @@ def _can_send(folder: Path) -> bool:
     try:
         return folder.is_dir() and bool(select_modules(folder.resolve()).found)
     except InvalidInput as error:
-        _log.warning("the function's package is not sent: %s. %s", error.message, error.remedy)
+        text = f"the function's package is not sent: {error.message}"
+        remedy = error.remedy or "name the files that the job needs in `files`"
+        report_once(Notice("module_not_sent", text, remedy))
         return False

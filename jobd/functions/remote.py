@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import inspect
 import itertools
-import logging
 import os
 import re
 import time
@@ -26,10 +25,12 @@ from actors.core.python.loading import loading
 from actors.core.python.public_methods import public_methods
 from actors.core.python.variables import APP_SETTINGS
 from actors.errors import Busy, InvalidInput, JobdError, TooLarge
+from actors.model.notice import Notice
 from actors.values.tagging import to_tagged_json
 from jobd.functions.channel import Channel, channel_to
 from jobd.functions.failure import JobFailed, ServerUnavailable
 from jobd.functions.results import read_result
+from jobd.notices import report
 
 _AHEAD: Final = 8  # calls of a map beyond the server's threads; other callers wait behind them
 _PAUSE_S: Final = 1.0
@@ -146,7 +147,9 @@ class RemoteMethod:
         ):
             return False
         if tries == 1:  # the first error may be from before the server came back
-            logging.getLogger("jobd.client").warning("%s is waiting: %s", who, error)
+            text = f"{who} is waiting: {error}"
+            remedy = "if this lasts, look at its server with `jobctl get NAME`"
+            report(Notice("server_unavailable", text, remedy))
         return True
 
     def _encoded(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bytes:

@@ -8,7 +8,6 @@ snapshot until a module is reloaded, so its submissions read no code.
 
 from __future__ import annotations
 
-import logging
 import os
 import sys
 import time
@@ -18,6 +17,7 @@ from typing import Any, Final, NamedTuple
 
 from actors.core.python.variables import ARGUMENT_FILES, HASHES
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 from jobd.client import Client
 from jobd.client.endpoints import Ops
 from jobd.client.sent_files import sent_values
@@ -26,6 +26,7 @@ from jobd.files.selection import select_folder
 from jobd.files.sizes import some_of
 from jobd.functions.loaded import LoadedModule, imports
 from jobd.functions.unsent_modules import warn_of_unsent
+from jobd.notices import report_once
 
 # The keys and variables on which the upload of a project depends.
 _PROJECT_KEYS: Final = ("project", "extras", "groups", "cwd")
@@ -190,11 +191,10 @@ def _is_stored(snapshot: _Snapshot, client: Client | None) -> bool:
     return client is None or all(client.run(each)["state"] == "stored" for each in requests)
 
 
-@lru_cache(maxsize=16)
 def _warn_of_snapshot(names: str, taken_ns: int) -> None:
-    logging.getLogger("jobd.client").warning(
-        "%s changed after this process imported it, so jobs get your code as it was on %s; to "
-        "send the new version, restart this process or reload the changed modules",
-        names,
-        time.ctime(taken_ns / 1e9),
+    text = (
+        f"{names} changed after this process imported it, so jobs get your code as it was on "
+        f"{time.ctime(taken_ns / 1e9)}"
     )
+    remedy = "to send the new version, restart this process or reload the changed modules"
+    report_once(Notice("outdated_code", text, remedy))

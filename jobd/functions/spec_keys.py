@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from functools import lru_cache
 from typing import Any, Final
 
 from actors.core.python.app_name import APP
 from actors.core.python.failures import class_name
+from actors.model.notice import Notice
 from jobd.functions.app_keys import AppKeys
+from jobd.notices import ignoring, report_once
 
 NOT_FOR_MAPS: Final = ("trigger", "tasks", "idempotency", "input_schema", "output_schema")
 _SHORT: Final = {
@@ -62,7 +63,9 @@ def with_options(keys: dict[str, Any], options: dict[str, Any], method: str) -> 
     if isinstance(app := keys.get(APP), AppKeys):
         return app.merged(keys, options)
     if dropped := ", ".join(_dropped(keys, merged := keys | options)):
-        _warn_of_dropped(method, dropped)
+        text = f"{method}() drops {dropped}, because it replaces a whole mapping"
+        with ignoring(merged):
+            report_once(Notice("dropped_options", text, "repeat the keys that you want to keep"))
     return merged
 
 
@@ -73,14 +76,3 @@ def _dropped(old: object, new: object) -> Iterator[str]:
                 yield from (f"{key}.{inner}" for inner in _dropped(value, new[key]))
             else:
                 yield str(key)
-
-
-@lru_cache(maxsize=1024)
-def _warn_of_dropped(method: str, dropped: str) -> None:
-    import logging  # jobs import this module
-
-    logging.getLogger("jobd.client").warning(
-        "%s() drops %s, because it replaces a whole mapping; repeat the keys that you want to keep",
-        method,
-        dropped,
-    )

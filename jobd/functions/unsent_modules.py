@@ -2,22 +2,33 @@
 
 from __future__ import annotations
 
-import logging
 import os
 from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
 from actors.errors import InvalidInput, TooLarge
+from actors.model.notice import Notice
 from jobd.files.selection import select_folder, select_modules
 from jobd.files.sizes import some_of
+from jobd.notices import report_once
 
 _LIBRARY: Final = Path(os.__file__).parent.resolve()  # a project may contain its interpreter
 
 
-@lru_cache(maxsize=64)
 def warn_of_unsent(sources: tuple[Path, ...], imported: frozenset[str]) -> None:
     """Warn once of the imported files that are inside these sources, but sent with none."""
+    if unsent := _unsent(sources, imported):
+        text = (
+            f"this process imported {some_of(unsent)}, but jobs don't get ignored files, so they "
+            "may behave differently"
+        )
+        remedy = "to send a file or folder, add `!NAME` to a .jobdignore beside it"
+        report_once(Notice("module_not_sent", text, remedy))
+
+
+@lru_cache(maxsize=64)
+def _unsent(sources: tuple[Path, ...], imported: frozenset[str]) -> list[str]:
     files = {Path(file).resolve() for file in imported}
     inside, sent = set(), set(sources)
     for folder in filter(Path.is_dir, sources):
@@ -25,8 +36,7 @@ def warn_of_unsent(sources: tuple[Path, ...], imported: frozenset[str]) -> None:
             inside |= own
             sent |= _sent_from(folder)
     unsent = [each for each in inside - sent if each.exists() and _LIBRARY not in each.parents]
-    if unsent:
-        _warn_once(some_of(sorted(map(str, unsent))))
+    return sorted(map(str, unsent))
 
 
 def _sent_from(folder: Path) -> set[Path]:
@@ -35,12 +45,3 @@ def _sent_from(folder: Path) -> set[Path]:
     except (InvalidInput, TooLarge):  # a function's own package is still sent, without its data
         selection = select_modules(folder)
     return {folder / each.path for each in selection.found}
-
-
-@lru_cache(maxsize=64)
-def _warn_once(names: str) -> None:
-    logging.getLogger("jobd.client").warning(
-        "this process imported %s, but jobs don't get ignored files, so they may behave "
-        "differently; to send a file or folder, add `!NAME` to a .jobdignore beside it",
-        names,
-    )

@@ -11,6 +11,13 @@ CODES: Final[dict[str, str]] = {
     "builds_not_locked": (
         "The job gets the versions in your lock file, but not necessarily the same builds."
     ),
+    "bundler_warning": (
+        "The bundler doubts a line of your JavaScript or of a package that it imports."
+    ),
+    "changed_constant": (
+        "Your process has changed a constant of a function's module, but jobs read the module's "
+        "file."
+    ),
     "credentials_in_env_file": (
         "An env file seems to contain credentials, which become a readable part of the job's spec."
     ),
@@ -30,6 +37,7 @@ CODES: Final[dict[str, str]] = {
     "file_times_lost": (
         "You sent a Makefile, but the cluster couldn't store the modification times of the files."
     ),
+    "files_not_sent": ("A job's command names a file of your machine that the job doesn't get."),
     "index_hides_versions": (
         "A package on `UV_INDEX` hides its newer versions on the default index."
     ),
@@ -48,16 +56,28 @@ CODES: Final[dict[str, str]] = {
         "A script of saved work names its machine. Nodes don't read sent files, so the work gets "
         "no [usual node](usual-node.md)."
     ),
+    "map_sends_local_code": (
+        "`map` on a function of a deployed app runs your local code, and not the deployed version."
+    ),
+    "module_not_from_git": (
+        "The job gets its files from Git, but its module comes from your machine."
+    ),
+    "module_not_sent": ("A function's jobs lack a module or a package that your process has."),
     "node_ignores_project_files": (
         "The node is too old to follow your lock file or your settings for uv."
     ),
     "only_src_sent": (
         "A Python job of a project with a `src` folder gets none of the files outside that folder."
     ),
+    "outdated_code": (
+        "A module has changed since your process imported it, so jobs get the version that your "
+        "process runs."
+    ),
     "pins_replaced": (
         "You gave a project to an earlier job's spec, and its packages replace that job's pins, "
         "which may include your own."
     ),
+    "program_not_sent": ("The job's program is outside the spec's folder, so it isn't sent."),
     "python_version_not_followed": (
         "`.python-version` asks for a kind of Python that nodes don't install."
     ),
@@ -69,6 +89,12 @@ CODES: Final[dict[str, str]] = {
         "ignore rule are left out."
     ),
     "uv_setting_not_followed": ("Your project has a setting for uv that nodes don't apply."),
+    "volume_named_like_folder": (
+        "A container's volume has the name of a local folder, but it is a named volume of the node."
+    ),
+    "volume_on_other_machine": (
+        "A volume has a path of your machine, but the job mounts that path on its node."
+    ),
     "windows_line_endings": (
         "A script has the line endings of Windows, with which Linux can't execute it."
     ),

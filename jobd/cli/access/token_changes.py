@@ -11,8 +11,9 @@ from typing import Any, Final
 
 from actors import limits
 from actors.errors import JobdError
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
-from jobd.cli.base.output import note
+from jobd.cli.base.output import note, warn
 from jobd.client.endpoints import Ops
 
 # After any other error, such as a timeout, the change may have been made.
@@ -59,10 +60,9 @@ def _changes(
             except JobdError as error:
                 del nodes[node]
                 cause = "a node runs an older version" if error.status == 400 else error.message
-                note(
-                    f"jobctl: warning: changes made through node {name} are not listed: {cause}",
-                    "  Repeat this command later, or run `jobctl audit --actor ID` on that node.",
-                )
+                text = f"changes made through node {name} are not listed: {cause}"
+                remedy = "Repeat this command later, or run `jobctl audit --actor ID` on that node"
+                warn(Notice("incomplete_audit", text, remedy))
 
 
 def _records(client: Client, node: str, tokens: list[str]) -> Iterator[dict[str, Any]]:

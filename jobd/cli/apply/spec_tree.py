@@ -12,6 +12,7 @@ import click
 
 from actors import limits
 from actors.errors import InvalidSpec, TooLarge
+from actors.model.notice import Notice
 from actors.model.spec_kind import KIND_BY_KEY
 from jobd.cli.apply.other_files import is_other_file
 from jobd.cli.apply.subfolders import find_subfolders
@@ -49,8 +50,7 @@ def read_tree(given: Sequence[str], *, recursive: bool) -> SpecTree:
     if excess is not None:
         if recursive:
             raise Failure(excess.message, remedy=excess.remedy, exit_code=USAGE)
-        warn(excess.message)
-        note(f"  {excess.remedy}")
+        warn(Notice("unsearched_folders", excess.message, excess.remedy))
     named = {Path(path).resolve() for path in given}
     subfolders = [folder for folder in found if folder.resolve() not in named]
     specs = {folder: list(_likely_specs(folder)) for folder in (*tops, *subfolders) if subfolders}

@@ -10,15 +10,16 @@ from typing import Any, Final, TypeVar
 from urllib.parse import urlsplit
 
 from actors.errors import AskTimeout, JobdError, NoQuorum, NotFound, Unavailable
+from actors.model.notice import Notice
 from jobd.api.base.exchange import ApiReply, ClientRequest
 from jobd.api.base.failure import error_of
-from jobd.cli.base.output import note
+from jobd.cli.base.output import note, warn
 from jobd.client.failover import Nodes
 from jobd.client.job_context import headers_of
-from jobd.client.notices import Notices
 from jobd.client.operation import Operation
 from jobd.client.retry import Patience, Retry
 from jobd.client.runner import Runner
+from jobd.client.troubles import Troubles, unused_url_part
 from jobd.discovery.choice import Found
 from jobd.discovery.places import base_url
 
@@ -39,7 +40,7 @@ class Client(Runner):
     """The API of the nodes that `locate` finds. `timeout_s` bounds each step of a request."""
 
     def __init__(self, locate: Callable[[], Found], *, timeout_s: float = TIMEOUT_S) -> None:
-        super().__init__(Nodes(locate, _Notes()), Patience(PATIENCE_S, timeout_s))
+        super().__init__(Nodes(locate, _PrintedTroubles()), Patience(PATIENCE_S, timeout_s))
         self.origin_headers: dict[str, str] = {}  # of the spec that is being sent
 
     def call(self, asked: Operation[T]) -> T:
@@ -111,10 +112,7 @@ class Client(Runner):
             _, host, _, query, fragment = urlsplit(url if "://" in url else f"//{url}")
             parts = {"credentials": "@" in host, "query": query, "fragment": fragment}
             if unused := " and ".join(name for name, given in parts.items() if given):
-                note(
-                    f"jobctl: warning: ignoring the URL's {unused}, and using {base_url(url)}",
-                    "  Give a URL with only a scheme, host, port and path.",
-                )
+                warn(unused_url_part(unused, base_url(url)))
 
     def _retry(self, asked: Operation[Any]) -> Retry:
         """Tell the user at once about a failed short command, such as a query without a history."""
@@ -141,19 +139,19 @@ def _unless_error(reply: ApiReply) -> ApiReply:
     return reply
 
 
-class _Notes(Notices):
-    def show(self, text: str, *advice: str) -> None:
-        note(f"jobctl: {text}", *advice)
+class _PrintedTroubles(Troubles):
+    def show(self, notice: Notice) -> None:
+        warn(notice)
 
     def outlasting(self, error: JobdError, waited_s: float, advice: Sequence[str]) -> None:
-        if waited_s >= QUIET_S:
-            self.once("outage", f"{error.message}; still trying", *advice)
+        if waited_s >= QUIET_S and self._open("outage"):
+            note(f"jobctl: {error.message}; still trying", *advice)
 
     def retrying(self, error: JobdError, waited_s: float) -> None:
-        if waited_s >= QUIET_S:
-            self.once("delay", f"{error.message}; trying again for up to {PATIENCE_S:.0f} s")
+        if waited_s >= QUIET_S and self._open("delay"):
+            note(f"jobctl: {error.message}; trying again for up to {PATIENCE_S:.0f} s")
 
     def served(self) -> None:
         self.close("delay")
         if self.close("outage"):
-            self.show("connected again")
+            note("jobctl: connected again")

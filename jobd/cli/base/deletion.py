@@ -6,8 +6,9 @@ from contextlib import suppress
 from typing import Final
 
 from actors.errors import JobdError
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
-from jobd.cli.base.output import note
+from jobd.cli.base.output import note, warn
 from jobd.client.endpoints import Ops
 
 _NAMED: Final = 10
@@ -26,4 +27,6 @@ def warn_about_referrers(client: Client, key: str) -> None:
         if named := found["definitions"][:_NAMED]:
             more = found["total"] - len(named)
             listed = ", ".join(named) + (f" and {more} more" if more else "")
-            note(f"jobctl: warning: {key} is still needed by {listed}")
+            text = f"{key} is still needed by {listed}"
+            remedy = "create it again, or change those definitions"
+            warn(Notice("still_needed", text, remedy))

@@ -24,6 +24,11 @@ class Advice(NamedTuple):
         """The command on a line of its own, so that it can be copied."""
         return [f"  {self.command}"] if self.command else []
 
+    @property
+    def in_one_line(self) -> str:
+        """The text and the command, as the remedy of a warning."""
+        return f"{self.text} `{self.command}`" if self.command else self.text.removesuffix(".")
+
 
 class Ending(NamedTuple):
     """Everything that jobctl says when work has finished."""

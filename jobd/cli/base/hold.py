@@ -6,7 +6,8 @@ from typing import Final
 
 import click
 
-from jobd.cli.base.output import is_attended, note
+from actors.model.notice import Notice
+from jobd.cli.base.output import is_attended, warn
 
 hold_option: Final = click.option(
     "--hold/--no-hold",
@@ -24,5 +25,7 @@ def wants_hold(choice: bool | None) -> bool:
     if is_attended():
         question = f"Without a hold, the restored cluster {risk}.\nHold it until you release it"
         return click.confirm(f"{question} or adopt its workers?", default=True, err=True)
-    note(f"warning: without --hold, the restored cluster {risk}")
+    text = f"without --hold, the restored cluster {risk}"
+    remedy = "choose with --hold or --no-hold"
+    warn(Notice("restore_without_hold", text, remedy))
     return False

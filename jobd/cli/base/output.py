@@ -19,6 +19,7 @@ from jobd.cli.base.drawing.words import rough, when
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.shown import one_line, unmarked
 from jobd.cli.base.suggestions import with_options
+from jobd.client.lost_data import missing_history
 
 FORMATS: Final = ("table", "wide", "json", "yaml", "name")
 # As in `actors.core.spec.quantity`. Importing that would load the whole spec reader.
@@ -93,11 +94,6 @@ def items_of(page: dict[str, Any], noun: str) -> list[dict[str, Any]]:
         warn(missing_history(noun))
     items: list[dict[str, Any]] = page["items"]
     return items
-
-
-def missing_history(noun: str) -> str:
-    """Say what a partial page lacks."""
-    return f"the history is not responding, so finished {noun}s may have been overlooked"
 
 
 def print_one(
@@ -232,17 +228,14 @@ def note(*lines: str) -> None:
     _echo("\n".join(one_line(with_options(line)) for line in lines), err=True)
 
 
-def print_revision(id_: str, revision: int) -> None:
-    """Confirm on stderr that an object was stored, and print its revision for scripts."""
-    note(f"{id_} stored at revision {revision}")
-    if not (sys.stdout.isatty() and sys.stderr.isatty()):
-        click.echo(revision)
-
-
-def warn(notice: Notice | str, place: str = "") -> None:
+def warn(notice: Notice, place: str = "") -> None:
     """Print a warning on stderr. `place` is a position in a spec file."""
-    line = notice if isinstance(notice, str) else notice.line
-    note(f"{place or 'jobctl'}: warning: {line}")
+    note(warning_line(notice, place))
+
+
+def warning_line(notice: Notice, place: str = "") -> str:
+    """Return the line that `warn` prints."""
+    return f"{place or 'jobctl'}: warning: {notice.line}"
 
 
 def state(item: dict[str, Any]) -> str:

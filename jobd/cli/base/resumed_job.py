@@ -9,6 +9,7 @@ from typing import Any
 
 import click
 
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import is_attended, note, warn
 from jobd.client.endpoints import Ops
@@ -33,10 +34,12 @@ def jobs_to_resume(client: Client, jobs: list[_Job], places: Sequence[str | Path
         return []
     other = folder_of(jobs[0])
     if other:
-        warn(
+        text = (
             f"no finished job of that name comes from {folders[0]}; the newest was sent from "
             f"{other}, so its checkpoint may be another project's"
         )
+        remedy = "If you mean that job, give its id"
+        warn(Notice("foreign_checkpoint", text, remedy))
         if is_attended():  # a resume takes the checkpoint from that project
             click.confirm("Resume it anyway?", abort=True, err=True)
     chosen = _newest_with_save(client, [job for job in jobs if folder_of(job) == other])

@@ -21,6 +21,7 @@ from click.core import ParameterSource
 from actors import limits
 from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, is_short_id
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
@@ -183,8 +184,9 @@ class Session:
         unfinished = self._jobs_from(places, display_name(resumed), STATES["job", False])
         if unfinished and unfinished[0]["id"] > resumed_id:  # ids sort by time
             newer_id = unfinished[0]["id"]
-            warn(f"this resumes an older run, because job {shown_id(newer_id)} has not finished")
-            note(f"  To follow that job: jobctl logs -f {hinted_id(self.client, newer_id)}")
+            text = f"this resumes an older run, because job {shown_id(newer_id)} has not finished"
+            remedy = f"to follow that job, run `jobctl logs -f {hinted_id(self.client, newer_id)}`"
+            warn(Notice("newer_job_unfinished", text, remedy))
 
     def source_job(self, reference: str, places: Sequence[str | Path]) -> str:
         """Resolve the job whose artifacts another gets. A name prefers the jobs from `places`."""

@@ -21,9 +21,10 @@ from actors import limits
 from actors.core.supervisor import shell_frames as frames
 from actors.core.supervisor.shell_frames import NO_EXIT_CODE, Receipts, ShellReader, shell_frame
 from actors.errors import JobdError
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CANNOT_RUN, Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.output import warn
 from jobd.cli.base.stdio import OutputLost
 from jobd.cli.base.terminal import has_terminal, raw_terminal, terminal_size
 from jobd.client.endpoints import Ops
@@ -35,9 +36,10 @@ _DESCRIPTORS: Final = {frames.STDOUT: 1, frames.STDERR: 2}
 _LOOK_S: Final = 0.1  # for a new window size, for which Windows has no signal
 _AGAIN_S: Final = 0.01  # if another program has made a stream non-blocking
 _BROKEN_PIPE: Final = 141  # as for a local command that SIGPIPE has ended
-_REDIRECTED: Final = (
-    "jobctl: warning: the command has a terminal, which changes line endings in its output",
-    "  For binary data or a pager, run it without a terminal by adding `< /dev/null`.",
+_REDIRECTED: Final = Notice(
+    "redirected_terminal",
+    "the command has a terminal, which changes line endings in its output",
+    "For binary data or a pager, run it without a terminal by adding `< /dev/null`",
 )
 
 
@@ -75,7 +77,7 @@ def run_shell(
             on_started()
             if "terminal" in query:
                 if not os.isatty(1):
-                    note(*_REDIRECTED)
+                    warn(_REDIRECTED)
                 stack.enter_context(raw_terminal())
 
         try:

@@ -24,16 +24,17 @@ from jobd.api.base.exchange import last_event_id
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.display import screen_width
 from jobd.cli.base.drawing.fitting import shortened
-from jobd.cli.base.output import missing_history, note, print_lines
+from jobd.cli.base.output import note, print_lines, warning_line
 from jobd.cli.base.shown import draw, shown
 from jobd.client.endpoints import Ops
+from jobd.client.lost_data import missing_history
 from jobd.client.operation import Operation, as_it_is, json_body
 
 T = TypeVar("T")
 TICK_S: Final = 1.0  # ages grow while nothing happens
 SETTLE_S: Final = 0.2  # what happens together is looked at once
 _JOBS: Final = "jobd:job:*"
-_PARTIAL: Final = f"jobctl: warning: {missing_history('job')}"
+_PARTIAL: Final = warning_line(missing_history("job"))
 
 watch_option = click.option(
     "-w", "--watch", "watching", is_flag=True, help="Keep the output up to date as things change."

@@ -8,9 +8,10 @@ from typing import Any, Final
 
 import click
 
+from actors.model.notice import Notice
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.failure import CONFLICT, Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.output import note, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops
@@ -84,7 +85,9 @@ def _wait(session: Session, node: str, name: str) -> None:
         restore = _restore(session)
         if not is_told and restore and (lines := restore["ahead"].get(node)):
             is_told = True
-            note(f"warning: node/{name} has newer records than the backup. With its adoption:")
+            text = f"node/{name} has newer records than the backup"
+            remedy = "check these effects of its adoption"
+            warn(Notice("newer_than_backup", text, remedy))
             note(*(f"  {line}" for line in lines))
             if node in restore["refused"]:
                 _insist(name)

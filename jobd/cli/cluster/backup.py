@@ -26,10 +26,11 @@ from actors.errors import (
     JobdError,
     NotFound,
 )
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CONFLICT, SERVER_ERROR, UNREACHABLE, Failure, is_local, of_error
 from jobd.cli.base.hold import hold_option, wants_hold
-from jobd.cli.base.output import moment, note
+from jobd.cli.base.output import moment, note, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.status_line import StatusLine
 from jobd.cli.cluster.store import stopped
@@ -47,7 +48,7 @@ _TELL_EVERY_S: Final = 0.1
 _NAMED_SETS: Final = 20
 _REPAIR: Final = (
     "The node repairs a set from another node when a job next uses the set. If no other node has "
-    "it, that job fails, and you can send the files again. Then create a new backup."
+    "it, that job fails, and you can send the files again. Then create a new backup"
 )
 _BACKUP: Final = click.Path(exists=True, file_okay=False, path_type=Path)
 
@@ -90,7 +91,7 @@ def create(session: Session, directory: Path, node: str | None, without_files: b
                 raise
             dest = _of_stopped(session, directory, without_files)
         if sys.platform == "linux" and (damage := _damage_in(dest)):
-            note(f"jobctl: warning: {damage}", f"  {_REPAIR}")
+            warn(Notice("damaged_files", damage, _REPAIR))
     click.echo(dest)
 
 

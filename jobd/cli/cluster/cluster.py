@@ -7,6 +7,7 @@ from typing import Any, Final
 import click
 
 from actors.errors import JobdError
+from actors.model.notice import Notice
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, sections, summary, warnings
@@ -25,6 +26,7 @@ from jobd.cli.base.output import (
     print_lines,
     print_one,
     table_lines,
+    warn,
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
@@ -137,7 +139,7 @@ def add(session: Session, reference: str, form: str) -> None:
     if form == "table":
         note(f"node/{reference} is a voter as of epoch {made['epoch']}")
         if made["warning"]:
-            note(made["warning"])
+            warn(Notice("fragile_cluster", made["warning"], "`jobctl cluster` shows its voters"))
     else:
         print_one(form, made, name="cluster")
 

@@ -27,6 +27,7 @@ from jobd.cli.base.output import (
     print_items,
     print_lines,
     print_one,
+    warn,
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import once_per_change, watch, watch_option
@@ -36,7 +37,7 @@ from jobd.cli.cluster.draining import await_drain
 from jobd.cli.cluster.node_names import node_id
 from jobd.cli.cluster.node_screen import NODES, node_screen, node_state
 from jobd.cli.cluster.sole_copies import await_transfers, note_sole_copies, note_stranded
-from jobd.cli.cluster.status_screen import read_overview, status_screen, status_warnings
+from jobd.cli.cluster.status_screen import read_overview, status_notices, status_screen
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
@@ -89,8 +90,8 @@ def status(session: Session, watching: bool, form: str) -> None:
     else:
         print_one(form, body, name=f"node/{body['name']}")
     if not is_screen(form):  # the screen begins with them
-        for warning in status_warnings(body):
-            note(f"warning: {warning}")
+        for notice in status_notices(body):
+            warn(notice)
 
 
 @click.group()

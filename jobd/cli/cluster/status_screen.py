@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.details import facts, next_step, prose, sections, warnings
 from jobd.cli.base.drawing.layout import Layout
@@ -79,27 +81,27 @@ def _own_problems(status: _Item, attention: Attention) -> list[str]:
     if isolated_ms := status.get("isolated_ms"):
         duration = span(isolated_ms / 1000)
         problems.append(f"{status['name']} has been cut off from the cluster for {duration}")
-    return [*problems, *status_warnings(status)]
+    return [*problems, *(notice.line for notice in status_notices(status))]
 
 
-def status_warnings(status: _Item) -> list[str]:
-    """Return the warnings in a node's status. An older node lacks these fields."""
-    found = []
+def status_notices(status: _Item) -> Iterator[Notice]:
+    """Yield the warnings in a node's status. An older node lacks these fields."""
     if others := status.get("zone_data_of_others"):
         said = ", ".join(f"{data} at {name}" for name, data in others.items())
-        found.append(
+        text = (
             f"nodes have different time zone data: {status['zone_data']} here, {said}. "
-            "Schedules may run at different times on those nodes; install the same release of "
-            "tzdata on all nodes"
+            "Schedules may run at different times on those nodes"
+        )
+        yield Notice(
+            "mixed_time_zone_data", text, "install the same release of tzdata on all nodes"
         )
     if hold := status.get("hold"):
-        found.append(hold)
+        remedy = "check its queue before you do"
+        yield Notice("cluster_on_hold", hold, remedy)
     if damaged := status.get("damaged_partitions"):
-        found.append(
-            f"this node has damaged records in {', '.join(damaged)}. Check its disk, and"
-            " run `jobctl stream get TOPIC` to see the offsets"
-        )
-    return found
+        text = f"this node has damaged records in {', '.join(damaged)}"
+        remedy = "Check its disk, and run `jobctl stream get TOPIC` to see the offsets"
+        yield Notice("damaged_records", text, remedy)
 
 
 def _attention(attention: Attention) -> list[str]:

@@ -9,6 +9,7 @@ import click
 
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, NodeUnreachable, ReadOnly
+from actors.model.notice import Notice
 from jobd.cli.base.complete import DATASET, JOB, NODE
 from jobd.cli.base.deletion import note_deleted
 from jobd.cli.base.drawing import cells
@@ -80,10 +81,11 @@ def push(
         pushed = push_dataset(
             session.client.persist, name, folder, node or "", progress, follow_links=follow_links
         )
-    if pushed.left_out:
-        warn(f"left out sockets, devices or pipes: {some_of(pushed.left_out)}")
     contents = files_text(pushed.files, pushed.size_bytes)
-    note(f"dataset/{name} has {contents} on {pushed.node}; sent {size_text(pushed.sent_bytes)}")
+    outcome = f"dataset/{name} has {contents} on {pushed.node}; sent {size_text(pushed.sent_bytes)}"
+    if pushed.left_out:
+        outcome += f"; left out sockets, devices or pipes: {some_of(pushed.left_out)}"
+    note(outcome)
 
 
 @dataset.command("create")
@@ -110,7 +112,9 @@ def create(session: Session, name: str, job: str, task: int | None) -> None:
         with outlasting(unless=(NodeUnreachable, ReadOnly)):
             made = session.client.run(create_dataset(name, job_id, task))
     if made.missing_tasks:
-        warn(f"the dataset lacks {made.missing_tasks:,} of the tasks, which have no artifacts")
+        text = f"the dataset lacks {made.missing_tasks:,} of the tasks, which have no artifacts"
+        remedy = "if you need them, retry the job and create the dataset again"
+        warn(Notice("incomplete_dataset", text, remedy))
     note(f"dataset/{name} has {files_text(made.files, made.size_bytes)} on {', '.join(made.nodes)}")
 
 

@@ -18,11 +18,13 @@ from actors.errors import JobdError
 from actors.limits import LOG_TAIL_LINES
 from jobd.cli.base import failure
 from jobd.cli.base.client import Client
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.progress import telling_why
 from jobd.cli.base.stdio import output_is_lost
 from jobd.client.endpoints import Ops
+from jobd.client.lost_data import expired_log
 from jobd.client.operation import Operation
 from jobd.client.retry import outlasting
 from jobd.client.work_notices import shown_notices
@@ -136,10 +138,9 @@ def warn_about_job(job: dict[str, Any], shown_codes: Container[str] = ()) -> Non
             warn(notice)
 
 
-def note_expired() -> None:
+def note_expired(job_id: str) -> None:
     """Explain why an expired log is empty."""
-    note("jobctl: the log is older than the retention period, so any lines in it have been deleted")
-    note("  To keep logs longer, use `jobctl cluster retention --logs AGE`.")
+    warn(expired_log(shown_id(job_id), "`jobctl cluster retention --logs AGE`"))
 
 
 def _print_tail(

@@ -12,6 +12,7 @@ from typing import Any
 import click
 
 from actors.errors import InvalidInput, JobdError
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing import cells
@@ -86,7 +87,7 @@ def compare(
             f"jobctl: this is the newest job; to add others, run `jobctl job compare $({listing})`"
         )
     for warning in body["warnings"]:
-        warn(warning)
+        warn(Notice("incomplete_comparison", warning, "`jobctl get JOB` shows a single job"))
 
 
 def _name_changed_files(client: Client, rows: list[dict[str, Any]]) -> None:

@@ -23,7 +23,7 @@ from jobd.cli.jobs.fetching import before_get, get_artifacts
 from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.job_forward import forwarding_to, listening
 from jobd.cli.jobs.leaving import cancelling_on_interrupt, staying_with
-from jobd.cli.jobs.mistaken_verb import mistaken_verb_advice
+from jobd.cli.jobs.mistaken_verb import mistaken_verb_notice
 from jobd.cli.jobs.run_flags import SECTIONS, Request, run_options, take_request
 from jobd.cli.jobs.run_spec import (
     created_noun,
@@ -41,13 +41,15 @@ from jobd.cli.jobs.submission import Spec, submit_spec
 from jobd.cli.jobs.typed_line import TypedLine
 from jobd.cli.specs.documents import (
     Document,
+    ignoring_in,
     values_of,
 )
-from jobd.cli.specs.run_command import RunCommand
+from jobd.cli.specs.run_command import RunCommand, postponed_notices, postponing_notices
 from jobd.cli.specs.spec_command import ARGV, TYPED
 from jobd.cli.specs.working_directory import settle, settle_document, warn_of_local_volumes
 from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
+from jobd.notices import report, report_once
 
 _RUN_EXAMPLES: Final = {
     "Run a command on any node.": "jobctl run -- uname -a",
@@ -94,15 +96,17 @@ def create(
     session, request = ctx.ensure_object(Session), take_request(ctx, options)
     options["node"] = without_short_id(session, options["node"])
     spec: Spec
-    if inherits(session, request, words or ctx.meta[ARGV]):
-        spec = resumed(ctx, name or first, words, ctx.meta[ARGV], request, options)
-    elif request.file is None:
-        name = _name_given(ctx, first if name is None else name)
-        spec = spec_of(name, words, ctx.meta[ARGV], request, options)
-    else:
-        spec = spec_in(request.file, name, request, options)
+    with postponing_notices(ctx):
+        if inherits(session, request, words or ctx.meta[ARGV]):
+            spec = resumed(ctx, name or first, words, ctx.meta[ARGV], request, options)
+        elif request.file is None:
+            name = _name_given(ctx, first if name is None else name)
+            spec = spec_of(name, words, ctx.meta[ARGV], request, options)
+        else:
+            spec = spec_in(request.file, name, request, options)
     command = ctx.meta[ARGV] or words
     typed = TypedLine(["job", "create"], ctx.meta[TYPED], command, _sending_flags(options), spec)
+    _apply_ignore(ctx, spec)
     _start(session, request, typed, options, is_run=False)
 
 
@@ -136,14 +140,23 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
     if words and argv is not None:  # the command had begun, so these dashes are its own
         words, argv = (*words, "--", *argv), None
     spec: Spec
-    if inherits(session, request, words or argv):
-        spec = resumed(ctx, name, words, argv, request, options)
-    elif request.file is None:
-        spec = spec_to_run(name, words, argv, request, options)
-    else:
-        spec = spec_in(request.file, name, request, options)
+    with postponing_notices(ctx):
+        if inherits(session, request, words or argv):
+            spec = resumed(ctx, name, words, argv, request, options)
+        elif request.file is None:
+            spec = spec_to_run(name, words, argv, request, options)
+        else:
+            spec = spec_in(request.file, name, request, options)
     typed = TypedLine(["run"], ctx.meta[TYPED], argv or words, _sending_flags(options), spec)
+    _apply_ignore(ctx, spec)
     _start(session, request, typed, options, is_run=True)
+
+
+def _apply_ignore(ctx: click.Context, spec: Spec) -> None:
+    """Follow a finished spec's `ignore` for the rest of the command, and for earlier notices."""
+    ctx.with_resource(ignoring_in(spec))
+    for notice in postponed_notices(ctx):
+        report_once(notice)
 
 
 def _start(
@@ -198,8 +211,8 @@ def _start(
             stack.enter_context(cancelling_on_interrupt(client, job_id))
         stack.enter_context(forwarding_to(client, job_id, listeners))
         # The ending would be too late: `view` and `watch` exist, and may never exit.
-        if advice := mistaken_verb_advice(client, typed.command):
-            note(f"jobctl: warning: {advice.text}", *advice.command_lines)
+        if notice := mistaken_verb_notice(client, typed.command):
+            report(notice)
         ended, stay = _see_end(client, job_id, request)
     arrival = get_artifacts(client, ended, before)
     stay = stay._replace(typed=typed, arrival=arrival)
@@ -281,12 +294,12 @@ def _name_given(ctx: click.Context, name: str | None) -> str:
 
 def _report_made(client: Client, request: Request, made: dict[str, Any], typed: TypedLine) -> None:
     """Print a definition that was saved, or a job with which jobctl doesn't stay."""
-    from jobd.cli.jobs.missing_program import tagged_image_advice
+    from jobd.cli.jobs.missing_program import tagged_image_notice
 
     if not (defined := made.get("defined")):
         print_started(client, request.form, made, "job", resuming(request.resume))
-        if advice := tagged_image_advice(typed):
-            note(f"jobctl: warning: {advice.text}", *advice.command_lines)
+        if notice := tagged_image_notice(typed):
+            report(notice)
         if is_watched():  # the job may well succeed, and then cron must get no mail
             _warn_of_missing_files(typed)
         return
@@ -304,7 +317,7 @@ def _report_made(client: Client, request: Request, made: dict[str, Any], typed: 
 
 def _warn_of_missing_files(typed: TypedLine) -> None:
     """Warn at once, because jobctl won't be there to explain the failure."""
-    from jobd.cli.jobs.missing_files import missing_files_advice
+    from jobd.cli.jobs.missing_files import missing_files_notice
 
-    if advice := missing_files_advice(typed):
-        note(f"jobctl: warning: {advice.text}", *advice.command_lines)
+    if notice := missing_files_notice(typed):
+        report(notice)

@@ -102,7 +102,7 @@ def logs(
             for one in (range(job["tasks"]) if task is None else [task])
         ]
         if any(expired):
-            note_expired()
+            note_expired(job_id)
         warn_about_job(job, warnings.codes)
         return
     if tail and task is None and job["tasks"] > 1:
@@ -111,7 +111,7 @@ def logs(
         )
     with staying_with(job_id):
         if job["finished_at"] and has_expired(session.client, job_id, task or 0, attempt or None):
-            note_expired()
+            note_expired(job_id)
         ended = follow_log(
             session.client,
             job_id,

@@ -14,7 +14,7 @@ from jobd.cli.base.drawing.details import Facts, facts
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.words import day
 from jobd.cli.base.ending import shown_id
-from jobd.cli.base.output import field_lines, note, print_lines, warn
+from jobd.cli.base.output import field_lines, note, print_lines
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.left_files import minute
 from jobd.client.endpoints import Ops
@@ -50,7 +50,7 @@ def keep(session: Session, reference: str, duration: str | None, undo: bool) -> 
         elif rows := kept_rows(session, job):
             print_lines(field_lines("table", rows))
         if _parts(job, "deleted") and not undo:
-            warn("keeping the job doesn't bring back the files that were already deleted")
+            note("jobctl: keeping the job doesn't bring back the files that were already deleted")
 
 
 def kept_rows(session: Session, job: dict[str, Any]) -> dict[str, str]:

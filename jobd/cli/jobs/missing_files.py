@@ -7,10 +7,17 @@ import shutil
 from pathlib import Path
 from typing import Any, Final
 
+from actors.model.notice import Notice
 from jobd.cli.base.ending import Advice
 from jobd.cli.jobs.typed_line import TypedLine
 from jobd.cli.specs.documents import Document
-from jobd.cli.specs.unsent_files import command_words, unsent_files, unsent_in, unsent_sentence
+from jobd.cli.specs.unsent_files import (
+    command_words,
+    unsent_files,
+    unsent_in,
+    unsent_notice,
+    unsent_sentence,
+)
 
 _INTERPRETERS: Final = {
     ".js": "node",
@@ -23,15 +30,27 @@ _INTERPRETERS: Final = {
 
 def missing_files_advice(typed: TypedLine) -> Advice | None:
     """Return the line that works, judging by the arguments alone."""
-    spec = typed.spec
-    if isinstance(spec, Document):
-        text = unsent_in(spec)
-        return Advice(text) if text else None
+    if isinstance(typed.spec, Document):
+        notice = unsent_in(typed.spec)
+        return Advice(f"{notice.message}.") if notice else None
+    cause, line = _cause_and_line(typed, typed.spec)
+    return Advice(f"{cause} Try:", line, replaces_cause=True) if cause else None
+
+
+def missing_files_notice(typed: TypedLine) -> Notice | None:
+    """Return that advice as a warning, for a job that hasn't failed yet."""
+    if isinstance(typed.spec, Document):
+        return unsent_in(typed.spec)
+    cause, line = _cause_and_line(typed, typed.spec)
+    return unsent_notice(cause, f"Try `{line}`") if cause else None
+
+
+def _cause_and_line(typed: TypedLine, spec: dict[str, Any]) -> tuple[str, str]:
     paths = unsent_files(spec, Path())
     script = _script_taken_for_program(typed, spec)
     if script:
         if not (start := _start_of(script)):
-            return None  # it is no script, so sending it wouldn't help
+            return "", ""  # it is no script, so sending it wouldn't help
         typed = typed.with_command(_starting_with(start, script, typed, spec))
     if script.startswith("./"):
         cause = f"{script} isn't executable."
@@ -42,8 +61,8 @@ def missing_files_advice(typed: TypedLine) -> Advice | None:
     elif script:
         cause = f"{script} is a file, not a program on the node's PATH."
     else:
-        return None
-    return Advice(f"{cause} Try:", typed.with_flags(*_flags_for(paths, spec)), replaces_cause=True)
+        return "", ""
+    return cause, typed.with_flags(*_flags_for(paths, spec))
 
 
 def _script_taken_for_program(typed: TypedLine, spec: dict[str, Any]) -> str:

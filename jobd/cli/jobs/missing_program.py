@@ -6,9 +6,10 @@ import os
 import re
 from typing import Any, Final
 
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, jobctl_line
-from jobd.cli.jobs.mistaken_verb import mistaken_verb_advice, verb_advice
+from jobd.cli.jobs.mistaken_verb import as_warning, mistaken_verb_notice, verb_advice
 from jobd.cli.jobs.typed_line import TypedLine
 from jobd.cli.verbs.definitions import split_kind
 from jobd.client.definition_names import visible_definitions
@@ -25,7 +26,7 @@ def missing_program_advice(client: Client, job: dict[str, Any], typed: TypedLine
     problems = (f"{program!r} was not found", f"{program!r} can't be executed")
     if not any(problem in job["detail"] for problem in problems):
         return None
-    if mistaken_verb_advice(client, typed.command):
+    if mistaken_verb_notice(client, typed.command):
         return None  # that advice was printed at the start
     return _instead_of(client, typed)
 
@@ -49,11 +50,11 @@ def _instead_of(client: Client, typed: TypedLine) -> Advice | None:
     return verb_advice(typed.command) or _image_advice(typed)
 
 
-def tagged_image_advice(typed: TypedLine) -> Advice | None:
+def tagged_image_notice(typed: TypedLine) -> Notice | None:
     """Point to --image before a command has failed, if its program has a tag, as in `redis:7`."""
     is_command = isinstance(typed.spec, dict) and typed.spec.get("type") == "command"
     if is_command and typed.command and ":" in typed.command[0]:
-        return _image_advice(typed)
+        return as_warning(_image_advice(typed), typed.command[0])
     return None
 
 

@@ -10,6 +10,7 @@ import click
 
 from actors.errors import JobdError
 from actors.model.ids import NAME_RE, is_id, is_short_id
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice
 from jobd.client.definition_names import visible_definitions
@@ -23,7 +24,7 @@ _FOR_ANY_WORK: Final = (*_SHOWING, "cancel", "download", "rerun", "retry")
 _VERBS: Final = (*_FOR_ANY_WORK, "approve", "delete", "events", "graph", "list", "ls", "wait")
 
 
-def mistaken_verb_advice(client: Client, command: Sequence[str]) -> Advice | None:
+def mistaken_verb_notice(client: Client, command: Sequence[str]) -> Notice | None:
     """Return jobctl's own line, if a job's command looks like a line of gh before it has run."""
     if not command or command[0] not in _VERBS:
         return None
@@ -32,9 +33,14 @@ def mistaken_verb_advice(client: Client, command: Sequence[str]) -> Advice | Non
     # Nobody means Vim's `view`, but the program `watch` is useful in a job.
     watches_run = program == "watch" and ("--exit-status" in args or all(map(str.isdecimal, args)))
     is_mistaken = noun or watches_run or program == "view"
-    if is_mistaken and (advice := verb_advice(command, noun)):
-        return advice._replace(text=f"this runs a program named {program}. {advice.text}")
-    return None
+    return as_warning(verb_advice(command, noun), program) if is_mistaken else None
+
+
+def as_warning(advice: Advice | None, program: str) -> Notice | None:
+    """Return the advice about a program that you probably didn't mean, before it has run."""
+    if advice is None:
+        return None
+    return Notice("mistaken_program", f"this runs a program named {program}", advice.in_one_line)
 
 
 def verb_advice(command: Sequence[str], noun: str = "") -> Advice | None:

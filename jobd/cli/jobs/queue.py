@@ -9,6 +9,7 @@ from typing import Any, Final
 import click
 
 from actors.errors import Conflict, Forbidden
+from actors.model.notice import Notice
 from jobd.cli.base.complete import JOB, NODE, POOL
 from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.ending import shown_id
@@ -82,7 +83,7 @@ def next_(session: Session, reference: str) -> None:
     with suppress(Forbidden):  # the token may lack the scope `read`
         for reason in session.client.call(Ops.explain_job(job_id))["reasons"]:
             if reason["code"] == "lent":
-                warn(reason["message"])
+                note(f"jobctl: {reason['message']}")
 
 
 @click.command()
@@ -149,10 +150,12 @@ def update(
         note(f"job/{shown_id(job_id)} updated")
         volumes = job["spec"].get("backend", {}).get("volumes", ())
         if node and (targets := [each["target"] for each in volumes]):
-            warn(
+            text = (
                 f"volumes don't move with a job, so job/{shown_id(job_id)} will find the data "
                 f"of node {node} in {', '.join(targets)}"
             )
+            remedy = "copy the data that it needs to that node"
+            warn(Notice("volumes_stay_behind", text, remedy))
 
 
 def _while_held(session: Session, job: dict[str, Any], change: Operation[Any]) -> None:

@@ -12,8 +12,9 @@ from typing import Final
 
 from actors.core.supervisor.module_names import names_of
 from actors.core.text.script_files import WAYS_TO_A_FILE
+from actors.model.notice import Notice
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.output import warn
+from jobd.notices import report_once
 
 # Comments and strings are matched too, so that an import inside them is skipped.
 _IMPORTS: Final = re.compile(
@@ -93,7 +94,7 @@ def bundled(file: Path, package: str) -> str:
             exit_code=USAGE,
         )
     for problem in problems:
-        warn(str(problem))
+        report_once(Notice("bundler_warning", str(problem), "check that line"))
     return done.stdout.decode()
 
 

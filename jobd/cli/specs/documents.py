@@ -11,7 +11,7 @@ import json
 import re
 import time
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from functools import lru_cache
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
@@ -31,6 +31,7 @@ from jobd.cli.base.output import note, note_problems, note_warnings, warn
 from jobd.cli.specs.job_spec import read_spec
 from jobd.cli.specs.module_files import map_steps
 from jobd.files.spec_values import default_warnings, read_spec_values
+from jobd.notices import ignoring
 
 _KEPT: Final = 1024  # documents that are asked about again and again, and read once
 SUFFIXES: Final = (".json", ".yaml", ".yml")
@@ -365,6 +366,14 @@ def warn_about(document: Document, notice: Notice) -> None:
 
     if notice.code not in ignored_codes(values_of(document)):
         warn(notice, document.place)
+
+
+def ignoring_in(spec: Document | dict[str, Any]) -> AbstractContextManager[None]:
+    """Silence the notices that the top of a spec ignores. Most documents need no reading."""
+    if isinstance(spec, Document) and b"ignore" in spec.text:
+        with suppress(InvalidSpec, TooLarge):
+            return ignoring(values_of(spec))
+    return ignoring(spec)
 
 
 def check(documents: Iterable[Document], *, warns: bool = True) -> None:

@@ -17,9 +17,11 @@ from typing import Any, Final
 
 from actors.core.supervisor.module_names import names_of
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
-from jobd.cli.base.output import note, warn
+from jobd.cli.base.output import note
 from jobd.files.large_module import without_code, without_large_code
+from jobd.notices import ignoring, report_once
 
 _DIRECTORY: Final = "modules"  # beside a spec, where it may keep its modules
 _IMPORT: Final = re.compile(r"""\b(?:from|import)\s*\(?\s*["'](\.{1,2}/[^"'\n]+)["']""")
@@ -43,12 +45,18 @@ def with_module_files(spec: Any, start: Path) -> Any:
 
 def map_steps(pipeline: dict[str, Any], change: Callable[[dict[str, Any]], Any]) -> dict[str, Any]:
     """Return a pipeline with each step changed; what is malformed stays for the node to refuse."""
+
+    def changed_step(step: dict[str, Any]) -> dict[str, Any]:
+        with ignoring(step):
+            return change(step)
+
     changed = dict(pipeline)
     for key in ("jobs", "finally"):
         if not isinstance(steps := pipeline.get(key), dict):
             continue
         changed[key] = {
-            name: change(step) if isinstance(step, dict) else step for name, step in steps.items()
+            name: changed_step(step) if isinstance(step, dict) else step
+            for name, step in steps.items()
         }
     return changed
 
@@ -98,7 +106,8 @@ def _place_in_git(spec: dict[str, Any], file: Path, shared: Any) -> str:
     else:
         note(f"jobctl: {spec['module']} comes from Git, so the job gets only pushed changes")
         return place
-    warn(f"the job runs this machine's {spec['module']} even after a push, because {why}")
+    text = f"the job runs this machine's {spec['module']} even after a push, because {why}"
+    report_once(Notice("module_not_from_git", text, "send the spec again after each change"))
     return ""
 
 

@@ -6,9 +6,10 @@ import os
 from pathlib import Path, PurePosixPath
 from typing import Any, Final
 
-from jobd.cli.base.output import note
+from actors.model.notice import Notice
 from jobd.cli.specs.file_notes import note_files
 from jobd.files.local_paths import has_local_paths
+from jobd.notices import report_once
 
 _SEND_ALL: Final = "files: [.]"
 
@@ -43,7 +44,9 @@ def sending_program(
     """Return a job whose first file is its program, so that its own files can replace that."""
     cmd, files = job["cmd"], job.get("files") or []
     if ".." in cmd.split("/"):
-        note(f"warning: {cmd} is outside the spec's folder, so it isn't sent; give its job a cwd")
+        text = f"{cmd} is outside the spec's folder, so it isn't sent"
+        remedy = "give its job a cwd"
+        report_once(Notice("program_not_sent", text, remedy))
         return job
     if not isinstance(files, list):
         return job

@@ -5,15 +5,29 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Container
+from contextlib import AbstractContextManager
 from itertools import takewhile
 from typing import Any, Final
 
 import click
 
+from actors.model.notice import Notice
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.specs.spec_command import TYPED, SpecCommand
+from jobd.notices import reporting_to
 
 _DOCKERFILE: Final = re.compile(r"(docker|container)file[^/\\]*$", re.IGNORECASE)
+
+
+def postponing_notices(ctx: click.Context) -> AbstractContextManager[None]:
+    """Keep notices for `postponed_notices`, because the spec that may ignore them is incomplete."""
+    return reporting_to(postponed_notices(ctx).append)
+
+
+def postponed_notices(ctx: click.Context) -> list[Notice]:
+    """Return the notices from the parsing of the flags and the building of the spec."""
+    notices: list[Notice] = ctx.meta.setdefault("jobd.postponed_notices", [])
+    return notices
 
 
 class RunCommand(SpecCommand):
@@ -29,7 +43,8 @@ class RunCommand(SpecCommand):
             from jobd.cli.specs.docker_flags import translated  # its tables are slow to load
 
             args, keys = translated(args, own, takes_name=ctx.allow_interspersed_args)
-        left = super().parse_args(ctx, args)
+        with postponing_notices(ctx):
+            left = super().parse_args(ctx, args)
         ctx.meta[TYPED] = typed
         ctx.params["docker_keys"] = keys
         if ctx.params["build"] and ctx.params["file"] and not ctx.resilient_parsing:

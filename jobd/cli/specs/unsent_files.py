@@ -18,10 +18,12 @@ from pathlib import Path, PurePosixPath
 from typing import Any, Final
 
 from actors.errors import InvalidSpec, TooLarge
+from actors.model.notice import Notice
 from jobd.cli.specs.documents import Document, values_of
 from jobd.cli.specs.program import local_program
 from jobd.files.local_paths import artifact_paths, jobs_in
 from jobd.files.sizes import some_of
+from jobd.notices import ignored_by
 
 _WITH_OWN_FILES: Final = ("build", "cwd", "project")
 _BEFORE_OUTPUT: Final = (">", ">>", "&>", "-o", "--out", "--output", "tee", "touch")
@@ -59,12 +61,17 @@ def unsent_sentence(paths: Sequence[str]) -> str:
     return f"{some_of(paths)} are on this machine, but weren't sent."
 
 
-def unsent_in(document: Document) -> str:
-    """Return the problem and its remedy if any job of a spec file lacks local files, or ""."""
+def unsent_notice(cause: str, remedy: str) -> Notice:
+    """Warn before a job fails on a local file. `cause` is a sentence."""
+    return Notice("files_not_sent", cause.removesuffix("."), remedy)
+
+
+def unsent_in(document: Document) -> Notice | None:
+    """Return a notice if any job of a spec file lacks local files, and doesn't ignore that."""
     try:
         spec = values_of(document)
     except (InvalidSpec, TooLarge):
-        return ""
+        return None
     jobs = jobs_in(spec)
     written = [path for job in jobs for path in artifact_paths(job)]
     missing: set[str] = set()
@@ -72,12 +79,14 @@ def unsent_in(document: Document) -> str:
         # A step with a local program and no files runs in the spec's own folder, if it can.
         may_be_pinned = "jobs" in spec and str(job.get("cmd")).startswith("./")
         whole = _with_shared_keys(job, spec)
+        if "files_not_sent" in ignored_by(spec) | ignored_by(job):
+            continue
         if whole["files"] or not may_be_pinned:
             missing.update(unsent_files(whole, document.folder, written))
     if not missing:
-        return ""
+        return None
     paths = sorted(missing)
-    return f"{unsent_sentence(paths)} Add `files: {json.dumps(paths)}` to the spec."
+    return unsent_notice(unsent_sentence(paths), f"Add `files: {json.dumps(paths)}` to the spec")
 
 
 def command_words(job: dict[str, Any]) -> list[str]:

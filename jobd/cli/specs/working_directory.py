@@ -23,6 +23,7 @@ from actors.core.supervisor.volume import is_name, volumes_of
 from actors.core.text.placement_advice import Syntax
 from actors.errors import InvalidSpec, JobdError, TooLarge
 from actors.limits import SPEC_BYTES
+from actors.model.notice import Notice
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.output import note, note_warnings, warn
 from jobd.cli.base.session import Session
@@ -30,6 +31,7 @@ from jobd.cli.specs.documents import (
     Document,
     check,
     has_local_cwd,
+    ignoring_in,
     kind_of,
     map_inner_jobs,
     noun_of,
@@ -43,6 +45,7 @@ from jobd.cli.specs.program import local_program, sending_program, with_program
 from jobd.client.endpoints import Ops
 from jobd.discovery import local_nodes, node_in
 from jobd.files.spec_values import default_warnings
+from jobd.notices import report_once
 
 # Signs that a document may name a path of this machine.
 _LOCAL: Final = (b"cwd", b"volumes", b"module", b"js", b"./", b"file", b"project", b"build")
@@ -60,6 +63,11 @@ def settle_document(session: Session, document: Document) -> Document:
     """Return a document with its modules, and without relative paths. Raises Failure."""
     session.client.origin_headers = {}  # those of the previous document
     _warn_of_unsent_files(document)
+    with ignoring_in(document):
+        return _settled(session, document)
+
+
+def _settled(session: Session, document: Document) -> Document:
     if not any(key in document.text for key in _LOCAL):  # most need no reading
         return document
     try:
@@ -96,8 +104,8 @@ def _warn_of_unsent_files(document: Document) -> None:
     """Warn now about a definition, which may not fail until the night."""
     from jobd.cli.specs.unsent_files import unsent_in
 
-    if (problem := unsent_in(document)) and noun_of(document) != "job":
-        note(f"{document.place}: warning: {problem}")
+    if (notice := unsent_in(document)) and noun_of(document) != "job":
+        warn(notice, document.place)
 
 
 def _has_local_files(spec: dict[str, Any]) -> bool:
@@ -229,10 +237,9 @@ def _warn_of_names(spec: Any, start: Path) -> None:
     for volume in volumes_of(spec):
         name = volume.get("source")
         if isinstance(name, str) and is_name(name) and (start / name).is_dir():
-            note(
-                f"warning: {name} refers to a named volume; to mount the local directory, use "
-                f"./{name}"
-            )
+            text = f"{name} refers to a named volume"
+            remedy = f"to mount the local directory, use ./{name}"
+            report_once(Notice("volume_named_like_folder", text, remedy))
 
 
 def warn_of_local_volumes(session: Session, keys: dict[str, Any]) -> None:
@@ -241,8 +248,8 @@ def warn_of_local_volumes(session: Session, keys: dict[str, Any]) -> None:
         remedy = _instead_of_local(Path(volume["source"]), volume["target"])
         with suppress(JobdError):  # a token may submit jobs without seeing the nodes
             if remedy and _pinned_here(session, keys) is None:
-                warn(f"the job mounts {volume['source']} of its node, not of this machine")
-                note(f"  {remedy}")
+                text = f"the job mounts {volume['source']} of its node, not of this machine"
+                report_once(Notice("volume_on_other_machine", text, remedy.removesuffix(".")))
 
 
 def _instead_of_local(source: Path, target: str) -> str:

@@ -11,6 +11,7 @@ import click
 
 from actors import limits
 from actors.errors import JobdError, NotFound
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import TOPIC
 from jobd.cli.base.drawing import cells
@@ -31,6 +32,7 @@ from jobd.cli.base.output import (
     print_items,
     print_lines,
     print_one,
+    warn,
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.since import SINCE
@@ -188,11 +190,15 @@ def _warn_of_damage(
             node = names.get(damage["node"], damage["node"])
             offsets = offsets_text(damage["start"], damage["end"])
             stopped = ", so that replica is not being compacted" if is_compacted else ""
-            note(
-                f"warning: the replica on {node} is damaged at {offsets} of partition "
-                f"{item['partition']}{stopped}. Check that node's disk. JobD repairs the damage as "
-                "soon as another replica has these records; if none has them, restore a backup."
+            text = (
+                f"the replica on {node} is damaged at {offsets} of partition "
+                f"{item['partition']}{stopped}"
             )
+            remedy = (
+                "Check that node's disk. JobD repairs the damage as soon as another replica has "
+                "these records; if none has them, restore a backup"
+            )
+            warn(Notice("damaged_records", text, remedy))
 
 
 @stream.command("delete")

@@ -11,8 +11,9 @@ import msgspec
 
 from actors.core.topic.json_form import NewRecord, record_of
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.output import warn
 from jobd.cli.streams.stream_lines import Line, json_error, lines_of
 
 _REQUEST_BYTES: Final = 256 * 1024
@@ -50,7 +51,9 @@ def requests_of(
         yield from _body(records)
     if broken:
         lines_text = f"line {first_broken}" + (f" and {broken - 1} more" if broken > 1 else "")
-        note(f"warning: {lines_text}: not valid JSON, so stored as text instead of data")
+        text = f"{lines_text}: not valid JSON, so stored as text instead of data"
+        remedy = "if you meant data, correct the JSON and produce it again"
+        warn(Notice("invalid_json_line", text, remedy))
 
 
 def _value(line: bytes) -> bytes:

@@ -19,8 +19,9 @@ import click
 from actors.errors import Conflict, JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.output import note, warn
 from jobd.client.endpoints import Endpoint, Ops
+from jobd.client.lost_data import removed_records
 
 _HEARTBEAT_S: Final = 3.0  # a third of the default lease
 _IDLE_S: Final = 0.25  # between two looks while there is nothing to print
@@ -108,10 +109,11 @@ def consume_in_group(
                 page = read_page(client, topic, number, query, limit)
                 if page.start > share["offset"]:
                     gone = offsets_text(share["offset"], page.start)
-                    note(
-                        f"jobctl: retention removed {gone} of partition {number} before the group "
-                        "could read that far"
+                    text = (
+                        f"retention removed {gone} of partition {number} before the group could "
+                        "read that far"
                     )
+                    warn(removed_records(text))
                 if page.items:
                     click.echo(b"\n".join(page.items).decode())
                 member.commit(number, page.next_offset)
