@@ -34,7 +34,7 @@ from jobd.cli.base.output import (
     state,
     warn,
 )
-from jobd.cli.base.remarks import is_watched, say_done
+from jobd.cli.base.remarks import is_watched, say_changed, say_done
 from jobd.cli.base.screen_reads import printed_id
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import Screen
@@ -206,7 +206,11 @@ def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
     """Cancel broadcasts and their jobs."""
     for each in targets:
         body = session.client.call(Ops.cancel_broadcast(each.name, body={"reason": reason}))
-        click.echo(f"broadcast/{printed_id(session.client, body['group_id'])} {state(body)}")
+        key = f"broadcast/{printed_id(session.client, body['group_id'])}"
+        if is_screen() and is_watched():
+            say_changed(key, "cancelled")
+        else:
+            click.echo(f"{key} {state(body)}")
 
 
 def _follow(client: Client, group_id: str, form: str) -> None:

@@ -18,7 +18,7 @@ from jobd.cli.base.options import (
     if_match_option,
     limit_option,
 )
-from jobd.cli.base.output import note, output_option, print_items
+from jobd.cli.base.output import output_option, print_items
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
@@ -79,7 +79,7 @@ def put_value(session: Session, place: str, value: str, if_match: int | None, cr
 def delete_value(session: Session, place: str, if_match: int | None) -> None:
     """Delete a value."""
     session.client.call(Ops.delete_value(*_split(place)).only_if(if_match))
-    note(f"{place} deleted")
+    say_done(f"Deleted {place}.", plain=f"{place} deleted")
 
 
 @kv.command("list")

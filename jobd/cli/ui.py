@@ -14,6 +14,7 @@ from actors.errors import JobdError, Unavailable
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CREDENTIAL, NOT_FOUND, Failure, of_error
 from jobd.cli.base.output import note
+from jobd.cli.base.remarks import say_outcome
 from jobd.client.endpoints import Ops
 from jobd.discovery import is_loopback
 from jobd.ui.export import export
@@ -131,7 +132,7 @@ def build() -> None:
         export()
     except Unavailable as error:
         raise Failure(error.message, remedy=error.remedy) from None
-    note("The admin UI is built; `jobctl ui` opens it.")
+    say_outcome("The admin UI is built; `jobctl ui` opens it.")
 
 
 def invitation(client: Client) -> str:

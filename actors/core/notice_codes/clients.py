@@ -61,6 +61,7 @@ CODES: Final[dict[str, str]] = {
         "You resumed by name while a newer job of that name was still unfinished."
     ),
     "newer_than_backup": ("A worker that you adopt has records that the restored backup lacks."),
+    "newline_in_secret": ("A secret of one line ends with a newline, which its jobs get too."),
     "no_majority": (
         "The node that responds can't reach a majority of the voters, so its responses may be out "
         "of date."

@@ -19,6 +19,7 @@ from jobd.cli.base.drawing.values import as_facts
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.output import note, output_option, print_items, print_one
+from jobd.cli.base.remarks import say_changed, say_done, say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.discovery.choice import Found, Given, discover, filled
@@ -113,7 +114,8 @@ def add(
     if use_it:
         config.current = name
     config.write()
-    note(f"context/{name} added{', and in use' if use_it else ''}")
+    plain = f"context/{name} added{', and in use' if use_it else ''}"
+    say_done(f"Added the context {name}{', which is now in use' if use_it else ''}.", plain=plain)
 
 
 @context.command()
@@ -128,7 +130,7 @@ def use(name: str) -> None:
         config.context(name)
     config.current = name
     config.write()
-    note(f"context/{name} is in use")
+    say_outcome(f"context/{name} is in use")
 
 
 @context.command()
@@ -144,7 +146,7 @@ def delete(name: str) -> None:
     if config.current == name:
         config.current = LOCAL
     config.write()
-    note(f"context/{name} deleted")
+    say_changed(f"context/{name}", "deleted")
 
 
 @context.command()
@@ -186,7 +188,7 @@ def move(name: str, place: str, old: str | None) -> None:
     )
     config.add(before._replace(urls=urls, addresses=addresses))
     config.write()
-    note(f"context/{name} now uses {' '.join(urls)}")
+    say_outcome(f"context/{name} now uses {' '.join(urls)}")
 
 
 @context.command()

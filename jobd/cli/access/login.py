@@ -30,6 +30,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.config_file import ConfigFile, write_private
 from jobd.cli.base.failure import CONFLICT, CREDENTIAL, USAGE, Failure
 from jobd.cli.base.output import note
+from jobd.cli.base.remarks import say_outcome
 from jobd.client.endpoints import Ops
 from jobd.discovery.choice import Found
 from jobd.discovery.contexts import Context
@@ -70,7 +71,9 @@ def log_in(argument: str, name: str | None) -> None:
         config.add(context._replace(urls=tuple(dict.fromkeys((url, *context.urls)))))
         config.current = name
         config.write()
-    note(f"Logged in to {url} with the scopes {', '.join(scopes)}; context/{name} is in use.")
+    say_outcome(
+        f"Logged in to {url} with the scopes {', '.join(scopes)}; context/{name} is in use."
+    )
     if replaced is not None and (old := _token_id(replaced)) not in ("", invite.id):
         note(
             "  The context's earlier token is still valid. To revoke it and keep its work going:",

@@ -9,6 +9,7 @@ from typing import Final
 import click
 
 from actors.model.ids import NAME_RE
+from actors.model.notice import Notice
 from jobd.cli.base.complete import SECRET
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
@@ -17,7 +18,8 @@ from jobd.cli.base.options import (
     create_option,
     if_match_option,
 )
-from jobd.cli.base.output import age, is_attended, note, print_revision
+from jobd.cli.base.output import age, is_attended, note, warn
+from jobd.cli.base.remarks import print_revision, say_changed
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
@@ -99,7 +101,8 @@ def put_secret(
     answer = session.client.call(Ops.put_secret(name, body=value).only_if(if_match, is_new=create))
     print_revision(f"secret/{name}", answer["revision"])
     if value.find(b"\n") == len(value) - 1:  # of several lines, the last has one as well
-        note("the trailing newline was stored as part of the secret; use `printf %s` to avoid it")
+        text = "the trailing newline was stored as part of the secret"
+        warn(Notice("newline_in_secret", text, "use `printf %s` to avoid it"))
 
 
 def _put_variables(session: Session, file: Path, prefix: str, *, create: bool) -> None:
@@ -147,7 +150,7 @@ def _put_all(session: Session, secrets: dict[str, bytes], *, create: bool) -> No
     for name, value in secrets.items():
         session.client.call(Ops.put_secret(name, body=value).only_if(is_new=name not in listed))
         if name in listed:
-            note(f"secret/{name} replaced")
+            say_changed(f"secret/{name}", "replaced")
 
 
 def _value(name: str, file: str | None) -> bytes:

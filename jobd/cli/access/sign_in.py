@@ -15,6 +15,7 @@ from jobd.cli.base.config_file import ConfigFile
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.output import note
+from jobd.cli.base.remarks import say_outcome
 from jobd.client.endpoints import Ops
 from jobd.discovery import is_loopback
 from jobd.discovery.choice import Found, Given, discover
@@ -44,7 +45,7 @@ def sign_in(given: Given, name: str | None, provider: str, id_token_file: str | 
     config.current = name
     config.write()
     allowed = ", ".join(made["scopes"] or made["only"])
-    note(f"Signed in as {made['name']} ({allowed}) until {made['expires_at']}.")
+    say_outcome(f"Signed in as {made['name']} ({allowed}) until {made['expires_at']}.")
     note(f"context/{name} is in use.")
     note_overrides()
 

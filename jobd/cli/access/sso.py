@@ -10,7 +10,8 @@ from actors.errors import InvalidInput
 from jobd.cli.access import token
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.failure import INVALID_SPEC, NOT_FOUND, Failure
-from jobd.cli.base.output import note, output_option, print_items, warn
+from jobd.cli.base.output import output_option, print_items, warn
+from jobd.cli.base.remarks import say_changed
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.job_spec import read_spec
 from jobd.client.endpoints import Ops
@@ -71,7 +72,7 @@ def put(session: Session, name: str, file: str) -> None:
         raise Failure(error.message, remedy=remedy, exit_code=INVALID_SPEC) from None
     stored = session.client.call(Ops.put_provider(name, body=body))
     token.note_grant_warnings(stored)
-    note(f"provider/{name} stored")
+    say_changed(f"provider/{name}", "stored")
 
 
 @sso.command("list")
@@ -95,7 +96,7 @@ def list_(session: Session, form: str) -> None:
 def delete(session: Session, name: str) -> None:
     """Delete an identity provider, and end all of its sign-ins."""
     session.client.call(Ops.delete_provider(name))
-    note(f"provider/{name} deleted")
+    say_changed(f"provider/{name}", "deleted")
 
 
 @sso.command()

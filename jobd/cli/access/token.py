@@ -19,7 +19,7 @@ from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, of_error, too_old
 from jobd.cli.base.minting import mint_token
 from jobd.cli.base.output import age, note, output_option, print_items, print_one, warn
-from jobd.cli.base.remarks import say_done
+from jobd.cli.base.remarks import say_changed, say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.short_ids import id_with_end
@@ -211,14 +211,14 @@ def _revoke(
             _note_work(work, token_id)
             _note_valid(before, token_id, recursive=recursive)
         raise
-    note(f"token/{shown_id(token_id)} revoked")
+    say_changed(f"token/{shown_id(token_id)}", "revoked")
     _note_work(work, token_id, successor)
     try:
         left = _offspring(client, token_id)
     except (Unauthenticated, Forbidden):
         left = [each for each in before if each.startswith("token/")]  # it has revoked itself
     for each in sorted(set(before) - set(left)):
-        note(f"{each} revoked")
+        say_changed(each, "revoked")
         kind, _, own_id = each.partition(" ")[0].partition("/")
         if kind == "token":
             _note_work(_dependents(client, own_id), own_id)

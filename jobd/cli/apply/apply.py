@@ -41,7 +41,7 @@ from jobd.cli.base.output import (
     print_lines,
     print_prose,
 )
-from jobd.cli.base.remarks import remark
+from jobd.cli.base.remarks import remark, say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.status_line import StatusLine
 from jobd.cli.local_paths import SpecFilesCommand
@@ -202,7 +202,7 @@ def validate(files: tuple[str, ...], recursive: bool) -> None:
     for document in documents:
         note_absent_scripts(document)
         note_absent_modules(document)
-    note(f"{len(documents)} spec{'s are' if len(documents) > 1 else ' is'} valid")
+    say_outcome(f"{len(documents)} spec{'s are' if len(documents) > 1 else ' is'} valid")
 
 
 @click.command(cls=SpecFilesCommand)

@@ -8,7 +8,8 @@ from typing import Final
 from actors.errors import JobdError
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
-from jobd.cli.base.output import note, warn
+from jobd.cli.base.output import warn
+from jobd.cli.base.remarks import say_changed
 from jobd.client.endpoints import Ops
 
 _NAMED: Final = 10
@@ -16,7 +17,7 @@ _NAMED: Final = 10
 
 def note_deleted(client: Client, key: str) -> None:
     """Say that an object such as `secret/api-key` has been deleted."""
-    note(f"{key} deleted")
+    say_changed(key, "deleted")
     warn_about_referrers(client, key)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from actors.model.notice import Notice
-from jobd.cli.base.drawing.words import joined, mark, short
+from jobd.cli.base.drawing.words import as_sentence, joined, mark, short
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import is_watched
 
@@ -61,23 +61,11 @@ def _drawn(ending: Ending, step: Advice) -> list[str]:
     from jobd.cli.base.drawing.details import paragraph
 
     sign = f"{mark(ending.state, err=True)} "
-    outcome = joined(_as_sentence(ending.headline), *ending.facts, by=" ")
+    outcome = joined(as_sentence(ending.headline), *ending.facts, by=" ")
     together = paragraph(joined(outcome, step.text, by=" "), sign)
     if len(together) == 1:
         return together
     return [*paragraph(outcome, sign), *paragraph(step.text)]
-
-
-def _as_sentence(text: str) -> str:
-    """Return text with a full stop, unless it has a closing mark."""
-    return text if text.endswith((".", "?", "!", "…")) else f"{text}."
-
-
-def capitalized(text: str) -> str:
-    """Begin text with a capital, unless its first word is a path or another name."""
-    if not text.partition(" ")[0].isalpha():
-        return text
-    return text[0].upper() + text[1:]
 
 
 def shown_id(id_: str) -> str:

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from contextlib import suppress
-from typing import Any
+from typing import Any, Final
+
+import click
 
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.display import legible
-from jobd.cli.base.drawing.words import dim, mark, relative, when
+from jobd.cli.base.drawing.words import as_sentence, capitalized, dim, mark, relative, when
 from jobd.cli.base.output import note
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
+
+_KIND: Final = re.compile(r"^([a-z-]+)/")
 
 
 def is_watched() -> bool:
@@ -26,10 +31,43 @@ def remark(text: str) -> None:
         note(dim(legible(text), err=True))
 
 
-def say_done(text: str) -> None:
-    """Confirm a change, on a terminal only."""
+def say_done(text: str, *, plain: str = "") -> None:
+    """Confirm a success on a terminal. A pipe or a file gets only the `plain` line, if any."""
     if is_watched():
         note(f"{mark('succeeded', err=True)} {legible(text)}")
+    elif plain:
+        note(plain)
+
+
+def say_changed(key: str, verb: str, effect: str = "") -> None:
+    """Confirm a change: `Paused the schedule nightly.`, or else `schedule/nightly paused`."""
+    say_done(f"{verb.capitalize()} {_in_words(key)}{effect}.", plain=f"{key} {verb}{effect}")
+
+
+def say_outcome(line: str) -> None:
+    """Confirm a success with a line, which a terminal gets as a sentence."""
+    words = _in_words(line.removeprefix("jobctl: "))
+    say_done(as_sentence(capitalized(words)), plain=line)
+
+
+def say_cancelled(key: str, outcome: str) -> None:
+    """Confirm a cancellation. The `outcome` is `cancelled`, or words such as `is stopping`."""
+    if outcome == "cancelled":
+        say_changed(key, outcome)
+    else:
+        say_outcome(f"{key} {outcome}")
+
+
+def print_revision(key: str, revision: int) -> None:
+    """Confirm on stderr that an object was stored, and print its revision for scripts."""
+    say_changed(key, "stored", f" at revision {revision}")
+    if not (sys.stdout.isatty() and is_watched()):
+        click.echo(revision)
+
+
+def _in_words(text: str) -> str:
+    """Spell out the key at the start of a text: `join-token/a` is `the join token a`."""
+    return _KIND.sub(lambda found: f"the {found[1].replace('-', ' ')} ", text)
 
 
 def say_next_run(client: Client, schedule_name: str) -> None:

@@ -12,6 +12,7 @@ from actors.model.notice import Notice
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.failure import CONFLICT, Failure
 from jobd.cli.base.output import note, warn
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops
@@ -44,7 +45,7 @@ def adopt(session: Session, reference: str, force: bool) -> None:
         _confirm(reference, asks=not force)
         client.call(Ops.adopt_node(node))
     _wait(session, node, reference)
-    note(f"node/{reference} is a member of this cluster")
+    say_outcome(f"node/{reference} is a member of this cluster")
     names = (item["name"] for item in client.run(all_items(Ops.list_datasets())))
     if count := sum(name.startswith(RECOVERED) for name in names):
         note(
@@ -68,7 +69,7 @@ def release(session: Session) -> None:
     later, but the cluster may have repeated their work by then.
     """
     session.client.call(Ops.release_cluster())
-    note("the cluster is not on hold any more")
+    say_outcome("the cluster is not on hold any more")
 
 
 def _restore(session: Session) -> Any:

@@ -31,6 +31,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CONFLICT, SERVER_ERROR, UNREACHABLE, Failure, is_local, of_error
 from jobd.cli.base.hold import hold_option, wants_hold
 from jobd.cli.base.output import moment, note, warn
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.status_line import StatusLine
 from jobd.cli.cluster.store import stopped
@@ -128,7 +129,7 @@ def verify(backup: Path) -> None:
         rows = check_state(backup, manifest.origin)
         if damage := _damage_in(backup):
             raise Corrupt(damage, remedy=f"Everything else can be restored. {_REPAIR}")
-    note(f"{_told(manifest)}, {rows} keys: intact")
+    say_outcome(f"{_told(manifest)}, {rows} keys: intact")
 
 
 @backup.command()
@@ -166,7 +167,7 @@ def restore(session: Session, backup: Path, skip_damaged: bool, hold: bool | Non
                 skip_damaged=skip_damaged,
                 hold=hold,
             )
-    note(f"{_told(manifest)}: restored, continues at revision {revision}")
+    say_outcome(f"{_told(manifest)}: restored, continues at revision {revision}")
     for sentence in (*inherited, *lacking):
         note(sentence)
     note(f"start it with `jobd start --data {data}`")
@@ -226,7 +227,7 @@ def _of_running(client: Client, directory: Path, without_files: bool) -> Path:
         dest = download.fetch(
             listing, lambda offset: client.persist(piece.with_query(offset=offset)), progress
         )
-    note(_told(read_manifest(dest)))
+    say_outcome(_told(read_manifest(dest)))
     with suppress(JobdError):  # the backup is complete, and the node deletes its copy in time
         client.call(Ops.delete_backup(listing.id))
     return dest
@@ -248,11 +249,11 @@ def _copy(staged: Path, directory: Path, without_files: bool) -> Path:
         has_topics = (source / TOPICS).exists()
         dest = name_of(directory, origin, is_new=has_topics, without_files=without_files)
         if dest.exists():
-            note("nothing has changed since this backup was created")
+            say_outcome("nothing has changed since this backup was created")
         else:
             with _progress("copying", _size(source)) as progress:
                 manifest = save(source, dest, origin, progress)
-            note(_told(manifest))
+            say_outcome(_told(manifest))
     return dest
 
 

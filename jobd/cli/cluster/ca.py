@@ -8,6 +8,7 @@ import click
 
 from jobd.cli.base.config_file import ConfigFile
 from jobd.cli.base.output import note, output_option, print_one
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.tls.pinned import inline
@@ -45,7 +46,7 @@ def replace(session: Session, yes: bool) -> None:
         click.confirm("Everybody else will have to log in again. Continue?", abort=True, err=True)
     config = ConfigFile.read(os.environ)
     new = client.call(Ops.replace_ca())
-    note(f"The CA has been replaced. Its fingerprint is {new['fingerprint']}.")
+    say_outcome(f"The CA has been replaced. Its fingerprint is {new['fingerprint']}.")
     note("Unused invites and join tokens have been withdrawn. Tokens and client keys still work.")
     for context in [each for each in config.contexts.values() if each.ca == old]:
         config.add(context._replace(ca=inline(new["certificate"])))

@@ -28,6 +28,7 @@ from jobd.cli.base.output import (
     table_lines,
     warn,
 )
+from jobd.cli.base.remarks import say_changed, say_done, say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.cluster.adopt import adopt, release
@@ -137,7 +138,7 @@ def add(session: Session, reference: str, form: str) -> None:
     body = {"node": node_id(session, reference)}
     made = session.client.call(Ops.add_member(body=body))
     if form == "table":
-        note(f"node/{reference} is a voter as of epoch {made['epoch']}")
+        say_outcome(f"node/{reference} is a voter as of epoch {made['epoch']}")
         if made["warning"]:
             warn(Notice("fragile_cluster", made["warning"], "`jobctl cluster` shows its voters"))
     else:
@@ -161,10 +162,10 @@ def remove(session: Session, references: tuple[str, ...]) -> None:
         remove_node(session, member)
         node = session.client.find(Ops.get_node(member))
         if node is None or node["state"] != "up":
-            note(f"node/{reference} removed")
+            say_changed(f"node/{reference}", "removed")
         else:
+            say_outcome(f"node/{reference} has lost its vote, and continues as a worker")
             note(
-                f"node/{reference} has lost its vote, and continues as a worker",
                 "  Its admin token still works. To remove the node, stop it and run "
                 f"`jobctl cluster remove {reference}`.",
             )
@@ -275,7 +276,7 @@ def token_revoke(session: Session, ids: tuple[str, ...]) -> None:
     for reference in ids:
         token_id = session.client.run(id_with_end("join_token", reference)) or reference
         session.client.call(Ops.revoke_join_token(token_id))
-        note(f"join-token/{shown_id(token_id)} revoked")
+        say_changed(f"join-token/{shown_id(token_id)}", "revoked")
 
 
 @cluster.group()
@@ -302,7 +303,7 @@ def key_put(session: Session, name: str, key: str) -> None:
     Generate the key on the client's machine with `jobd keys new --client FILE`.
     """
     session.client.call(Ops.put_client_key(name, body={"key": key}))
-    note(f"client-key/{name} put")
+    say_done(f"Stored the client key {name}.", plain=f"client-key/{name} put")
 
 
 @key.command("delete")
@@ -315,7 +316,7 @@ def key_delete(session: Session, names: tuple[str, ...]) -> None:
     """
     for name in names:
         session.client.call(Ops.delete_client_key(name))
-        note(f"client-key/{name} deleted")
+        say_changed(f"client-key/{name}", "deleted")
 
 
 def _state(member: dict[str, Any]) -> str:

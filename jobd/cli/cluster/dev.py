@@ -14,6 +14,7 @@ from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.failure import CONFLICT, NOT_FOUND, UNREACHABLE, USAGE, Failure
 from jobd.cli.base.output import note, output_option, print_items
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.discovery.choice import named_data
 from jobd.system.platforms import require_linux
@@ -58,7 +59,7 @@ def status(session: Session, form: str) -> None:
 def kill(session: Session, node: str, with_jobs: bool) -> None:
     """Kill a node with SIGKILL, leaving its jobs running."""
     _ask(session, "kill", node=node, with_jobs=with_jobs)
-    note(f"{node} was killed; `jobctl dev restart {node}` brings it back")
+    say_outcome(f"{node} was killed; `jobctl dev restart {node}` brings it back")
 
 
 @dev.command()
@@ -67,7 +68,7 @@ def kill(session: Session, node: str, with_jobs: bool) -> None:
 def freeze(session: Session, node: str) -> None:
     """Freeze a node's process with SIGSTOP."""
     _ask(session, "freeze", node=node)
-    note(f"{node} is frozen; `jobctl dev thaw {node}` resumes it")
+    say_outcome(f"{node} is frozen; `jobctl dev thaw {node}` resumes it")
 
 
 @dev.command()
@@ -76,7 +77,7 @@ def freeze(session: Session, node: str) -> None:
 def thaw(session: Session, node: str) -> None:
     """Resume a frozen node."""
     _ask(session, "thaw", node=node)
-    note(f"resumed {node}")
+    say_outcome(f"resumed {node}")
 
 
 @dev.command()
@@ -85,7 +86,7 @@ def thaw(session: Session, node: str) -> None:
 def restart(session: Session, node: str) -> None:
     """Restart a node, or start it if it is down."""
     _ask(session, "restart", node=node)
-    note(f"{node} is running")
+    say_outcome(f"{node} is running")
 
 
 @dev.command()
@@ -100,7 +101,7 @@ def restart(session: Session, node: str) -> None:
 def cut(session: Session, node: str, other: str | None, one_way: bool) -> None:
     """Cut a node off from the other nodes by dropping its network traffic."""
     _ask(session, "cut", node=node, one_way=one_way, **_from(other))
-    note(f"{node} is cut off from the other nodes; `jobctl dev heal {node}` reconnects it")
+    say_outcome(f"{node} is cut off from the other nodes; `jobctl dev heal {node}` reconnects it")
 
 
 @dev.command()

@@ -22,6 +22,7 @@ from jobd.cli.base.output import (
     print_one,
     print_prose,
 )
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.cluster.gpu_trial import GpuTrial
@@ -200,11 +201,11 @@ def _show_pause(form: str, shown: dict[str, Any]) -> None:
     elif shown["paused"]:
         until = shown["paused_until"] or "you run `jobctl gpu resume`"
         stopping = f"; jobs still stopping: {shown['running']}" if shown["running"] else ""
-        note(f"the GPUs of {name} are paused until {until}{stopping}")
+        say_outcome(f"the GPUs of {name} are paused until {until}{stopping}")
         if not shown.get("recorded", True):
             note("The node is cut off from the cluster, and will record the pause when it is back.")
     else:
-        note(f"the GPUs of {name} are no longer paused")
+        say_outcome(f"the GPUs of {name} are no longer paused")
         if not shown.get("recorded", True):
             note("The node is cut off from the cluster, and starts no jobs until it is back.")
 

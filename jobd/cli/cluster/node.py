@@ -29,6 +29,7 @@ from jobd.cli.base.output import (
     print_one,
     warn,
 )
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import once_per_change, watch, watch_option
 from jobd.cli.cluster import node_changes, node_disk
@@ -273,7 +274,7 @@ def drain(
 
 def _show(shown: dict[str, Any], form: str) -> None:
     if form == "table":
-        note(f"node/{shown['name']} {_stands(shown)}")
+        say_outcome(f"node/{shown['name']} {_stands(shown)}")
     else:
         print_one(form, shown, name=f"node/{shown['name']}")
 

@@ -19,6 +19,7 @@ from jobd.cli.base.drawing.details import facts
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import aligned, note, output_option, print_lines, print_one
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops
@@ -169,7 +170,9 @@ class _Node:
         if form != "table":
             print_one(form, machine, name=f"node/{machine['name']}")
         if not begun:
-            note(f"node/{machine['name']} already runs {_release(machine)}; nothing was changed")
+            say_outcome(
+                f"node/{machine['name']} already runs {_release(machine)}; nothing was changed"
+            )
         elif machine["last_change"]["state"] != "done":
             waits = machine["waits_for"] and f"It is still waiting for {machine['waits_for']}. "
             raise Failure(
@@ -180,7 +183,7 @@ class _Node:
             )
         elif form == "table":
             done = {"upgrade": f"runs {_release(machine)}", "config": "runs with the new settings"}
-            note(f"node/{machine['name']} {done.get(kind, 'has restarted')}")
+            say_outcome(f"node/{machine['name']} {done.get(kind, 'has restarted')}")
         if kind == "upgrade" and (commands := machine.get("commands")):
             note(
                 f"The commands `jobd` and `jobctl` on that machine stay at {commands}. To replace "

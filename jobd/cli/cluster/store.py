@@ -12,7 +12,7 @@ import click
 
 from actors.errors import JobdError
 from jobd.cli.base.failure import CONFLICT, Failure, is_local
-from jobd.cli.base.output import note
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.discovery.choice import named_data
 from jobd.system.platforms import require_linux
@@ -42,7 +42,9 @@ def migrate(session: Session, engine: str) -> None:
         from jobd.node.wiring.stores import migrate_store
 
         keys = migrate_store(directory.path, engine)
-    note(f"{keys} keys migrated to {engine}; set storage.engine: {engine} before the next start")
+    say_outcome(
+        f"{keys} keys migrated to {engine}; set storage.engine: {engine} before the next start"
+    )
 
 
 @store.command()
@@ -58,7 +60,7 @@ def export(session: Session, file: IO[bytes]) -> None:
         from jobd.node.wiring.stores import export_store
 
         keys = export_store(directory.path, file)
-    note(f"{keys} keys exported")
+    say_outcome(f"{keys} keys exported")
 
 
 @store.command(name="import")
@@ -81,7 +83,7 @@ def import_(session: Session, file: IO[bytes], engine: str) -> None:
         from jobd.node.wiring.stores import import_store
 
         keys = import_store(directory.path, file, engine)
-    note(f"{keys} keys imported into {engine}")
+    say_outcome(f"{keys} keys imported into {engine}")
 
 
 @contextmanager

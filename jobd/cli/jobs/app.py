@@ -15,7 +15,8 @@ import click
 import jobd
 from actors.errors import Conflict
 from jobd.cli.base.complete import APP
-from jobd.cli.base.output import note, warn
+from jobd.cli.base.output import warn
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.app_view import COLUMNS, LAYOUT, with_status
@@ -131,7 +132,9 @@ def rollback(session: Session, name: str, version: int | None) -> None:
     source = f", a copy of version {current.restores}" if current.restores else ""
     discarded = f"discarded the deploy of version {done.discarded}; " if done.discarded else ""
     verb = "stays" if discarded else "is"
-    note(f"{name}: {discarded}version {current.version} {verb} current{source}{commit}{edits}")
+    say_outcome(
+        f"{name}: {discarded}version {current.version} {verb} current{source}{commit}{edits}"
+    )
     for notice in notices_of(done):
         warn(notice, name)
     if done.problem:

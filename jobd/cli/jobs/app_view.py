@@ -26,6 +26,7 @@ from jobd.cli.base.output import (
     print_one,
     time_until,
 )
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, Target
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.job_details import logs_among
@@ -231,7 +232,7 @@ def retry(session: Session, name: str, *, wait: bool, follow: bool) -> None:
     """
     app, _, function = name.partition("/")
     done = session.client.call(Ops.retry_app_calls(app, function=function or None))
-    note(f"{name}: retried {len(done['retries'])} of {done['failed']} failed calls")
+    say_outcome(f"{name}: retried {len(done['retries'])} of {done['failed']} failed calls")
     if problem := done["problem"]:
         raise Failure(problem.get("detail") or problem["title"], remedy=problem.get("remedy", ""))
     if wait or follow:
@@ -254,7 +255,7 @@ def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
         request = Ops.cancel_app_calls(app, function=function or None, body={"reason": reason})
         done = session.client.call(request)
         cancelled, unfinished = done["cancelled"], done["unfinished"]
-        note(f"{target.name}: cancelled {cancelled} of {unfinished} unfinished calls")
+        say_outcome(f"{target.name}: cancelled {cancelled} of {unfinished} unfinished calls")
         if cancelled < unfinished:
             note(
                 "  The others have started or aren't due yet. To cancel them, get their ids from "

@@ -14,7 +14,8 @@ from jobd.cli.base.complete import DATASET, JOB, NODE
 from jobd.cli.base.deletion import note_deleted
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
-from jobd.cli.base.output import age, note, warn
+from jobd.cli.base.output import age, warn
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session, without_short_id
 from jobd.client.endpoints import Ops
@@ -85,7 +86,7 @@ def push(
     outcome = f"dataset/{name} has {contents} on {pushed.node}; sent {size_text(pushed.sent_bytes)}"
     if pushed.left_out:
         outcome += f"; left out sockets, devices or pipes: {some_of(pushed.left_out)}"
-    note(outcome)
+    say_outcome(outcome)
 
 
 @dataset.command("create")
@@ -115,7 +116,9 @@ def create(session: Session, name: str, job: str, task: int | None) -> None:
         text = f"the dataset lacks {made.missing_tasks:,} of the tasks, which have no artifacts"
         remedy = "if you need them, retry the job and create the dataset again"
         warn(Notice("incomplete_dataset", text, remedy))
-    note(f"dataset/{name} has {files_text(made.files, made.size_bytes)} on {', '.join(made.nodes)}")
+    say_outcome(
+        f"dataset/{name} has {files_text(made.files, made.size_bytes)} on {', '.join(made.nodes)}"
+    )
 
 
 @dataset.command("download")
@@ -138,7 +141,7 @@ def download(session: Session, name: str, folder: Path | None) -> None:
     found, folder = session.client.call(Ops.get_dataset(name)), folder or Path(name)
     with transferring(name) as progress:
         pull_dataset(session.client.persist, name, found["set"], folder, progress)
-    note(f"downloaded {files_text(found['files'], found['size_bytes'])} to {folder}")
+    say_outcome(f"downloaded {files_text(found['files'], found['size_bytes'])} to {folder}")
 
 
 @dataset.command("delete")

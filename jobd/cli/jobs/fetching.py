@@ -14,8 +14,8 @@ from actors.core.text.sizes import size_text
 from actors.core.text.tensorboard_names import is_event_file
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
-from jobd.cli.base.drawing.words import joined
-from jobd.cli.base.ending import Advice, capitalized
+from jobd.cli.base.drawing.words import capitalized, joined
+from jobd.cli.base.ending import Advice
 from jobd.cli.base.failure import NOT_FOUND, of_error
 from jobd.cli.base.output import note
 from jobd.cli.base.screen_reads import hinted_id

@@ -25,6 +25,7 @@ from jobd.cli.base.output import (
     print_one,
 )
 from jobd.cli.base.progress import why_lines
+from jobd.cli.base.remarks import say_cancelled, say_changed
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch
@@ -209,7 +210,7 @@ def cancel(session: Session, jobs: list[Target], *, reason: str) -> None:
             )
         elif body["cancel_requested"] and outcome == "running":
             outcome = "is stopping"
-        note(f"job/{shown_id(job_id)} {outcome}")
+        say_cancelled(f"job/{shown_id(job_id)}", outcome)
         mention_starter(session.client, session.listed.get(job_id), reference)
 
 
@@ -257,7 +258,7 @@ def delete(session: Session, references: tuple[str, ...]) -> None:
     """
     for reference, job_id in [(each, session.one_job(each)) for each in references]:
         session.client.call(Ops.delete_job(job_id))
-        note(f"job/{shown_id(job_id)} deleted")
+        say_changed(f"job/{shown_id(job_id)}", "deleted")
         mention_starter(session.client, session.listed.get(job_id), reference)
 
 

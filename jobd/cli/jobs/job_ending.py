@@ -11,8 +11,8 @@ from actors.errors import JobdError
 from actors.model.notice import Notice
 from jobd.cli.base import failure
 from jobd.cli.base.client import Client
-from jobd.cli.base.drawing.words import joined, took
-from jobd.cli.base.ending import Advice, Ending, capitalized, jobctl_line, write_ending
+from jobd.cli.base.drawing.words import capitalized, joined, took
+from jobd.cli.base.ending import Advice, Ending, jobctl_line, write_ending
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.screen_reads import hinted_id, last_lines

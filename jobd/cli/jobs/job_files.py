@@ -18,6 +18,7 @@ from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import note, output_option, print_items
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.fetching import fetch
 from jobd.cli.jobs.left_files import (
@@ -250,7 +251,7 @@ def download(
             0, f"downloaded {files_text(done.files, done.size_bytes)} to {folder.absolute()}"
         )
     if facts:
-        note(f"jobctl: {'; '.join(facts)}")
+        say_outcome(f"jobctl: {'; '.join(facts)}")
     if step:
         note(f"jobctl: {step.text}", *step.command_lines)
     flag = _source_flags(is_kept=is_kept, checkpoint=checkpoint)

@@ -15,6 +15,7 @@ from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.words import day
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.output import field_lines, note, print_lines
+from jobd.cli.base.remarks import say_changed, say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.left_files import minute
 from jobd.client.endpoints import Ops
@@ -42,7 +43,10 @@ def keep(session: Session, reference: str, duration: str | None, undo: bool) -> 
         session.client.call(Ops.unkeep_job(job_id))
     else:
         session.client.call(Ops.keep_job(job_id, body={"duration": duration}))
-    note(f"job/{shown_id(job_id)} {'is no longer kept' if undo else 'kept'}")
+    if undo:
+        say_outcome(f"job/{shown_id(job_id)} is no longer kept")
+    else:
+        say_changed(f"job/{shown_id(job_id)}", "kept")
     with suppress(Forbidden, NotFound):  # the token can't read, or only the artifacts are left
         job = session.client.call(Ops.get_job(job_id))
         if is_screen():

@@ -15,7 +15,8 @@ from jobd.cli.base.options import (
     create_option,
     if_match_option,
 )
-from jobd.cli.base.output import age, note, print_revision, write_bytes
+from jobd.cli.base.output import age, write_bytes
+from jobd.cli.base.remarks import print_revision, say_done
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.module_files import module_files
@@ -104,4 +105,4 @@ def write_types(folder: str) -> None:
         file.write_bytes(Path(__file__).with_name(_TYPES).read_bytes())
     except OSError as error:
         raise Failure(f"{file} can't be written: {error.strerror}") from None
-    note(f"{file} written")
+    say_done(f"Wrote {file}.", plain=f"{file} written")

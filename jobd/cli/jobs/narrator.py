@@ -11,8 +11,7 @@ from typing import Any, Final
 
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
-from jobd.cli.base.drawing.words import joined, short, span
-from jobd.cli.base.ending import capitalized
+from jobd.cli.base.drawing.words import capitalized, joined, short, span
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import warn
 from jobd.cli.base.progress import lines_of

@@ -16,6 +16,7 @@ from jobd.cli.base.ending import shown_id
 from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.options import limit_option
 from jobd.cli.base.output import age, because, note, output_option, print_items, warn
+from jobd.cli.base.remarks import say_changed
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.list_screen import queue_layout
 from jobd.client.endpoints import Ops
@@ -79,7 +80,7 @@ def next_(session: Session, reference: str) -> None:
     """
     job_id = session.one_job(reference, ended=False)
     session.client.call(Ops.start_job_next(job_id))
-    note(f"job/{shown_id(job_id)} moved to the front")
+    say_changed(f"job/{shown_id(job_id)}", "moved", " to the front")
     with suppress(Forbidden):  # the token may lack the scope `read`
         for reason in session.client.call(Ops.explain_job(job_id))["reasons"]:
             if reason["code"] == "lent":
@@ -96,7 +97,7 @@ def hold(session: Session, references: tuple[str, ...]) -> None:
     """
     for job_id in _unfinished(session, references):
         session.client.call(Ops.hold_job(job_id))
-        note(f"job/{shown_id(job_id)} held")
+        say_changed(f"job/{shown_id(job_id)}", "held")
 
 
 @click.command()
@@ -106,7 +107,7 @@ def release(session: Session, references: tuple[str, ...]) -> None:
     """Return held jobs to their places in the queue."""
     for job_id in _unfinished(session, references):
         session.client.call(Ops.release_job(job_id))
-        note(f"job/{shown_id(job_id)} released")
+        say_changed(f"job/{shown_id(job_id)}", "released")
 
 
 @click.command()
@@ -147,7 +148,7 @@ def update(
             if not place or (job["state"] != "running" and job["tasks"] == 1):
                 raise
             _while_held(session, job, change)
-        note(f"job/{shown_id(job_id)} updated")
+        say_changed(f"job/{shown_id(job_id)}", "updated")
         volumes = job["spec"].get("backend", {}).get("volumes", ())
         if node and (targets := [each["target"] for each in volumes]):
             text = (

@@ -24,6 +24,7 @@ from jobd.cli.base.output import (
     print_one,
     table_lines,
 )
+from jobd.cli.base.remarks import say_cancelled, say_changed, say_done
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.event import print_events
@@ -208,7 +209,7 @@ def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
         outcome = body["state"] if body["state"] in ENDED_RUN else "is stopping"
         if outcome in ENDED_RUN and outcome != "cancelled":
             outcome = f"had already finished ({outcome})"
-        note(f"run/{shown_id(run_id)} {outcome}")
+        say_cancelled(f"run/{shown_id(run_id)}", outcome)
 
 
 @runs.command()
@@ -221,7 +222,7 @@ def delete(session: Session, references: tuple[str, ...]) -> None:
     """
     for run_id in [session.one_run(reference) for reference in references]:
         session.client.call(Ops.delete_run(run_id))
-        note(f"run/{shown_id(run_id)} deleted")
+        say_changed(f"run/{shown_id(run_id)}", "deleted")
 
 
 @runs.command()
@@ -244,7 +245,8 @@ def approve(session: Session, reference: str, step: str | None, reject: bool, co
     step = step or _waiting(session, run_id)
     body = {"approve": not reject, "comment": comment}
     session.client.call(Ops.answer_gate(run_id, step, body=body))
-    note(f"run/{shown_id(run_id)}: {step} {'rejected' if reject else 'approved'}")
+    verb, shown = "rejected" if reject else "approved", shown_id(run_id)
+    say_done(f"{verb.capitalize()} {step} in the run {shown}.", plain=f"run/{shown}: {step} {verb}")
 
 
 def _waiting(session: Session, run_id: str) -> str:

@@ -9,8 +9,7 @@ from typing import Any, NamedTuple
 from actors.core.text.placement_advice import Syntax
 from actors.core.text.sizes import size_text
 from jobd.api.base.origin_header import origin_headers
-from jobd.cli.base.drawing.words import dim
-from jobd.cli.base.ending import capitalized
+from jobd.cli.base.drawing.words import capitalized, dim
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring

@@ -6,7 +6,7 @@ from typing import Any
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CONFLICT, Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.starting import stay_with_job
 from jobd.cli.verbs.started import NewWork, Started
@@ -18,7 +18,7 @@ def start_redrive(client: Client, topic: str, group: str) -> int:
     """Start a redrive, and return the number of its records."""
     answer = client.call(Ops.redrive_group(topic, group))
     count: int = answer["records"]
-    note(f"{count} record{'' if count == 1 else 's'} of {answer['dead_letters']} to process")
+    say_outcome(f"{count} record{'' if count == 1 else 's'} of {answer['dead_letters']} to process")
     return count
 
 

@@ -34,6 +34,7 @@ from jobd.cli.base.output import (
     print_one,
     warn,
 )
+from jobd.cli.base.remarks import say_changed, say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.since import SINCE
 from jobd.cli.streams import stream_groups, stream_jobs
@@ -125,7 +126,7 @@ def create_topic(session: Session, /, topic: str, **settings: Any) -> None:
     For an existing topic, only the settings that you pass are changed.
     """
     answer = session.client.call(Ops.put_topic(topic, body=settings).reading(as_it_is))
-    note(f"stream/{topic} {'created' if answer.status == 201 else 'configured'}")
+    say_changed(f"stream/{topic}", "created" if answer.status == 201 else "configured")
 
 
 @stream.command("list")
@@ -208,7 +209,7 @@ def _warn_of_damage(
 def delete_topic(session: Session, topic: str, if_match: int | None) -> None:
     """Delete a topic and all its records."""
     session.client.call(Ops.delete_topic(topic).only_if(if_match))
-    note(f"stream/{topic} deleted")
+    say_changed(f"stream/{topic}", "deleted")
 
 
 @stream.command()
@@ -267,7 +268,7 @@ def produce(
         raise
     if not count:
         session.client.call(Ops.get_topic(topic))
-    note(f"{_records(count)} produced")
+    say_done(f"Produced {_records(count)}.", plain=f"{_records(count)} produced")
 
 
 @stream.command()

@@ -28,6 +28,7 @@ from jobd.cli.base.output import (
     print_lines,
     print_one,
 )
+from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 
@@ -188,7 +189,8 @@ def skip(session: Session, /, topic: str, group: str, form: str, **body: Any) ->
 def delete_group(session: Session, topic: str, group: str) -> None:
     """Delete an unused consumer group and its offsets."""
     session.client.call(Ops.delete_group(topic, group))
-    note(f"stream/{topic}/group/{group} deleted")
+    plain = f"stream/{topic}/group/{group} deleted"
+    say_done(f"Deleted the group {group} of the stream {topic}.", plain=plain)
 
 
 def _start_of(text: str) -> str | dict[str, int]:

@@ -16,6 +16,7 @@ from jobd.cli.base.complete import ALERT
 from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import note, output_option, print_items, print_one
+from jobd.cli.base.remarks import say_changed
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.triggers.hook import delete_hook, has_own_secret, last_delivery, send_test
 from jobd.cli.triggers.hook_screen import ALERTS, hook_screen
@@ -65,7 +66,7 @@ def add_alert(session: Session, name: str, url: str) -> None:
         except JobdError:
             note(f"the URL stays stored; to remove it, run `jobctl secret delete {to['secret']}`")
             raise
-    note(f"hook/{name} {'created' if stored is None else 'updated'}")
+    say_changed(f"hook/{name}", "created" if stored is None else "updated")
     send_test(session, name)
 
 

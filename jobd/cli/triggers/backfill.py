@@ -13,6 +13,7 @@ from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import FAILED
 from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note, print_one
+from jobd.cli.base.remarks import say_changed
 from jobd.cli.base.session import Session, Target
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.starting import stay_with_job
@@ -69,10 +70,11 @@ def cancel(session: Session, targets: list[Target]) -> None:
     """Cancel backfills with their unfinished jobs or runs."""
     for target in targets:
         work = session.client.call(Ops.cancel_backfill(target.name))
-        note(
-            f"backfill/{target.name} of {work['schedule']} cancelled, with "
-            f"{count(work['unfinished'], 'unfinished run')}; "
-            f"{count(work['remaining'], 'more run')} won't start"
+        say_changed(
+            f"backfill/{target.name} of {work['schedule']}",
+            "cancelled",
+            f", with {count(work['unfinished'], 'unfinished run')}; "
+            f"{count(work['remaining'], 'more run')} won't start",
         )
 
 

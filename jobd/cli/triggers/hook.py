@@ -22,6 +22,7 @@ from jobd.cli.base.options import (
     limit_option,
 )
 from jobd.cli.base.output import age, note, output_option, print_items, print_lines, print_one
+from jobd.cli.base.remarks import say_changed, say_outcome
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.working_directory import read_settled
@@ -108,7 +109,7 @@ def delete_hook(session: Session, found: dict[str, Any], if_match: int | None = 
     """Delete a hook, and say what has become of an alert's own secret."""
     client, name = session.client, found["name"]
     client.call(Ops.delete_hook(name).only_if(if_match))
-    note(f"hook/{name} deleted")
+    say_changed(f"hook/{name}", "deleted")
     if not has_own_secret(found):
         return
     secret = own_secret(name)
@@ -142,7 +143,7 @@ def list_deliveries(session: Session, name: str, limit: int, cursor: str | None,
 def redeliver(session: Session, name: str, delivery: str) -> None:
     """Send a delivery again with the same delivery id."""
     session.client.call(Ops.redeliver(name, delivery))
-    note(f"delivery {delivery} of hook/{name} will be sent again")
+    say_outcome(f"delivery {delivery} of hook/{name} will be sent again")
 
 
 @hook.command("test")
@@ -168,7 +169,7 @@ def send_test(session: Session, name: str) -> None:
                 f"the test message was not delivered: {'; '.join(failures)}",
                 remedy=f"Fix the cause, and run `jobctl hook test {name}`.",
             )
-        note("the test message was delivered")
+        say_outcome("the test message was delivered")
         return
     raise Failure(
         "the test message is still waiting", remedy=f"See `jobctl hook deliveries {name}` later."

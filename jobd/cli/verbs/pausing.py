@@ -10,8 +10,7 @@ from actors.errors import Forbidden
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import BY_KIND, DEFINITION
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.output import note
-from jobd.cli.base.remarks import say_next_run
+from jobd.cli.base.remarks import say_changed, say_next_run
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.verbs.definitions import check_first_name, in_group, one_definition, split_kind
 from jobd.client.definition_names import STARTERS, Definition
@@ -43,7 +42,7 @@ def _command(verb: str, text: str, group: str = "") -> click.Command:
         for definition in definitions:
             for kind, starter in definition.starters.items():
                 session.client.call(_REQUESTS[kind][verb](definition.name))
-                note(f"{kind}/{definition.name} {verb}d{_effect(verb, starter)}")
+                say_changed(f"{kind}/{definition.name}", f"{verb}d", _effect(verb, starter))
                 if (verb, kind) == ("resume", "schedule"):
                     say_next_run(session.client, definition.name)
 

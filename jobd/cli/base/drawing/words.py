@@ -139,3 +139,15 @@ def when(stamp: str | None, *, seconds: bool = False) -> str:
 
 def _unix_s(stamp: str) -> float:
     return datetime.fromisoformat(stamp).timestamp()
+
+
+def as_sentence(text: str) -> str:
+    """Return text with a full stop, unless it has a closing mark."""
+    return text if text.endswith((".", "?", "!", "…")) else f"{text}."
+
+
+def capitalized(text: str) -> str:
+    """Begin text with a capital, unless its first word is a path or another name."""
+    if not text.partition(" ")[0].isalpha():
+        return text
+    return text[0].upper() + text[1:]
