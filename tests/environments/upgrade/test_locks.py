@@ -29,7 +29,9 @@ def test_both_clients_warn_of_a_node_that_ignores_the_lock(is_old, tmp_path, mon
     finally:
         node.end()
     assert ran.code == 0, ran.err
-    assert ["other builds" in text for text in (caplog.text, ran.err)] == [is_old] * 2
+    assert ["[node_ignores_project_files]" in text for text in (caplog.text, ran.err)] == [
+        is_old
+    ] * 2
 
 
 def test_an_older_node_is_named_as_the_reason_why_a_command_cannot_have_a_project(tmp_path):

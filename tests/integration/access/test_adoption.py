@@ -70,6 +70,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         adopted = jobctl("cluster", "adopt", "pc").err
         assert "named recovered-*" in adopted, pc.log()
         assert "warning: node/pc has newer records" in adopted
+        assert "[newer_than_backup]" in adopted
         fetch_unknown_files(jobctl, new, unrecorded, adopted)
         logs = unknown_logs(jobctl, new, pc)
         assert logs[f"{newer}.0.1"] == "done ***\n" and f"{job}.0.1" not in logs
@@ -120,6 +121,7 @@ def test_a_hold_repeats_nothing_and_refuses_a_worker_that_is_ahead(jobctl, tmp_p
         assert refused.code and "run again or count as lost: mail" in refused.err, refused.err
         assert "backup create DIR --from pc" in refused.err
         assert "restored with --hold" in jobctl("job", "why", mail).text
+        assert "[cluster_on_hold]" in jobctl("status").err
         assert [new.job(each)["state"] for each in (mail, fresh)] == ["pending"] * 2
         assert pc.job(mail)["state"] == "succeeded"
 

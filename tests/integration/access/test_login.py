@@ -208,5 +208,5 @@ def test_a_token_in_clear_to_another_machine_gets_one_warning(cloud, jobctl, mon
     given = ("--url", cloud.url.replace("127.0.0.1", "127.0.0.2"), "--token", cloud.token)
     assert "unencrypted" not in jobctl(*given, "status").err
     monkeypatch.setattr(http_connection, "is_loopback", lambda host: host == "127.0.0.1")
-    assert jobctl(*given, "run", "--", "true").err.count("your token travels unencrypted") == 1
+    assert jobctl(*given, "run", "--", "true").err.count("[unencrypted_token]") == 1
     assert "unencrypted" not in jobctl(*given[:2], "status").err

@@ -58,6 +58,7 @@ def test_a_damaged_chunk_is_reported_and_sending_the_files_again_repairs_it(tmp_
         damage(node.data / "files")
         created = Jobctl(node.data)("backup", "create", tmp_path / "backups")
         assert (created.code, sent["set"] in created.err) == (0, True)
+        assert "[damaged_files]" in created.err
         assert node.ended(node.call("POST", "/schedules/s/fire", {})["id"])["reason"] == "files"
         until(lambda: job_files.upload(node, files) and _runs(node))
         assert (

@@ -80,6 +80,7 @@ def test_damage_that_stops_compaction_is_shown(node: NodeProcess) -> None:
     warning = jobctl("stream", "get", "compacted").err
     assert "offsets 40 to 59 of partition 0" in warning
     assert "is not being compacted" in warning
+    assert "[damaged_records]" in warning
     assert "compacted/0" in jobctl("status").err
     assert "compacted/0" in json.loads(jobctl("status", "-o", "json").out)["damaged_partitions"]
     node.call("DELETE", "/streams/compacted")

@@ -136,6 +136,13 @@ def test_a_dataset_has_every_task_of_a_fan_out(node, client, tmp_path):
     assert client.datasets.create("all", made, task=1).files == 1
 
 
+def test_a_dataset_says_how_many_tasks_it_lacks(node, tmp_path):
+    shell = "test $JOBD_TASK_INDEX = 1 || echo 1 >n"
+    made = succeeded(node, node.submit(shell=shell, artifacts=["n"], tasks=2))
+    said = Laptop(node, tmp_path)("dataset", "create", "half", "--job", made, code=0).err
+    assert "lacks 1 of the tasks" in said and "[incomplete_dataset]" in said
+
+
 def test_a_cached_job_runs_again_only_for_other_contents(node, push, tmp_path):
     for text in "aab":
         push(text)

@@ -68,7 +68,8 @@ def test_other_failures_get_no_such_advice(jobctl, line):
 
 def test_a_schedule_gets_the_line_when_it_is_saved(jobctl):
     saved = jobctl("job", "create", "greeter", "--cron", "0 2 1 7 *", "sh", "hello.sh", code=0)
-    assert "warning" not in jobctl(*recommended(saved), code=0).err
+    _, *line = shlex.split(saved.err.split("`")[1])
+    assert "warning" not in jobctl(*line, code=0).err
     ran = jobctl("schedule", "run", "greeter", "--follow", code=0)
     assert (ran.text, ran.err) == ("hello\n", "")
 

@@ -40,6 +40,7 @@ def test_a_map_and_a_job_wait_through_a_pause_and_other_calls_do_not(machine, tm
             jobs = [submit_code(node, code) for code in _CALLERS]
             try:
                 until(lambda: "map is waiting" in caplog.text)
+                assert "[server_unavailable]" in caplog.text
                 until(lambda: all("the call is waiting" in log_of(node, each) for each in jobs))
             finally:
                 node.call("POST", f"/nodes/{card['node']}/gpus/resume")

@@ -139,7 +139,7 @@ def test_a_slow_consumer_keeps_its_partitions_until_it_is_killed(
         assert topic.told("rebalanced")[-1]["reason"] == "expired"
 
 
-def test_a_consumer_that_was_frozen_is_fenced(topic: Topic, node: NodeProcess) -> None:
+def test_a_consumer_that_was_frozen_is_fenced(topic: Topic, node: NodeProcess, capfd) -> None:
     topic.produce(1)
     with busy(node, topic) as frozen:
         frozen.send_signal(signal.SIGSTOP)
@@ -148,6 +148,20 @@ def test_a_consumer_that_was_frozen_is_fenced(topic: Topic, node: NodeProcess) -
         until(lambda: topic.call("GET")["state"] == "stable")
         assert frozen.communicate(timeout=60)[0] == "fenced\n"
     assert topic.offsets() == [0, 0]
+    assert "[lost_membership]" in capfd.readouterr().err
+
+
+def test_a_consumer_names_the_records_that_retention_has_removed(topic, client, caplog):
+    with Consumer(client, topic.name, "g", start_from="earliest"):
+        pass
+    topic.produce(3)
+    client.streams.create(topic.name, retention="1s")
+    until(lambda: topic.call("GET")["expired"] == 6)
+    client.streams.create(topic.name, retention="1h")
+    topic.produce(1)
+    with Consumer(client, topic.name, "g") as consumer:
+        assert sorted(places(consumer, 2)) == [(0, 3), (1, 3)]
+    assert "[records_removed]" in caplog.text
 
 
 def test_prefetch_is_bounded(topic: Topic, client: Client, monkeypatch: pytest.MonkeyPatch) -> None:

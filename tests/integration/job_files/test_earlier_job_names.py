@@ -19,7 +19,8 @@ def test_a_resume_names_the_newer_job_that_has_not_finished(node, tmp_path):
     project.jobctl("run --send . --name night --resumable 'touch w'")
     newer = project.jobctl("run -d --send . --name night --resumable 'sleep 600'").text.strip()
     try:
-        assert f"job {newer}" in project.jobctl("run --resume night").err
+        said = project.jobctl("run --resume night").err
+        assert f"job {newer}" in said and "[newer_job_unfinished]" in said
         assert newer not in project.jobctl("run --resume night").err, "it is older by now"
     finally:
         project.jobctl(f"job cancel {newer}")

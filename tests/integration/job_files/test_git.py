@@ -151,6 +151,7 @@ def test_a_module_that_was_applied_from_a_clone_follows_the_branch(repository, t
     with running(tmp_path / "data", environment=allowed) as node:
         said = Jobctl(os.environ | {"JOBD_DATA": str(node.data)})("apply", "-f", file, code=0).err
         assert "this machine's untracked.py" in said and "train.py comes from Git" in said
+        assert "[module_not_from_git]" in said
         repository.commit({"jobs/train.py": python % "new", "a.js": "export const run = () => 1"})
         run = "/runs/" + node.call("POST", "/pipelines/p/trigger", {})["run_id"]
         until(lambda: node.call("GET", run)["state"] in ("succeeded", "failed"))

@@ -40,6 +40,7 @@ def test_a_model_outlasts_small_jobs_and_two_weeks_without_power(
         assert re.search(line, jobctl("job", "get", model, code=0).text)
         partial = jobctl("job", "download", small, "--to", str(tmp_path / "got"), code=0)
         assert "the files of some tasks were deleted on" in partial.err
+        assert "[task_files_deleted]" in partial.err
         assert "until you delete the job" in jobctl("job", "keep", small, code=0).text
 
         node.ended(failed)

@@ -130,7 +130,8 @@ def test_a_model_that_a_full_worker_cannot_collect_downloads_intact(voter_and_wo
     assert f"of {size_text(size_bytes)} could not be kept" in job["detail"]
     log, download = voter.logs(job["id"]), job["detail"].split("`")[-2].split()[1:]
     worker.end()
-    assert "pc is unreachable" in jobctl(*download).err
+    said = jobctl(*download).err
+    assert "pc is unreachable" in said and "[incomplete_download]" in said
     worker.start()
     until(lambda: voter.call("GET", f"/jobs/{job['id']}/folders")["items"])
     fill(worker.data.parent)

@@ -7,6 +7,8 @@ import subprocess
 
 import pytest
 
+from jobd.client import Client
+from tests.integration.client.conftest import cluster_of
 from tests.support.jobctl import InProcess
 from tests.unit.files.local_files import write
 
@@ -65,3 +67,15 @@ def test_a_folder_that_you_made_has_its_subfolders(jobctl, tmp_path):
             "run", "--send=.", "--send=data", "--get=out/", "date +%N > out/models/w", code=0
         )
         assert "MNIST" not in ran.err
+
+
+@pytest.mark.parametrize("ignore", ["[]", "[own_file_replaced]"])
+def test_replacing_your_own_file_warns_unless_the_job_ignores_that(
+    jobctl, node, tmp_path, caplog, ignore
+):
+    write(tmp_path, {"w": b"mine", "other/w": b"mine"})
+    ran = jobctl("run", f"--set=ignore={ignore}", "--get=w", "echo $JOBD_JOB_ID > w", code=0)
+    with Client(cluster_of(node), token=node.token) as client:
+        client.download_files((tmp_path / "w").read_text().strip(), to="other", overwrite=True)
+    for said in (ran.err, caplog.text):
+        assert ("[own_file_replaced]" in said) == (ignore == "[]")

@@ -156,6 +156,7 @@ def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp
     ran = jobctl("job", "download", "nightly", code=NOT_FOUND)
     assert "has left no artifacts (failed: exit code 3" in ran.err
     assert f"jobctl job download {good}" in ran.err
+    assert "[newest_job_unsuccessful]" in ran.err
     night("echo half > backup; exit 3")
     assert f"jobctl job download {good}" in jobctl("job", "download", "nightly", code=0).err
     night("true")

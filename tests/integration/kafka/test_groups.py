@@ -272,3 +272,4 @@ def test_jobds_consumer_warns_of_a_commit_beyond_the_end(
         Consumer(client, topic, topic),
     ):
         until(lambda: f"{topic}/0 ends at offset 0" in caplog.text, 20)
+        assert "[group_beyond_end]" in caplog.text

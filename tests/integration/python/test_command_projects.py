@@ -136,7 +136,8 @@ def test_a_download_warns_if_make_would_overlook_an_edit(project):
     job = project.jobctl("run", "-d", "--send", ".", "--get", "m", "touch m", code=0).text.strip()
     project.jobctl("wait", job, code=0)
     project.write({"f.py": "2"})
-    assert "run: touch f.py\n" in project.jobctl("job", "download", job, code=0).err
+    said = project.jobctl("job", "download", job, code=0).err
+    assert "run: touch f.py [make_may_skip_edits]\n" in said
 
 
 def test_pip_in_a_job_changes_no_other_job(project, wheels):

@@ -192,7 +192,7 @@ def test_a_result_has_one_form_at_any_size(deploy, admin, node, caplog):
     assert sorted(function(site, "size").map([b"ab", b""], ordered=False)) == [0, 2]
     assert "base64" not in caplog.text
     assert list(function(site, "zeros").map([3, 3])) == ["AAAA"] * 2
-    assert caplog.text.count("arrive as base64") == 1
+    assert caplog.text.count("[bytes_as_base64]") == 1
 
     def post(path, body, type_="application/json"):
         headers = {"Authorization": f"Bearer {site.token}", "Content-Type": type_}
@@ -292,7 +292,7 @@ def test_a_django_site_needs_only_a_narrow_token(admin, node, tmp_path):
     ).stdout.split()
     job = admin.get_job(first)
     assert (job.name, job.priority, job.spec["timeout_ms"]) == ("mall-double", 55, 60_000)
-    assert any("another SECRET_KEY" in getattr(line, "text", "") for line in admin.logs(first))
+    assert any("[other_secret_key]" in getattr(line, "text", "") for line in admin.logs(first))
     assert admin.wait(child).spec["app_call"]["function"] == "orders.tasks.double"
 
     for job_id in renamed, extra:

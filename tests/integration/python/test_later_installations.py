@@ -152,6 +152,7 @@ def test_a_new_job_gets_the_python_of_the_local_environment(project, caplog):
     project.write({".venv/.gitignore": "*", ".venv/pyvenv.cfg": "version = 3.9.1"})
     project.resumed()
     assert project.python == _OWN_PYTHON and "keeps its Python" in caplog.text
+    assert "[resume_keeps_python]" in caplog.text
     project.in_job(checkpoint={"folder": True})
     assert project.python == "3.9"
     shutil.rmtree(project.folder / ".venv")

@@ -64,6 +64,7 @@ def test_the_last_consistent_version_is_sent_until_the_modules_are_reloaded(chec
     assert "set" in checkout.cents().spec()["files"][0]
     (warning,) = caplog.messages
     assert "rates.py" in warning
+    assert "[outdated_code]" in warning
     importlib.reload(checkout.tasks)
     with pytest.raises(InvalidInput, match=r"rates\.py"):
         checkout.versions()
@@ -102,6 +103,7 @@ def test_an_imported_module_that_is_ignored_gets_one_warning(checkout, caplog):
     for _ in range(2):
         checkout.cents().spec()
     assert caplog.text.count("other.py, but") == 1
+    assert "[module_not_sent]" in caplog.text
 
 
 def test_the_lock_belongs_to_the_snapshot_but_separate_data_does_not(checkout):

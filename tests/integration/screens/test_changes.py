@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from actors.model.ids import ID_RE
@@ -34,8 +36,8 @@ def test_changes_to_a_job(node):
     job, submitted = said(node, "run -d true")
     assert submitted.endswith(f"`jobctl logs -f {job}`")
     for verb in ("hold", "release", "next", "update --priority 3", "cancel", "keep", "delete"):
-        assert said(node, f"job {verb} {job}")[-1].startswith(f"job/{job} ")
-    assert said(node, f"cancel {blocker}")[0].startswith(f"job/{blocker} ")
+        assert re.match(rf"✓ \w+ the job {job}\b", said(node, f"job {verb} {job}")[-1])
+    assert re.match(rf"✓ .*job {blocker}\b", said(node, f"cancel {blocker}")[0])
 
 
 def test_a_pipe_gets_full_ids(node):
@@ -56,13 +58,13 @@ def test_changes_to_a_run(node):
     node.call("PUT", "/pipelines/deploy", {"name": "deploy", "jobs": {"ask": {"gate": {}}}})
     run = said(node, "start deploy")[0]
     until(lambda: node.call("GET", "/runs")["items"][0]["gates"])
-    assert said(node, "runs approve deploy --reject") == [f"run/{run}: ask rejected"]
+    assert said(node, "runs approve deploy --reject") == [f"✓ Rejected ask in the run {run}."]
     on_terminal(node, f"wait {run}", code=None)
     rerun, *_, submitted = said(node, "retry deploy --latest")
     assert submitted.startswith(f"✓ Submitted the run, repeating {run}.")
-    assert said(node, "cancel deploy")[0].startswith(f"run/{rerun} ")
+    assert re.match(rf"✓ .*run {rerun}\b", said(node, "cancel deploy")[0])
     on_terminal(node, f"wait {rerun}", code=None)
-    assert said(node, f"runs delete {rerun}") == [f"run/{rerun} deleted"]
+    assert said(node, f"runs delete {rerun}") == [f"✓ Deleted the run {rerun}."]
 
 
 @pytest.mark.parametrize(
@@ -77,7 +79,7 @@ def test_a_broadcast_ends_once_and_collects_only_outputs(node, command, results)
 
 def test_changes_to_a_broadcast(node):
     broadcast = said(node, "broadcast run -- sleep 60")[0]
-    assert said(node, f"cancel {broadcast}")[0].startswith(f"broadcast/{broadcast} ")
+    assert said(node, f"cancel {broadcast}") == [f"✓ Cancelled the broadcast {broadcast}."]
 
 
 @pytest.mark.parametrize("retry", ["retry", "job retry", "schedule retry"])

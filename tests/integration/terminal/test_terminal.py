@@ -211,7 +211,8 @@ def test_a_warning_replaces_the_status_line(terminal: Terminal, tmp_path: Path) 
     (tmp_path / "out.yaml").write_text("{name: out, type: command, cmd: ../bin/jobctl}")
     terminal.type(f"cd {tmp_path}/bin; jobctl apply -f - <../out.yaml; echo ended $?")
     page = terminal.until("ended 0")
-    assert "\nwarning: ../bin/jobctl is outside" in page
+    assert "\njobctl: warning: ../bin/jobctl is outside" in page
+    assert "[program_not_sent]" in page.replace("\n", "")
     assert "1 of 1" not in page
 
 

@@ -186,6 +186,7 @@ def test_a_terminal_with_redirected_output_gets_a_warning(jobctl, job):
     os.close(keys)
     os.close(device)
     assert (out, b"< /dev/null" in err) == (b"a\r\n", True)
+    assert "[redirected_terminal]" in err.decode()
 
 
 def test_an_interactive_script_has_its_arguments_and_leaves_its_files(node, tmp_path: Path):

@@ -196,6 +196,7 @@ def test_jobctl_names_the_nodes_whose_changes_it_can_not_list(jobctl, served):  
     served.do(served.node.commit, Txn((), (away,)))
     ran = jobctl("token", "revoke", stolen["id"], code=0)
     assert "node pc are not listed" in ran.err and "submit_job /jobs/" in ran.err
+    assert "[incomplete_audit]" in ran.err
 
 
 def test_a_month_after_the_creator_has_expired(jobctl, served) -> None:  # noqa: F811

@@ -157,7 +157,8 @@ def test_subfolders_that_are_too_large_to_search_lose_no_definition(folder, limi
     err = folder.apply("-R", a=job("a", CRON), b=job("b", CRON), c=job("c", CRON), code=64).err
     assert limit in err and f"stopped in {folder.path}/data," in err
     assert folder.there() == set()
-    assert limit in folder.apply(*PRUNE).err
+    err = folder.apply(*PRUNE).err
+    assert limit in err and "[unsearched_folders]" in err
 
     folder.write(**{"b": None, "c": None, "etl/b": job("b", CRON)})
     assert "nothing was deleted" in folder.apply(*PRUNE, code=64).err

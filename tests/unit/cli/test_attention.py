@@ -287,7 +287,7 @@ def test_a_filter_for_a_missing_pipeline_warns_and_is_unhealthy(site, jobctl):
     site.pipeline("ingest")
     assert site.listed() == []
     said = jobctl("pipeline", "delete", "ingest", code=0).err
-    assert "pipeline/ingest is still needed by pipeline/report\n" in said
+    assert "pipeline/ingest is still needed by pipeline/report;" in said
     assert site.items()[0]["detail"] == "there is no pipeline ingest"
     assert site.call("GET", "/pipelines/report")["health"]["state"] == "incomplete"
 
@@ -338,7 +338,8 @@ def test_deleting_a_secret_names_its_users_and_alerts_after_a_while(site, jobctl
     site.call("POST", "/jobs", job | {"trigger": {"every": "1h"}})
     site.pipeline("build", job)
     said = jobctl("secret", "delete", "key", code=0).err
-    assert "secret/key is still needed by schedule/train, pipeline/build\n" in said
+    assert "secret/key is still needed by schedule/train, pipeline/build;" in said
+    assert "[still_needed]" in said
     for pause_s, deliveries in ((0, 0), (limits.HEALTH_SETUP_S, 1)):
         site.node.clock.time_ms += pause_s * 1000
         assert [each["problem"] for each in site.items()] == ["incomplete"] * 2
@@ -372,7 +373,7 @@ def test_apply_warns_only_about_the_names_that_its_files_lack(site, jobctl, tmp_
     followers = {"audit": job, "chart": plain | {"trigger": AFTER_INGEST}}
     assert "warning" not in apply(**followers, ingest=plain)
     said = apply(**followers, load=plain)
-    assert "pipeline/ingest is still needed by trigger/audit, pipeline/chart\n" in said
+    assert "pipeline/ingest is still needed by trigger/audit, pipeline/chart;" in said
     assert "there is no pipeline ingest" in apply(mail=job)
 
 

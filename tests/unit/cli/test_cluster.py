@@ -179,6 +179,7 @@ def test_who_makes_two_voters_is_told_what_that_means(served: Facade, jobctl: In
     added = jobctl("cluster", "add", "name-w1")
     assert "is a voter as of epoch" in added.err
     assert "with two voters, neither may fail: add a third" in added.err
+    assert "[fragile_cluster]" in added.err
 
 
 @pytest.mark.slow

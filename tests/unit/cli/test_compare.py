@@ -82,6 +82,7 @@ def test_a_fan_out_has_a_row_for_each_task_up_to_a_limit(jobctl):
     tasks = [each["task"] for each in json.loads(ran.out)["items"]]
     assert tasks == list(range(limits.COMPARED_ROWS))
     assert "COMPARED_ROWS" in ran.err
+    assert "[incomplete_comparison]" in ran.err
 
 
 def test_jobs_in_the_history_are_compared_too(served, jobctl):

@@ -118,7 +118,7 @@ def test_what_is_no_url_is_64_with_a_remedy(jobctl: InProcess, url: str) -> None
 def test_the_unused_parts_of_a_url_get_a_warning(served, jobctl, url, ignored):
     ran = jobctl("--url", url.format(f"127.0.0.1:{served.port}"), "status")
     warning = f"jobctl: warning: ignoring the URL's {ignored}, and using {served.url}"
-    assert (ran.code, ran.err.partition("\n")[0]) == (0, warning if ignored else "")
+    assert (ran.code, ran.err.partition(";")[0]) == (0, warning if ignored else "")
     assert "hidden" not in ran.err
 
 
@@ -180,7 +180,9 @@ def test_status_warns_of_other_time_zones(
         served.node.gateway.status(), zone_data="2026b", zone_data_of_others={"n2": "2025b"}
     )
     monkeypatch.setattr(served.node.gateway, "status", lambda: status)
-    assert "different time zone data: 2026b here, 2025b at n2" in jobctl("status").err
+    said = jobctl("status").err
+    assert "different time zone data: 2026b here, 2025b at n2" in said
+    assert "[mixed_time_zone_data]" in said
 
 
 def test_status_in_its_forms(jobctl: InProcess) -> None:

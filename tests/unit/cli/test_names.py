@@ -120,6 +120,7 @@ def test_without_the_history_a_name_is_never_resolved_silently(
         ran = jobctl("job", *command)
         assert (ran.code, older in ran.text) == (0, True)
         assert "the history is not responding" in ran.err
+        assert "[history_unavailable]" in ran.err
     assert jobctl("job", "delete", "same").code != 0
     assert jobctl("job", "retry", "same").code != 0
     assert list(_states(served)) == [older]

@@ -101,6 +101,7 @@ def test_a_resume_warns_before_it_takes_the_job_of_another_folder(served, run, c
     run("cats", f"--name train --resumable {what}")
     unchanged, said = run("dogs", "--resume train")
     assert f"the newest was sent from {cats}" in said
+    assert "[foreign_checkpoint]" in said
     assert origin(served, unchanged)["folder"] == str(cats)
     sent, said = run("dogs", f"--resume {unchanged} --send .")
     assert "was sent from" not in said
@@ -153,6 +154,7 @@ def test_a_half_upgraded_cluster_takes_the_job_without_origin_and_times(served, 
     set_schema(served, 8)
     job_id, said = run("cats", "--send . make")
     assert origin(served, job_id) is None and "`make` may miss a change" in said
+    assert "[file_times_lost]" in said
 
 
 @pytest.mark.slow

@@ -77,6 +77,7 @@ def test_a_move_names_the_volumes_that_stay_behind(jobctl, pc):
     assert "warning" not in jobctl("job", "update", "train", "--priority=1", code=0).err
     moved = jobctl("job", "update", "train", "--node", pc, code=0)
     assert "volumes don't move with a job" in moved.err and "/runs" in moved.err
+    assert "[volumes_stay_behind]" in moved.err
 
 
 def test_lists_tell_a_sweep_apart_and_say_why_it_waits(served, jobctl):

@@ -99,7 +99,7 @@ def test_a_project_without_marks_loses_its_pins_with_a_warning(run):
         ("--send . make", "--project . make"),
     ],
 )
-def test_a_project_replaces_its_copy_in_a_printed_spec(run, jobctl, caplog, first, meant):
+def test_a_project_replaces_its_copy_in_a_printed_spec(run, jobctl, first, meant):
     Path(".jobdignore").write_text("j.yaml")
     Path("requirements.txt").write_text("--extra-index-url https://a.example\nidna<2\nrich==1")
     Path(".python-version").write_text("3.11")
@@ -108,10 +108,10 @@ def test_a_project_replaces_its_copy_in_a_printed_spec(run, jobctl, caplog, firs
     Path("module.py").write_text("edited = True")
     Path("requirements.txt").write_text("--extra-index-url https://a.example\nidna>=2\nrich==2")
     Path(".python-version").write_text("3.12")
-    spec, expected = run("-f j.yaml --project .")[0], run(f"--name j {meant or first}")[0]
+    (spec, said), expected = run("-f j.yaml --project ."), run(f"--name j {meant or first}")[0]
     assert _sets(spec) == _sets(expected)
     assert (spec["backend"], spec["environment"]) == (expected["backend"], expected["environment"])
-    assert "pins of your own" not in caplog.text
+    assert "[pins_replaced]" not in said
 
 
 @pytest.mark.slow

@@ -27,6 +27,7 @@ def test_a_value_comes_from_stdin_or_a_file_as_it_is(
     first = jobctl("secret", "put", "db")
     assert (first.code, value_of(served)) == (0, "pä ss\n")
     assert "trailing newline" in first.err
+    assert "[newline_in_secret]" in first.err
     file = tmp_path / "value"
     file.write_bytes(b"from a file")
     revision = first.text.strip()

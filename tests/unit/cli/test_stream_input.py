@@ -81,6 +81,7 @@ def test_lines_that_are_broken_json_get_a_warning(produce) -> None:
     ran, values = produce(b'{"id": 1}\n{"id": NaN}\n{"id": 3},\n')
     assert (ran.code, values) == (0, [{"id": 1}, '{"id": NaN}', '{"id": 3},'])
     assert "warning: line 2 and 1 more" in ran.err
+    assert "[invalid_json_line]" in ran.err
 
 
 def test_a_byte_order_mark_is_skipped_where_files_were_joined(produce) -> None:

@@ -164,6 +164,7 @@ def test_an_expired_log_is_empty_with_a_warning(door, client, caplog, follow):
     door.node.clock.time_ms += 2 * 3_600_000
     assert list(client.logs(job, follow=follow)) == []
     assert caplog.text.count(f"job {job.id} is older than the retention period") == 1
+    assert "[log_expired]" in caplog.text
     assert list(client.logs(job, follow=True, attempt=2)) == []  # its page is refused
 
 

@@ -149,7 +149,7 @@ def jobctl_client(*served):
 def test_jobctl_continues_at_the_next_node(facades, capfd):
     with closing(jobctl_client(*facades).stream(Ops.stream_events(types="late"), "0")) as new:
         assert next(new)[2]["type"] == "late"
-    assert "has no contact with a majority" in capfd.readouterr().err
+    assert "[no_majority]" in capfd.readouterr().err
 
 
 def test_jobctl_waits_at_the_next_node_after_a_stale_answer(facades):

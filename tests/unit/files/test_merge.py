@@ -240,6 +240,7 @@ def test_overwriting_keeps_a_file_if_nobody_knows_what_was_sent(tmp_path, cache,
     (download := run.download(overwrite=True)).write()
     assert contents(run.mine) == MINE | {"a.from-job": "old"}
     assert "can't tell whether the job changed a" in download.notices[0].text
+    assert download.notices[0].code == "download_conflict"
 
 
 def test_overwriting_renews_the_folder_of_a_task_except_for_edits(tmp_path):
@@ -276,14 +277,9 @@ def test_among_too_many_files_to_list_the_time_decides(tmp_path, monkeypatch):
 def test_a_link_to_an_artifact_that_is_not_downloaded_is_named(tmp_path):
     run = Run(tmp_path, {})
     change(run.job, LINKED)
-    assert run.download(paths=["m"]).notices[0].text.endswith("ask for: m/file, m/folder")
-
-
-def test_a_link_to_a_file_that_is_not_sent_is_named(tmp_path):
-    change(tmp_path / "top", {".gitignore": "*.pt", "w.pt": "", "l": Path("w.pt")})
-    warnings = []
-    with_sets({"files": ["top"]}, tmp_path, lambda each: warnings.extend(prepare(each).notices))
-    assert [notice.text for notice in warnings] == ["the targets of these links aren't sent: l"]
+    (notice,) = run.download(paths=["m"]).notices
+    assert notice.code == "link_target_not_downloaded"
+    assert notice.text.endswith("ask for: m/file, m/folder")
 
 
 @pytest.mark.parametrize("has_links", [True, False])

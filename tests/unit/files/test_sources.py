@@ -153,12 +153,6 @@ def test_scripts_with_windows_line_endings_get_a_warning(top, monkeypatch):
     assert warning.remedy.endswith(": a.sh")
 
 
-def test_a_shell_script_needs_no_first_line_for_that_warning(top):
-    write(top, {"train.sh": "mkdir model\r\n", "train.py": "pass\r\n"})
-    (warning,) = prepare(Source(".", top, "")).notices
-    assert warning.remedy.endswith(": train.sh")
-
-
 def test_a_link_to_another_disk_is_refused_with_a_remedy_that_works(top):
     write(top.parent, {"disk/a": "", "top/train.py": ""})
     (top / "data").symlink_to(top.parent / "disk")

@@ -32,3 +32,4 @@ def test_only_changes_from_outside_are_reported_and_only_once(tmp_path, monkeypa
     for _ in range(2):
         tuned.train.spec()
     assert [each.split()[0] for each in caplog.messages] == ["tuned.LR", "tuned.SHAPE"]
+    assert "[changed_constant]" in caplog.text

@@ -181,6 +181,7 @@ def test_options_warns_once_about_the_keys_that_it_drops(caplog):
     function.options(retry={"delay": "1s"}, placement={"labels": {"os": "linux"}})
     first, second = caplog.messages
     assert "environment.DB" in first and "prod" not in first
+    assert "[dropped_options]" in first
     assert "retry.max_attempts, placement.labels.disk" in second
 
 

@@ -133,3 +133,4 @@ def test_a_map_that_sends_the_local_code_says_so_once(shop, caplog, monkeypatch)
         for options in {}, {"timeout": "1m"}:
             zeros.options(client=admin, **options).map([])
     assert caplog.text.count('jobd.get_function("site", "zeros").map') == 1
+    assert "[map_sends_local_code]" in caplog.text

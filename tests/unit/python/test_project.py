@@ -99,6 +99,8 @@ def test_a_script_gets_the_pins_of_its_lock_file_while_that_matches(
         "two>1"
     ]
     assert "has other dependencies" in caplog.text
+    with_module_files(job | {"cwd": "/srv"}, tmp_path)
+    assert "[builds_not_locked]" in caplog.text
     write({"a.py": script.replace("one", "tool")})
     assert "dependencies" not in with_module_files(job, tmp_path)
     assert "doesn't match a.py" in caplog.text and "uv lock --script=a.py" in caplog.text

@@ -1,0 +1,305 @@
+"""Rule 1: each warning that a client makes by itself has a code, and `ignore` silences it."""
+
+from __future__ import annotations
+
+import ast
+import json
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+from types import FunctionType
+from typing import NamedTuple
+
+import pytest
+
+from actors.core.notice_codes import clients, downloads, sending
+from actors.errors import Unavailable
+from actors.model.codec import SCHEMA
+from jobd.cli.base.hold import wants_hold
+from jobd.client import Client
+from jobd.client.troubles import Troubles
+from jobd.functions.log_echo import LogEcho
+from jobd.notices import log_notice, reporting_to
+from tests.docs.pages import ROOT
+from tests.unit.rules.work import on_terminal, set_level
+
+COMMAND = {"type": "command", "cmd": "true"}
+FOLDER = COMMAND | {"files": ["."]}
+PROJECT = COMMAND | {"project": "."}
+CONTAINER = {"type": "container", "image": "alpine"}
+SAVED = {"trigger": "manual"}
+ABOUT = "[project]\nname = 'app'\nversion = '1'\n"
+LISTED = {"requirements.txt": "six"}
+PYPROJECT = "pyproject.toml"
+ESBUILD = "#!/bin/sh\necho '[WARNING] odd comparison' >&2; echo 'export const run = () => 1'"
+
+
+def database(path):
+    with closing(sqlite3.connect(path)) as connection:
+        connection.execute("create table t (a)")
+
+
+def program(text):
+    def make(path):
+        path.write_text(text)
+        path.chmod(0o755)
+
+    return make
+
+
+class Sent(NamedTuple):
+    """The files in a folder, and a spec that gets the notice there. A function makes a file."""
+
+    files: dict
+    spec: dict
+    in_python: bool = True  # or else only jobctl examines this
+
+
+class Command(NamedTuple):
+    """The arguments of a jobctl that gives the notice."""
+
+    line: str
+    takes_ignore: bool = False
+
+
+def waits_for_its_cluster(served):
+    Troubles().outlasting(Unavailable("no node responds"), 60, ())
+
+
+def lacks_a_log(served):
+    unknown_id = served.node.new_id()
+    with Client(served.url, token=served.token) as client, LogEcho(client, unknown_id) as echo:
+        echo.finish()
+
+
+def restores_from_a_script(served):
+    assert not wants_hold(None)
+
+
+# A text names the module of the test that provokes a costly case, and asserts its code.
+ROWS = {
+    "all_files_ignored": Sent({"d/.gitignore": "*", "d/a": ""}, COMMAND | {"files": ["d"]}),
+    "builds_not_locked": "unit/python/test_project.py",
+    "bundler_warning": Sent(
+        {"a.js": "import 'zod'", "node_modules/.bin/esbuild": program(ESBUILD)},
+        {"type": "js", "module": "a.js"},
+        in_python=False,
+    ),
+    "changed_constant": "unit/python/test_changed_constants.py",
+    "credentials_in_env_file": Sent({"e": "API_TOKEN=1"}, COMMAND | {"env_file": "e"}),
+    "credentials_not_sent": Sent(
+        {PYPROJECT: f"{ABOUT}[tool.uv]\nindex-url = 'https://me:hush@example.com'"}, PROJECT
+    ),
+    "database_copied": Sent({"site.db": database}, FOLDER),
+    "dependency_not_installed": Sent({PYPROJECT: ABOUT}, PROJECT | {"extras": ["gpu"]}),
+    "extras_not_chosen": Sent(
+        {PYPROJECT: f"{ABOUT}[tool.uv]\nconflicts = [[{{extra = 'a'}}, {{extra = 'b'}}]]"}, PROJECT
+    ),
+    "file_times_lost": "unit/cli/test_origin.py",
+    "files_not_sent": Sent(
+        {"a.sh": ""}, SAVED | {"type": "command", "shell": "sh a.sh"}, in_python=False
+    ),
+    "index_hides_versions": Sent(LISTED, PROJECT | {"environment": {"UV_INDEX": "https://a.test"}}),
+    "index_not_used": Sent({PYPROJECT: f"{ABOUT}[tool.uv]\nfind-links = ['wheels']"}, PROJECT),
+    "link_target_not_sent": Sent(
+        {".gitignore": "w", "w": "", "link": lambda path: path.symlink_to("w")}, FOLDER
+    ),
+    "local_source_not_followed": Sent({"requirements.txt": "six @ file:///gone/six"}, PROJECT),
+    "lock_not_used": Sent({PYPROJECT: ABOUT, "pdm.lock": ""}, PROJECT),
+    "machine_in_script": Sent({"a.sh": "rsync /srv/www nas:"}, SAVED | FOLDER | {"cmd": "./a.sh"}),
+    "map_sends_local_code": "unit/python/test_handles.py",
+    "module_not_from_git": "integration/job_files/test_git.py",
+    "module_not_sent": "integration/python/test_snapshots.py",
+    "node_ignores_project_files": "environments/upgrade/test_locks.py",
+    "only_src_sent": Sent(
+        LISTED | {"src/a.py": ""}, {"type": "python", "project": ".", "module": "a.py", "code": "1"}
+    ),
+    "outdated_code": "integration/python/test_snapshots.py",
+    "pins_replaced": "unit/cli/test_resume.py",
+    "program_not_sent": "integration/terminal/test_terminal.py",
+    "python_version_not_followed": Sent(LISTED | {".python-version": "pypy"}, PROJECT),
+    "resume_keeps_python": "integration/python/test_later_installations.py",
+    "unreadable_git_index": Sent({".git": "gitdir: ../gone", "a": ""}, FOLDER),
+    "uv_setting_not_followed": Sent({PYPROJECT: f"{ABOUT}[tool.uv]\noffline = true"}, PROJECT),
+    "volume_named_like_folder": Sent(
+        {"models/a": ""}, CONTAINER | {"volumes": ["models:/m"]}, in_python=False
+    ),
+    "volume_on_other_machine": Command("run -d --image alpine -v {here}:/m", takes_ignore=True),
+    "windows_line_endings": Sent({"a.sh": "true\r\n"}, FOLDER),
+    # Downloads
+    "download_conflict": "unit/files/test_merge.py",
+    "file_not_downloaded": "integration/doors/test_send_and_get.py",
+    "incomplete_download": "integration/job_files/test_kept_folders.py",
+    "link_not_created": "unit/files/test_download.py",
+    "link_target_not_downloaded": "unit/files/test_merge.py",
+    "make_may_skip_edits": "integration/python/test_command_projects.py",
+    "newest_job_unsuccessful": "integration/job_files/test_using_models.py",
+    "own_file_replaced": "integration/job_files/test_repeated_runs.py",
+    "task_files_deleted": "integration/job_files/test_keeping.py",
+    # Clients and commands
+    "autocommit_off": "integration/python/test_django.py",
+    "bytes_as_base64": "integration/python/test_deployed.py",
+    "cluster_on_hold": "integration/access/test_adoption.py",
+    "cluster_unavailable": waits_for_its_cluster,
+    "damaged_files": "integration/backup/test_files.py",
+    "damaged_records": "integration/consumers/test_damage.py",
+    "dropped_options": "unit/python/test_decorator.py",
+    "foreign_checkpoint": "unit/cli/test_origin.py",
+    "fragile_cluster": "unit/cli/test_cluster.py",
+    "group_beyond_end": "integration/kafka/test_groups.py",
+    "history_unavailable": "unit/cli/test_names.py",
+    "incomplete_audit": "unit/access/test_revocation.py",
+    "incomplete_comparison": "unit/cli/test_compare.py",
+    "incomplete_dataset": "integration/doors/test_datasets.py",
+    "incomplete_log": lacks_a_log,
+    "invalid_json_line": "unit/cli/test_stream_input.py",
+    "log_expired": "unit/client/test_client.py",
+    "lost_membership": "integration/groups/test_consumers.py",
+    "mistaken_program": Command("run -d redis:7", takes_ignore=True),
+    "mixed_time_zone_data": "unit/cli/test_jobctl.py",
+    "newer_job_unfinished": "integration/job_files/test_earlier_job_names.py",
+    "newer_than_backup": "integration/access/test_adoption.py",
+    "newline_in_secret": "unit/cli/test_secret.py",
+    "no_majority": "unit/cluster/test_streams_without_quorum.py",
+    "other_secret_key": "integration/python/test_deployed.py",
+    "records_removed": "integration/groups/test_consumers.py",
+    "redirected_terminal": "integration/tunnels/test_shells.py",
+    "restore_without_hold": restores_from_a_script,
+    "server_unavailable": "integration/gpu/test_classes.py",
+    "still_needed": "unit/cli/test_attention.py",
+    "unencrypted_token": "integration/access/test_login.py",
+    "unsearched_folders": "unit/cli/test_apply_repository.py",
+    "unused_url_part": Command("--url {url}?a=1 ps"),
+    "volumes_stay_behind": "unit/cli/test_queue.py",
+}
+
+
+def of_type(kind):
+    return [code for code, row in ROWS.items() if isinstance(row, kind)]
+
+
+@pytest.fixture(autouse=True)
+def here(served, tmp_path, monkeypatch):
+    set_level(served, SCHEMA)
+    (folder := tmp_path / "project").mkdir()
+    monkeypatch.chdir(folder)
+    return folder
+
+
+def spec_file(files, spec):
+    for name, contents in files.items():
+        (path := Path(name)).parent.mkdir(parents=True, exist_ok=True)
+        if callable(contents):
+            path.unlink(missing_ok=True)
+            contents(path)
+        else:
+            path.write_bytes(contents.encode())
+    Path("job.json").write_text(json.dumps({"name": "j"} | spec))
+    return Path("job.json")
+
+
+def logged_codes(caplog):
+    return [record.notice.code for record in caplog.records if record.levelname == "WARNING"]
+
+
+def submit_in_python(served, caplog, file):
+    caplog.clear()
+    with reporting_to(log_notice), Client(served.url, token=served.token) as client:
+        client.submit(file)
+    return logged_codes(caplog)
+
+
+def test_every_code_has_a_row():
+    assert ROWS.keys() == {*sending.CODES, *downloads.CODES, *clients.CODES}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("code", of_type(Sent))
+@pytest.mark.parametrize("is_ignored", [False, True])
+def test_a_notice_about_sending_reaches_both_clients(served, jobctl, caplog, code, is_ignored):
+    row, times = ROWS[code], 0 if is_ignored else 1
+    file = spec_file(row.files, row.spec | ({"ignore": [code]} if is_ignored else {}))
+    said = jobctl("job", "create", "-f", file, code=0).err
+    lines = [line for line in said.splitlines() if line.endswith(f" [{code}]")]
+    assert [": warning: " in line for line in lines] == [True] * times, said
+    if row.in_python:
+        assert submit_in_python(served, caplog, file).count(code) == times
+        assert all(record.notice.remedy for record in caplog.records)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("code", of_type(Command))
+def test_a_command_gives_its_notice(served, jobctl, here, code):
+    first, *words = ROWS[code].line.format(here=here, url=served.url).split()
+    assert f"[{code}]\n" in jobctl(first, *words, code=0).err
+    if ROWS[code].takes_ignore:
+        assert code not in jobctl(first, f"--set=ignore=[{code}]", *words, code=0).err
+
+
+@pytest.mark.parametrize("code", of_type(FunctionType))
+def test_a_rare_trouble_gives_its_notice(served, caplog, capfd, code):
+    ROWS[code](served)
+    assert f"[{code}]" in caplog.text + capfd.readouterr().err
+
+
+@pytest.mark.slow
+def test_the_test_of_a_costly_case_asserts_its_code():
+    for code in of_type(str):
+        module = ast.parse((ROOT / "tests" / ROWS[code]).read_text())
+        checks = (node for node in ast.walk(module) if isinstance(node, ast.Assert))
+        assert any(code in ast.unparse(check) for check in checks), code
+
+
+@pytest.mark.slow
+def test_set_silences_the_notice_about_an_earlier_flag(jobctl):
+    Path("e").write_text("API_TOKEN=1")
+    code = "credentials_in_env_file"
+    assert code in jobctl("run", "-d", "--env-file=e", "true", code=0).err
+    assert not jobctl("run", "-d", "--env-file=e", f"--set=ignore=[{code}]", "true", code=0).err
+
+
+IGNORE = {"ignore": ["windows_line_endings"]}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("top", "first", "second", "warns"),
+    [
+        (IGNORE, {}, {}, False),
+        ({"defaults": IGNORE}, {}, {}, False),
+        ({}, IGNORE, IGNORE, False),
+        ({}, IGNORE, {}, True),
+        ({}, {}, IGNORE, True),
+    ],
+)
+def test_a_step_silences_only_its_own_notices(served, jobctl, caplog, top, first, second, warns):
+    steps = {"a": FOLDER | first, "b": FOLDER | second}
+    file = spec_file({"a.sh": "true\r\n"}, top | {"jobs": steps})
+    assert jobctl("apply", "-f", file, code=0).err.count("[windows_line_endings]") == warns
+    with Client(served.url, token=served.token) as client:
+        client.pipelines.put("j", file)
+    assert logged_codes(caplog).count("windows_line_endings") == warns
+
+
+@pytest.mark.slow
+def test_an_ordinary_sending_states_its_facts_without_a_warning(served, jobctl, caplog):
+    files = {".gitignore": "data/", "data/a": "", ".env": "", "runs.db": database}
+    file = spec_file(files, PROJECT | {"artifacts": ["runs.db"]})
+    shown = on_terminal(jobctl, "job", "create", "-f", file)
+    assert "warning" not in shown and "left out (ignored): data/" in shown
+    caplog.set_level("INFO", "jobd.client")
+    assert submit_in_python(served, caplog, file) == []
+    assert ".: left out (may contain credentials): .env" in caplog.messages
+
+
+@pytest.mark.slow
+def test_a_terminal_gets_each_success_in_one_style(jobctl, monkeypatch):
+    monkeypatch.setenv("NO_COLOR", "1")
+    jobctl("job", "create", "nightly", "--cron", "0 2 * * *", "true", code=0)
+    assert jobctl("pause", "nightly", code=0).err == "schedule/nightly paused\n"
+    for line, sentence in {
+        "resume nightly": "Resumed the schedule nightly.",
+        "delete nightly": "Deleted the schedule nightly.",
+        "node cordon n1": "The node n1 is cordoned.",
+    }.items():
+        assert on_terminal(jobctl, *line.split()).startswith(f"✓ {sentence}")
