@@ -68,13 +68,6 @@ def run_flow(flow: Operation[T] | Flow[T], call: Call) -> T:
         return value
 
 
-def log_warning(text: str) -> None:
-    """Warn a user of the library."""
-    import logging
-
-    logging.getLogger("jobd.client").warning("%s", text)
-
-
 def pages(listed: Operation[Any], page: type[Page[T]], *, limit: int | None = None) -> Items[T]:
     """List what an operation answers with, page by page, up to `limit` items."""
     cursor, left = None, limit

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import copy
 import inspect
-import logging
 from collections.abc import Callable
 from contextlib import suppress
-from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from actors.core.python.app_name import APP
@@ -45,8 +43,6 @@ if TYPE_CHECKING:
 
 _FIXED: Final = ("type", "module", "code", "function", "convert", "tagged_input", "input")
 _DETACHING: Final = ("trigger", "idempotency")
-_warn: Final = logging.getLogger("jobd.client").warning
-_warn_once: Final = lru_cache(maxsize=64)(_warn)
 
 
 class Definition:

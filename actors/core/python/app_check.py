@@ -113,8 +113,10 @@ def warnings_in(output: Any, deployer: str) -> list[Notice]:
 
 
 def _of_trial(message: str | None) -> Notice | None:
-    """The library's only trial compares the app's names. Every release returns one sentence."""
+    """A trial compares the app's names, or Django's keys. Every release returns one sentence."""
     if not message:
         return None
     text, _, remedy = message.partition("; ")
+    if "SECRET_KEY" in text:
+        return Notice("other_secret_key", text, remedy)
     return Notice("other_app_name", text, remedy)

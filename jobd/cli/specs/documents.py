@@ -31,7 +31,7 @@ from jobd.cli.base.output import note, note_problems, note_warnings, warn
 from jobd.cli.specs.job_spec import read_spec
 from jobd.cli.specs.module_files import map_steps
 from jobd.files.spec_values import default_warnings, read_spec_values
-from jobd.notices import ignoring
+from jobd.notices import ignored_by, ignoring
 
 _KEPT: Final = 1024  # documents that are asked about again and again, and read once
 SUFFIXES: Final = (".json", ".yaml", ".yml")
@@ -362,9 +362,7 @@ def _parse(document: Document) -> Sequence[SpecWarning]:
 
 def warn_about(document: Document, notice: Notice) -> None:
     """Print a warning about a whole document, unless the document ignores that warning."""
-    from actors.core.spec.ignored_codes import ignored_codes
-
-    if notice.code not in ignored_codes(values_of(document)):
+    if notice.code not in ignored_by(values_of(document)):
         warn(notice, document.place)
 
 

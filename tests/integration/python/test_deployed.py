@@ -284,7 +284,7 @@ def test_a_django_site_needs_only_a_narrow_token(admin, node, tmp_path):
         return ran
 
     said = run(node.token, "-m", "jobd.cli", "app", "deploy", "mall.settings").stderr
-    assert "another SECRET_KEY" in said and admin.apps.get("mall").checked
+    assert "[other_secret_key]" in said and admin.apps.get("mall").checked
     assert "no environment of the app has forgotten (orders/tasks.py" in said
     site = narrow(admin, node, "app/mall").token
     first, child, renamed, extra = run(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -87,8 +88,7 @@ def test_docker_is_not_taken_for_an_image(jobctl: InProcess) -> None:
 def test_a_verb_before_an_id_gets_one_hint(jobctl: InProcess, line: str, meant: str) -> None:
     short = jobctl("run", "-d", "true", code=0).text.strip()[-6:]
     err = jobctl("run", *line.format(short).split()).err
-    hints = [text for text in err.splitlines() if text.startswith("  jobctl")]
-    assert hints == [f"  jobctl {meant.format(short)}"]
+    assert re.findall(r"(?m)(?:^  |`)jobctl ([^`\n]*)", err) == [meant.format(short)]
 
 
 def test_view_and_watch_get_a_warning_before_they_run(jobctl: InProcess) -> None:
