@@ -13,7 +13,7 @@ from actors.errors import JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing.layout import Column, Layout
-from jobd.cli.base.ending import shown_id
+from jobd.cli.base.ending import Advice, shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.options import cursor_option, limit_option, task_option
@@ -34,6 +34,7 @@ from jobd.notices import collecting_facts, ignoring, report
 
 if TYPE_CHECKING:
     from jobd.cli.jobs.live_files import LiveFiles
+    from jobd.files.outcomes import Downloaded
 
 _T = TypeVar("_T")
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -246,19 +247,22 @@ def download(
             attempt=attempt,
             checkpoint=checkpoint,
         )
-    if done.files:
-        facts.insert(
-            0, f"downloaded {files_text(done.files, done.size_bytes)} to {folder.absolute()}"
-        )
-    if facts:
-        say_outcome(f"jobctl: {'; '.join(facts)}")
-    if step:
-        note(f"jobctl: {step.text}", *step.command_lines)
+    _confirm(done, folder, facts, step)
     flag = _source_flags(is_kept=is_kept, checkpoint=checkpoint)
     if done.unmatched:
         _reject_unmatched(session.client, job_id, done.unmatched, flag)
     if not (done.files or running or flag):
         _check_artifacts(session.client, job_id, task)
+
+
+def _confirm(done: Downloaded, folder: Path, facts: list[str], step: Advice | None) -> None:
+    if done.files:
+        amount = files_text(done.files, done.size_bytes)
+        facts = [f"downloaded {amount} to {folder.absolute()}", *facts]
+    if facts:
+        say_outcome(f"jobctl: {'; '.join(facts)}")
+    if step:
+        note(f"jobctl: {step.text}", *step.command_lines)
 
 
 def _reject_unmatched(client: Client, job_id: str, paths: Sequence[str], flag: str) -> NoReturn:

@@ -46,7 +46,7 @@ def with_module_files(spec: Any, start: Path) -> Any:
 def map_steps(pipeline: dict[str, Any], change: Callable[[dict[str, Any]], Any]) -> dict[str, Any]:
     """Return a pipeline with each step changed; what is malformed stays for the node to refuse."""
 
-    def changed_step(step: dict[str, Any]) -> dict[str, Any]:
+    def changed_step(step: dict[str, Any]) -> Any:
         with ignoring(step):
             return change(step)
 
