@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from actors import limits
 from actors.core.files.patterns import Patterns
@@ -15,7 +15,6 @@ from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import Call
 from jobd.client.ignored_lock import warn_of_ignored_lock
 from jobd.client.operation import body_of
-from jobd.client.work_notices import shown_notices
 from jobd.files.env_files import with_env_files
 from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Pushed
@@ -25,8 +24,6 @@ from jobd.files.sources import Source, prepare, with_sets
 from jobd.files.transfer import Progress
 from jobd.files.upload import upload
 from jobd.notices import ignoring, mention, report_once
-
-_ABOUT_ARTIFACTS: Final = ("discarded_files", "stranded_artifacts", "unwritten_artifacts")
 
 
 def with_uploaded_sets(
@@ -43,7 +40,7 @@ def with_uploaded_sets(
 
 
 def earlier_jobs(call: Call, resumed: str) -> EarlierJobs:
-    """Look up the jobs whose artifacts a spec uses, and pass on the warnings about their files."""
+    """Look up the jobs whose artifacts a spec uses."""
 
     @cache
     def artifacts_of(job_id: str) -> list[str]:
@@ -51,9 +48,6 @@ def earlier_jobs(call: Call, resumed: str) -> EarlierJobs:
             job = call(Ops.get_job(job_id))
         except (Forbidden, InvalidInput, NotFound):
             return _top_artifacts(call, job_id)
-        for notice in shown_notices(job):
-            if notice.code in _ABOUT_ARTIFACTS:
-                report_once(notice._replace(text=f"job {job_id}: {notice.text}"))
         paths = artifact_paths(job["spec"])
         if job["tasks"] > 1:  # each task has a numbered folder
             paths += [f"[0-9]*/{path}" for path in paths]

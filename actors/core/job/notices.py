@@ -36,6 +36,7 @@ _REMEDIES: Final = {
     "unreplaced_files": "to use your version, start a new job instead",
     "unwritten_artifacts": "check where the job writes, relative to its working directory",
 }
+_ABOUT_ARTIFACTS: Final = ("stranded_artifacts", "unwritten_artifacts")
 
 
 def job_notices(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> list[NoticeGroup]:
@@ -63,6 +64,17 @@ def record_notices(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> l
         _image_notice(job),
     )
     return [notice for notice in notices if notice]
+
+
+def artifact_notices(view: View, job_id: str) -> list[Notice]:
+    """Return the notices that matter to another job which uses this job's artifacts."""
+    job = view.get(keys.job(job_id))
+    if job is None:
+        return []
+    tasks = (entry.record for _, entry in view.scan(keys.tasks_of(job_id)))
+    stored = (each for task in (job.record, *tasks) if task.left for each in task.left.warnings)
+    by_its_code = {notice.code: notice for notice in map(stored_notice, stored)}
+    return [with_remedy(by_its_code[code]) for code in _ABOUT_ARTIFACTS if code in by_its_code]
 
 
 def with_remedy(notice: Notice) -> Notice:

@@ -45,6 +45,7 @@ from jobd.api.gateway.known_specs import ReadSpec
 from jobd.api.gateway.schedules import check_input
 from jobd.api.history.callers import own_call, own_job, own_steps
 from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
+from jobd.api.jobs.artifact_warnings import artifact_warnings
 from jobd.api.jobs.code_check import check_code
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.hidden_specs import shown_to
@@ -180,6 +181,7 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
         retry_of=call.query.retry_of,
         cause=await submitter_of(call) or await _stated_cause(call),
     )
+    warnings += artifact_warnings(call.gateway.view, spec)
     if resumes:
         warnings += resume_warnings(call.gateway.view, resumes, made.job_id)
     return accepted(made, places_of(warnings, spec.ignore), base)
