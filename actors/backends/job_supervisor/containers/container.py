@@ -61,7 +61,6 @@ from actors.backends.memory_controller import (
 )
 from actors.core.supervisor.log_record import PROGRESS, STDERR
 from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, ExitReason
-from actors.core.text.stored_notices import stored_notice
 from actors.limits import OUTPUT_BYTES
 from actors.model.notice import Notice
 from actors.model.used_image import UsedImage
@@ -290,15 +289,15 @@ class Container:
         return True
 
     def _get_image(self) -> Image:
-        wanted, warning = self.attempt.launch.container, ""
+        wanted, warning = self.attempt.launch.container, None
         assert wanted is not None, "what this runner starts is a container"
         if wanted.build is not None:
             image = self._images.build(wanted, self, lambda: self.is_given_up)
         else:
             image, warning = self._images.get(wanted, self, lambda: self.is_given_up)
         if warning:
-            self.warn(stored_notice(warning))
-        self.image = UsedImage(image.digest, image.created_ms, warning)
+            self.warn(warning)
+        self.image = UsedImage(image.digest, image.created_ms, warning.message if warning else "")
         return image
 
     def _follow(self, container: str, started_ms: int) -> None:

@@ -24,6 +24,7 @@ from actors.core.supervisor.launch import Container
 from actors.core.text.image_names import short_name
 from actors.limits import IMAGE_KEEP_S
 from actors.model.build import LAST_BUILD
+from actors.model.notice import Notice
 
 _TELL_S: Final = 5.0  # between two words on a pull; of a long one, a quarter of its time
 
@@ -84,8 +85,8 @@ class Images:
 
     def get(
         self, container: Container, log: Log, is_given_up: Callable[[], bool]
-    ) -> tuple[Image, str]:
-        """Return a job's image with a warning or "", and pull the image if need be.
+    ) -> tuple[Image, Notice | None]:
+        """Return a job's image with any warning about it, and pull the image if need be.
 
         Raises CannotStartError.
         """
@@ -102,14 +103,14 @@ class Images:
         self._pull(container, log.progress, is_given_up)
         image = self._engine.find_image(container.image)
         if image is None:
-            return NO_IMAGE, ""
+            return NO_IMAGE, None
         if not is_given_up():
             log.note(f"pulled {container.image}: {image.digest}")
             self._tags.note_pull(container, before, image)
         if before is None or before.id != image.id:
             self._remember(image, container.image)
         self._use(image)
-        return image, ""
+        return image, None
 
     def _use(self, image: Image) -> str:
         """Record a use of an image. Return the name that JobD gave it, or "" for another image."""

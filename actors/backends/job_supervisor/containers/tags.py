@@ -27,6 +27,7 @@ from actors.backends.job_supervisor.containers.engine import (
 from actors.core.supervisor.launch import Container
 from actors.core.supervisor.tag_record import TagRecord, has_moved, seen, should_ask, used_by
 from actors.core.text.image_names import is_latest, short_name
+from actors.model.notice import Notice
 
 _SHORT_ID_DIGITS: Final = 12
 
@@ -49,11 +50,11 @@ class Tags:
 
     def warning(
         self, container: Container, image: Image, note: Callable[[str], None], *, is_pulled: bool
-    ) -> str:
-        """Return the warning for an image that the node already had, or ""."""
+    ) -> Notice | None:
+        """Return the warning for an image that the node already had, if it needs one."""
         name, submitted_ms = container.image, _now_ms() - container.waited_ms
         if "@" in name or _is_id_of(image, name):
-            return ""  # a digest or an id can't move
+            return None  # a digest or an id can't move
         with suppress(OSError, EngineAwayError), self._locked(name) as file:
             record = seen(_read(file), image.id, _now_ms())
             is_jobds = is_pulled or record.is_pulled
@@ -64,16 +65,19 @@ class Tags:
                 record = self._after_asking(record, container, note)
             _write(file, used_by(record, container.definition))
             if self._has_moved(record, name, image, submitted_ms):
-                return (
+                return Notice(
+                    "moved_tag",
                     f"the image {name} was built, pulled or tagged after the job was submitted, so "
-                    "it may have other code; a job keeps its code if you use `build` or a digest"
+                    "it may have other code",
+                    "a job keeps its code if you use `build` or a digest",
                 )
             if follows_registry and record.registry_digest not in ("", *image.digests):
-                return (
-                    f"the registry has a newer {name} than the copy that this job uses; to get it, "
-                    "set `pull: always`, or add `--pull always` to `jobctl run`"
+                return Notice(
+                    "outdated_image",
+                    f"the registry has a newer {name} than the copy that this job uses",
+                    "to get it, set `pull: always`, or add `--pull always` to `jobctl run`",
                 )
-        return ""
+        return None
 
     def _after_asking(
         self, record: TagRecord, container: Container, note: Callable[[str], None]
