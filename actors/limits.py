@@ -856,6 +856,9 @@ COSTLY_WORK_S: Final = 60
 # Folders with such files on one node. Beyond that, the folders that are past their date go before
 # promised folders, and the name with the most loses its oldest.
 LEFT_FOLDERS: Final = 700
+# Folders of one job that are recorded after a power cut or an evacuation. Further folders can still
+# be downloaded, but `job get` doesn't show where they are.
+RECORDED_FOLDERS: Final = 16
 # Costly results that one node keeps after their date. The name with the most loses its oldest.
 OVERDUE_RESULTS: Final = 500
 # The share of the Windows drive that those results may use under WSL, whose disk never shrinks.

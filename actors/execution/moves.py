@@ -18,9 +18,11 @@ from actors.core.files.kept import Selection, Source
 from actors.core.files.listing import FileEntry, Read, read_listing, read_root
 from actors.core.files.saved_state import MANIFEST, Recipient
 from actors.core.files.work_port import Check
+from actors.core.job.artifacts import recorded_work
 from actors.core.job.checkpoint import resumed_on
 from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.folder_dates import job_folder_of
+from actors.core.job.leftovers import own_folder
 from actors.core.job.moves import Move, arrive, awaited_by, is_abandoned, is_current
 from actors.core.job.work import load
 from actors.core.spec.job_types import JOB_TYPES
@@ -113,7 +115,10 @@ class Moves:
 
         entries = await self._entries(await self._others.digest(source), read)
         await self._threads.run_long("disk", fill)
-        await self._kept.keep(attempt, is_uncollected=True)
+        work_ms = recorded_work(self._view, attempt)
+        await self._kept.keep(attempt, is_uncollected=True, work_ms=work_ms)
+        if left := own_folder(self._view, attempt):
+            await self._kept.record(attempt, left)
 
     async def bring(self, attempt: str) -> str:
         """Fetch the state that an attempt awaits, if any. Return why that failed, or ""."""

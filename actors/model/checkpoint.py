@@ -6,9 +6,12 @@ from typing import Final
 
 import msgspec
 
+from actors.model.leftovers import LeftFiles
+
 CUSTODY_SCHEMA: Final = 7
 MOVES_SCHEMA: Final = 8
 PARTIAL_SCHEMA: Final = 9
+FOLDERS_SCHEMA: Final = 11
 
 TasksByNode = dict[str, tuple[int, ...]]  # the tasks are sorted
 
@@ -40,6 +43,7 @@ class Custody(msgspec.Struct, frozen=True, array_like=True):
     """custody/<job>: the owner of the checkpoint directories that this job created.
 
     There is no record until a resume takes the directories over, or a node frees or fetches them.
+    Any job may have `folders`, because the record of a finished job can't change.
     """
 
     owner: str
@@ -49,3 +53,4 @@ class Custody(msgspec.Struct, frozen=True, array_like=True):
     abandoned: TasksByNode = {}  # states without which their tasks have started
     copies: Copies = Copies()
     aside: TasksByNode = {}  # abandoned states that have left the place where an attempt finds them
+    folders: dict[str, LeftFiles] = {}  # by attempt: those that were found or moved after its end

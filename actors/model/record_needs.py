@@ -11,7 +11,13 @@ from actors.model.broadcast import Broadcast
 from actors.model.cache import CachedResult
 from actors.model.call import CallRecord
 from actors.model.certificate import LOCAL_SCHEMA, Authority, NodeCertificate
-from actors.model.checkpoint import CUSTODY_SCHEMA, MOVES_SCHEMA, PARTIAL_SCHEMA, Custody
+from actors.model.checkpoint import (
+    CUSTODY_SCHEMA,
+    FOLDERS_SCHEMA,
+    MOVES_SCHEMA,
+    PARTIAL_SCHEMA,
+    Custody,
+)
 from actors.model.content import Content
 from actors.model.dataset import Dataset
 from actors.model.deploy import IMPORTS_SCHEMA, Deploy
@@ -139,6 +145,8 @@ def _of_cached_result(result: CachedResult) -> int:
 
 
 def _of_custody(custody: Custody) -> int:
+    if custody.folders:
+        return FOLDERS_SCHEMA
     if any(copy.busy for copy in custody.copies.kept):
         return PARTIAL_SCHEMA
     if custody == Custody(custody.owner, custody.inherited, custody.freed):

@@ -186,7 +186,7 @@ def give_up(view: View, job_id: str, node: str, size_bytes: int | None, now_ms: 
 def release_custody(view: View, job_id: str, going: Container[str]) -> Change:
     """Return the change that goes with a job's eviction. `going` are the keys that go too."""
     work = load_job(view, job_id)
-    if work is None or work.spec.checkpoint is None:
+    if work is None or (work.spec.checkpoint is None and view.get(keys.custody(job_id)) is None):
         return Change()
     directory = directory_of(job_id, work.job)
     unchanged, key = same_custody(view, directory), keys.custody(directory)

@@ -77,7 +77,7 @@ def work_in(view: View, folder: KeptFolder) -> int:
     if not is_job_folder(folder.attempt):
         is_unknown = folder.is_uncollected and not folder.work_ms
         return recorded_work(view, folder.attempt) if is_unknown else folder.work_ms
-    if folder.used_by:
+    if folder.used_by or folder.work_ms:
         return folder.work_ms
     work = load(view, owner_of(view, folder), keys.attempt_parts(folder.attempt)[1])
     return sum(each.ended_ms - each.started_ms for each in work.record.last) if work else 0

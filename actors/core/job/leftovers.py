@@ -7,14 +7,17 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from actors import limits
 from actors.core.files.kept import WrittenFile
-from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_with
+from actors.core.job.checkpoint import change_custody, custody_of, directory_of, is_kept, node_with
 from actors.core.job.notice_groups import storable
-from actors.core.job.work import Work
+from actors.core.job.work import Work, load
 from actors.core.store.level import level_of
+from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.core.text.tensorboard_names import is_event_file
 from actors.model import keys
+from actors.model.checkpoint import FOLDERS_SCHEMA, Custody
 from actors.model.job import Job, Task
 from actors.model.leftovers import LEFTOVERS_SCHEMA, UNSAVED_SCHEMA, LeftFiles, Leftovers
 from actors.model.notice import Notice
@@ -121,6 +124,41 @@ def with_leftovers(view: View, spec: JobSpec, record: Job | Task, new: Leftovers
     return replace(record, left=left if is_stored else None)
 
 
+def record_folder(view: View, attempt: str, left: LeftFiles, now_ms: int) -> Txn | None:
+    """Return the transaction that says who has the folder of an attempt that has already ended."""
+    work = load(view, *keys.attempt_parts(attempt)[:2])
+    if work is None or level_of(view) < FOLDERS_SCHEMA:
+        return None
+    old = custody_of(view, directory := directory_of(work.job_id, work.job))
+    folders = old.folders | {attempt: left}
+    if folders == old.folders or len(folders) > limits.RECORDED_FOLDERS:
+        return None
+    change = change_custody(view, directory, replace(old, folders=folders))
+    return Txn((*work.checks(), *change.checks), change.ops, now_ms=now_ms)
+
+
+def _recorded(work: Work, custody: Custody) -> Iterable[LeftFiles]:
+    """Return the files in a task's record, completed by those that `record_folder` has added."""
+    found = work.record.left.files if work.record.left is not None else ()
+    if not custody.folders:
+        return found
+    by_place = {(left.attempt, left.place): left for left in found}
+    for attempt, left in custody.folders.items():
+        if keys.attempt_parts(attempt)[:2] == (work.job_id, work.task_index):
+            by_place[left.attempt, left.place] = left
+    return by_place.values()
+
+
+def own_folder(view: View, attempt: str) -> LeftFiles | None:
+    """Return the files in an attempt's own folder, even if they have been deleted."""
+    job_id, index, n = keys.attempt_parts(attempt)
+    if (work := load(view, job_id, index)) is None:
+        return None
+    found = _recorded(work, custody_of(view, directory_of(job_id, work.job)))
+    own = (left for left in found if not _is_in_job_folder(work.spec, left))
+    return next((left for left in own if left.attempt == n), None)
+
+
 def _was_deleted(view: View, work: Work, left: LeftFiles) -> bool:
     """A job has one `Deletion` for all of its folders, so this is a guess for a fan-out."""
     kind = "checkpoint" if _is_in_job_folder(work.spec, left) else "folder"
@@ -138,7 +176,7 @@ def left_files(view: View, work: Work) -> Iterator[tuple[LeftFiles, int | None]]
     custody = custody_of(view, directory)
     moved_to = node_with(custody.elsewhere, work.task_index)
     is_readable = custody.owner == work.job_id and work.record.state != "running"
-    for left in work.record.left.files if work.record.left is not None else ():
+    for left in _recorded(work, custody):
         if _was_deleted(view, work, left):
             continue
         if not _is_in_job_folder(work.spec, left):

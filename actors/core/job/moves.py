@@ -162,6 +162,16 @@ def is_abandoned(view: View, node: str, directory: str, index: int) -> bool:
     return index in custody_of(view, directory).abandoned.get(node, ())
 
 
+def is_outdated(view: View, node: str, job_id: str, index: int) -> bool:
+    """Return whether a node's state of a task has moved on, so that nothing is lost with it."""
+    if (work := load(view, job_id, index)) is None:
+        return False
+    custody = custody_of(view, directory_of(job_id, work.job))
+    if index in (*custody.abandoned.get(node, ()), *custody.aside.get(node, ())):
+        return False
+    return saved_on(view, job_id, work.job, index, work.record) not in ("", node)
+
+
 def arrive(view: View, move: Move, node: str, now_ms: int) -> Txn | None:
     """Return the transaction by which a node has a move's state, or None if it hasn't."""
     work = load(view, move.job_id, move.task)

@@ -34,7 +34,7 @@ from actors.core.store.txn import exists
 from actors.core.store.view import View
 from actors.errors import Conflict, NotFound
 from actors.model import keys
-from actors.model.checkpoint import Copies, Custody
+from actors.model.checkpoint import Copies
 from actors.model.job import TERMINAL
 from actors.model.spec import JobSpec, Trigger
 
@@ -64,7 +64,7 @@ def take_checkpoint(
         checks += (exists(first_task),)
     before = custody_of(view, directory)
     copies = _with_older(view, old_id, before.copies) if older_copy else Copies(before.copies.kept)
-    custody = Custody(new_id, tasks, abandoned=before.abandoned, copies=copies, aside=before.aside)
+    custody = replace(before, owner=new_id, inherited=tasks, freed=(), elsewhere={}, copies=copies)
     return directory, Change(checks, (put(keys.custody(directory), custody),))
 
 

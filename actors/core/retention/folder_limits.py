@@ -18,6 +18,8 @@ from actors.core.health.subjects import subjects_of_job
 from actors.core.job.checkpoint import give_up, is_promised, lineage_of
 from actors.core.job.folder_dates import is_needed, kept_until, owner_of, work_in
 from actors.core.job.keeping import kept_until_ms, record_deletion
+from actors.core.job.leftovers import own_folder
+from actors.core.job.moves import is_outdated
 from actors.core.job.saves import are_cheap
 from actors.core.job.work import Work, is_costly_run, load, load_job
 from actors.core.records.retention_policy import policy_of
@@ -243,7 +245,8 @@ def before_deletion(
         parts.append(
             give_up(view, job_id, node, result.size_bytes if is_for_space else None, now_ms)
         )
-    if result.is_costly and result.until_ms:  # else its job was deleted, or this is a repetition
+    # Without a date, its job was deleted, or this is a repetition.
+    if result.is_costly and result.until_ms and not _has_moved(view, node, group):
         deletion = Deletion(
             kind=group.kind,
             reason=reason,
@@ -254,6 +257,15 @@ def before_deletion(
         )
         parts.append(record_deletion(view, job_id, deletion))
     return merged(now_ms, *parts) if parts else None
+
+
+def _has_moved(view: View, node: str, group: FolderGroup) -> bool:
+    """Return whether another node has taken the folders over, and these are only left behind."""
+    if group.kind == "folder":
+        left = own_folder(view, group.result.key)
+        return left is not None and left.node != node
+    tasks = (keys.attempt_parts(folder.attempt)[1] for folder in group.folders)
+    return all(is_outdated(view, node, group.job_id, task) for task in tasks)
 
 
 def _offers_resume(view: View, node: str, folder: KeptFolder) -> bool:

@@ -13,6 +13,7 @@ from actors.core.files.holders import record_of
 from actors.core.files.originals import has_only_original
 from actors.core.files.references import holders_of, is_referenced
 from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_of_task
+from actors.core.job.leftovers import left_files, own_folder
 from actors.core.job.moves import earlier_move
 from actors.core.job.work import Work, load, load_job
 from actors.core.store.view import View
@@ -66,7 +67,7 @@ def of_task(view: View, node: str, job_id: str, index: int, now_ms: int) -> Iter
     if owner is None:
         return
     if work is not None and not work.spec.is_resumable:
-        yield from _folders(work, now_ms)
+        yield from _folders(view, work, now_ms)
     custody = custody_of(view, directory := directory_of(job_id, owner.job))
     if owner.spec.checkpoint is None or custody.owner != job_id or node in custody.freed:
         return
@@ -78,12 +79,11 @@ def of_task(view: View, node: str, job_id: str, index: int, now_ms: int) -> Iter
         yield SoleCopy("abandoned", job_id, task=index)
 
 
-def _folders(work: Work, now_ms: int) -> Iterator[SoleCopy]:
+def _folders(view: View, work: Work, now_ms: int) -> Iterator[SoleCopy]:
     """Yield the folders with files of costly work, or with artifacts that weren't collected."""
     record, since_ms = work.record, now_ms - limits.UNCOLLECTED_KEEP_S * 1000
     sizes = {e.n: 0 for e in record.last if e.reason == "artifacts" and e.ended_ms > since_ms}
-    if record.left is not None:
-        sizes |= {e.attempt: e.size_bytes for e in record.left.files if e.place == "folder"}
+    sizes |= {e.attempt: e.size_bytes for e, _ in left_files(view, work) if e.place == "folder"}
     for n, size_bytes in sizes.items():
         yield SoleCopy("folder", work.job_id, size_bytes, task=work.task_index, n=n)
 
@@ -92,9 +92,8 @@ def may_have_folder(view: View, node: str, item: SoleCopy, now_ms: int) -> bool:
     """Return whether a node that can't be asked probably has a folder."""
     if (work := load(view, item.name, item.task)) is None:
         return False
-    for left in work.record.left.files if work.record.left is not None else ():
-        if left.attempt == item.n:
-            return left.node == node and left.until_ms > now_ms
+    if left := own_folder(view, keys.attempt(item.name, item.task, item.n)):
+        return left.node == node and (left.stays_longer or left.until_ms > now_ms)
     return any((each.n, each.node) == (item.n, node) for each in work.record.last)
 
 

@@ -45,9 +45,7 @@ def has_costly_files(view: View, job_id: str, index: int, now_ms: int) -> bool:
         if result.is_costly and worth_of(result, now_ms) != Worth.EXPIRED:
             return True
     work = load(view, job_id, index)
-    if work is None or work.record.left is None:
-        return False
-    return any(each.stays_longer for each, _ in left_files(view, work))
+    return work is not None and any(left.stays_longer for left, _ in left_files(view, work))
 
 
 def _last_promise_ms(view: View, job_id: str, index: int, now_ms: int) -> int:

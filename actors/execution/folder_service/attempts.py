@@ -45,6 +45,7 @@ from actors.core.job.leftovers import (
     UNWRITTEN,
     Tally,
     discarded_notice,
+    own_folder,
     stranded_notice,
     unreplaced_notice,
 )
@@ -249,7 +250,18 @@ class AttemptFolders:
             if not await self._has_written_artifacts(attempt, spec):
                 left = replace(left, warnings=(*left.warnings, UNWRITTEN))
         await self.old_paths.retire_after(attempt, spec)
+        if left is not None and was_given_up(self._view, attempt):
+            await self._record_late(attempt, spec, left)
         return left
+
+    async def _record_late(self, attempt: str, spec: JobSpec, left: Leftovers) -> None:
+        """Record the own folder of an attempt that was given up before its files were known."""
+        for files in left.files if not spec.is_resumable else ():
+            if files.place == "folder" and own_folder(self._view, attempt) is None:
+                try:
+                    await self.kept.record(attempt, files)
+                except JobdError as error:
+                    _log.warning("the folder of %s can't be recorded: %s", attempt, error.message)
 
     async def _has_written_artifacts(self, attempt: str, spec: JobSpec) -> bool:
         """Return whether an attempt, or one that it continues, may have written an artifact."""
@@ -301,7 +313,8 @@ class AttemptFolders:
         spec = spec_of(self._view, keys.attempt_parts(attempt)[0])
         if was_given_up(self._view, attempt) and not spec.is_resumable:
             exit_ = with_recorded_times(self._view, attempt, exit_)
-            await self._leave_own(attempt, spec, exit_, LOST)
+            left = await self._leave_own(attempt, spec, exit_, LOST)
+            await self._record_late(attempt, spec, left)
         await self.old_paths.retire_after(attempt, spec)
 
     async def _leave_own(

@@ -25,6 +25,7 @@ from weakref import WeakValueDictionary
 
 from msgspec.structs import replace
 
+from actors import limits
 from actors.core.files.kept import FolderSize, KeptFolder, Selection, is_job_folder
 from actors.core.files.work_port import Check
 from actors.core.job.artifacts import has_record, works_in_node_folder
@@ -37,6 +38,7 @@ from actors.core.job.folder_dates import (
     user_of,
     work_in,
 )
+from actors.core.job.leftovers import record_folder
 from actors.core.job.work import load_job
 from actors.core.retention.folder_limits import (
     FolderAge,
@@ -56,6 +58,7 @@ from actors.execution.folder_service.readings import FolderReadings, Open
 from actors.files.threads import FileThreads
 from actors.model import keys
 from actors.model.keeping import Reason
+from actors.model.leftovers import LeftFiles
 from actors.runtime import Clock
 
 _log: Final = logging.getLogger(__name__)
@@ -193,6 +196,15 @@ class KeptFolders:
         folder = replace(self._from_now(attempt, is_uncollected), is_left=is_left, work_ms=work_ms)
         async with self._lock(attempt):
             await self._mark(folder, await self._marker(attempt))
+
+    async def record(self, attempt: str, left: LeftFiles) -> None:
+        """Record that this node has the folder of an attempt that has ended. Raises JobdError."""
+        here = replace(left, node=self.node)
+        for _ in range(limits.RULES_RETRIES):
+            txn = record_folder(self._view, attempt, here, self._clock.now_ms())
+            if txn is None or isinstance(await self._submit(txn), Committed):
+                return
+        raise Busy("the write conflicted with other writes too many times")
 
     async def keep_shared(
         self, name: str, attempt: str, work_ms: int, *, is_uncollected: bool

@@ -19,7 +19,7 @@ from actors.core.files.listing import FileEntry
 from actors.core.job.artifacts import has_own_folder, is_uncollected, secret_places
 from actors.core.job.checkpoint import custody_of, directory_of, saved
 from actors.core.job.keeping import HOW_TO_KEEP, why_deleted
-from actors.core.job.leftovers import left_files
+from actors.core.job.leftovers import left_files, own_folder
 from actors.core.job.resume import why_not_saved
 from actors.core.job.work import load, load_job
 from actors.core.scheduling.waiting import spec_of
@@ -136,6 +136,7 @@ async def _find(
     if not nodes <= (staying := service.staying()):  # their folders may have been evacuated
         nodes |= staying
     nodes.update(holders)
+    nodes.update(left.node for key in attempts if (left := own_folder(state, key)))
     folders, away = await service.find(job_id, set(filter(service.may_keep, nodes)))
     latest = {(keys.attempt_parts(key)[1], each.node): key for key, each in attempts.items()}
     last = {keys.attempt_parts(key)[1]: key for key in attempts}

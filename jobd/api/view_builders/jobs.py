@@ -14,7 +14,7 @@ from actors.core.cluster.pool_lease import node_of
 from actors.core.files.references import holders_of
 from actors.core.history.past_job import PastJob
 from actors.core.job import whole
-from actors.core.job.checkpoint import resumed_by, saved
+from actors.core.job.checkpoint import custody_of, directory_of, resumed_by, saved
 from actors.core.job.copies import copies_of, copy_every_ms
 from actors.core.job.display_name import display_name
 from actors.core.job.finish import adoption_note
@@ -184,9 +184,12 @@ def _copies(view: View, job_id: str, job: Job, spec: JobSpec) -> dict[str, Any]:
 
 def _with_leftovers(view: View, job_id: str, job: Job) -> list[Work]:
     """Return the first tasks that have left files or warnings."""
-    if job.tasks == 1 and job.left is None:
+    later = custody_of(view, directory_of(job_id, job)).folders
+    if job.tasks == 1 and job.left is None and not later:
         return []
-    tasks = (index for index, record in _progresses(view, job_id, job, 0) if record.left)
+    with_later = {keys.attempt_parts(attempt)[1] for attempt in later}
+    progresses = _progresses(view, job_id, job, 0)
+    tasks = (index for index, record in progresses if record.left or index in with_later)
     return [
         work for index in islice(tasks, _TASKS_WITH_FILES) if (work := load(view, job_id, index))
     ]

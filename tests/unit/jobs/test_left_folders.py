@@ -1,0 +1,105 @@
+"""The store knows which node has the files that costly work has left, until they are gone."""
+
+import msgspec
+import pytest
+from msgspec.structs import replace
+
+from actors.core.cluster import session
+from actors.core.files.kept import KeptFolder, job_folder
+from actors.core.job import moves
+from actors.core.job.keeping import why_deleted
+from actors.core.job.leftovers import left_files, record_folder
+from actors.core.job.work import load
+from actors.core.retention.folder_limits import FolderAge, before_deletion, groups_of
+from actors.core.retention.sole_copies import may_have_folder, of_task
+from actors.core.retention.unit import has_costly_files
+from actors.model import keys
+from actors.model.checkpoint import Custody
+from actors.model.leftovers import LeftFiles, Leftovers
+from actors.model.spec import Checkpoint
+from tests.unit.jobs.file_sets import evict
+from tests.unit.jobs.given import NODE, Given
+from tests.unit.jobs.resuming import NEWEST
+
+DAY_MS, TAKER = 86_400_000, "n1"
+
+
+class Trained(Given):
+    """An attempt has worked for an hour. Unless it `is_lost`, its record names its files."""
+
+    def __init__(self, *, is_lost=False, **spec):
+        super().__init__()
+        self.commit(NEWEST)
+        self.commit(session.open_session(self.state, TAKER, 1, TAKER, self.now))
+        self.id = self.accept(**spec)
+        self.attempt = self.claim(self.id)
+        self.now += 3_600_000
+        self.left = LeftFiles("folder", 1, NODE, ("model",), 1, 9, self.now + DAY_MS, True)
+        if is_lost:
+            self.finish(self.attempt, "lost", "node_lost")
+        else:
+            self.finish(self.attempt, "failed", left=Leftovers((self.left,)))
+
+    def try_record(self, node):
+        return record_folder(self.state, self.attempt, replace(self.left, node=node), self.now)
+
+    def nodes(self):
+        return [left.node for left, _ in left_files(self.state, load(self.state, self.id, 0))]
+
+    def delete(self, node, name):
+        """Delete a folder for lack of space, and return whether `job get` says so."""
+        marker = KeptFolder(name, self.now, False, self.now, work_ms=3_600_000, size_bytes=9)
+        (group,) = groups_of(self.state, node, [marker], FolderAge(DAY_MS))
+        if txn := before_deletion(self.state, node, group, "disk", self.now):
+            self.commit(txn)
+        return bool(why_deleted(self.state, self.id, group.kind))
+
+
+def test_the_removal_of_a_node_that_is_off_names_its_overdue_folders():
+    given = Trained()
+    given.now += 9 * DAY_MS
+    (item,) = of_task(given.state, NODE, given.id, 0, given.now)
+    assert may_have_folder(given.state, NODE, item, given.now)
+    given.delete(NODE, given.attempt)
+    assert not list(of_task(given.state, NODE, given.id, 0, given.now))
+
+
+def test_the_folder_of_an_attempt_that_was_given_up_is_a_result_like_any_other():
+    given = Trained(is_lost=True)
+    given.commit(given.try_record(NODE))
+    assert given.nodes() == [NODE] and has_costly_files(given.state, given.id, 0, given.now)
+    assert [item.kind for item in of_task(given.state, NODE, given.id, 0, given.now)] == ["folder"]
+    evict(given, given.id)
+    assert not given.state.count("custody") and given.try_record(NODE) is None
+
+
+def test_an_evacuated_folder_ends_with_its_new_copy():
+    given = Trained()
+    given.commit(given.try_record(TAKER))
+    assert not given.delete(NODE, given.attempt)
+    assert given.nodes() == [TAKER] and has_costly_files(given.state, given.id, 0, given.now)
+    assert given.delete(TAKER, given.attempt) and given.nodes() == []
+
+
+@pytest.mark.parametrize("has_record", [True, False])
+def test_a_moved_checkpoint_ends_with_its_new_copy(has_record):
+    given = Trained(checkpoint=Checkpoint())
+    move = moves.move_of(given.state, given.id, 0)
+    given.commit(moves.arrive(given.state, move, TAKER, given.now))
+    assert not given.delete(NODE, job_folder(given.id, 0))
+    if not has_record:
+        evict(given, given.id)
+    assert given.delete(TAKER, job_folder(given.id, 0))
+
+
+def test_an_older_cluster_records_no_folder_and_its_custody_opens():
+    given = Trained()
+    given.set_level(10)
+    assert given.try_record(TAKER) is None
+    assert msgspec.convert([given.id, {}, [], {}, {}, [], {}], Custody) == Custody(given.id)
+    assert given.state.get(keys.custody(given.id)) is None
+
+
+@pytest.mark.limits(RECORDED_FOLDERS=0)
+def test_further_folders_are_not_recorded():
+    assert Trained().try_record(TAKER) is None
