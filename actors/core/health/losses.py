@@ -14,11 +14,9 @@ from actors import limits
 from actors.core.cluster.node_names import name_of
 from actors.core.job.display_name import named
 from actors.core.job.keeping import why_deleted
-from actors.core.records.retention_policy import policy_of, stays_when_overdue
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthFinding, HealthRecord
-from actors.model.ids import id_time_ms
 from actors.model.keeping import Deletion
 
 LOSSES: Final[str] = keys.RETENTION
@@ -41,15 +39,7 @@ def loss_of(view: View, key: str, deletion: Deletion) -> Loss | None:
         return Loss(job_id, deletion)
     if deletion.kind == "logs":  # no overdue log outlasts its job's record anyway
         return None
-    if deletion.reason == "record" and _has_reached_admins_age(view, job_id, deletion.at_ms):
-        return None
     return Loss(job_id, deletion)
-
-
-def _has_reached_admins_age(view: View, job_id: str, at_ms: int) -> bool:
-    policy, submitted_ms = policy_of(view), id_time_ms(job_id)
-    is_old = at_ms >= submitted_ms + policy.finished_ms
-    return is_old and not stays_when_overdue(policy, "finished_ms", submitted_ms)
 
 
 def remedy_for(view: View, *deletions: Deletion) -> str:

@@ -22,12 +22,13 @@ from actors.core.job.leftovers import own_folder
 from actors.core.job.moves import is_outdated
 from actors.core.job.saves import are_cheap
 from actors.core.job.work import Work, is_costly_run, load, load_job
-from actors.core.records.retention_policy import policy_of
+from actors.core.records.retention_policy import policy_of, stays_when_overdue
 from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View
 from actors.core.worth import Result, Worth, beyond, breaks_promise, worth_of
 from actors.errors import Conflict
 from actors.model import keys
+from actors.model.ids import id_time_ms
 from actors.model.job import TERMINAL, Job
 from actors.model.keeping import FOREVER_MS, Deletion, Reason
 
@@ -237,6 +238,8 @@ def before_deletion(
     folders, job_id, result = group.folders, group.job_id, group.result
     if reason != "pruned" and folders_kept_until_ms(view, job_id) > now_ms:
         raise Conflict("its job has just been kept")
+    if reason == "record" and _has_reached_admins_age(view, job_id, now_ms):
+        reason = "age"
     parts = []
     if any(_offers_resume(view, node, folder) for folder in folders):
         if owner_of(view, folders[0]) != job_id:
@@ -257,6 +260,12 @@ def before_deletion(
         )
         parts.append(record_deletion(view, job_id, deletion))
     return merged(now_ms, *parts) if parts else None
+
+
+def _has_reached_admins_age(view: View, job_id: str, now_ms: int) -> bool:
+    policy, submitted_ms = policy_of(view), id_time_ms(job_id)
+    is_old = now_ms >= submitted_ms + policy.finished_ms
+    return is_old and not stays_when_overdue(policy, "finished_ms", submitted_ms)
 
 
 def _has_moved(view: View, node: str, group: FolderGroup) -> bool:

@@ -6,13 +6,16 @@ from msgspec.structs import replace
 
 from actors.core.cluster import session
 from actors.core.files.kept import KeptFolder, job_folder
+from actors.core.health.losses import assess_losses
 from actors.core.job import moves
 from actors.core.job.keeping import why_deleted
 from actors.core.job.leftovers import left_files, record_folder
-from actors.core.job.work import load
+from actors.core.job.work import load, put
 from actors.core.retention.folder_limits import FolderAge, before_deletion, groups_of
+from actors.core.retention.new_ages import changed_policy
 from actors.core.retention.sole_copies import may_have_folder, of_task
 from actors.core.retention.unit import has_costly_files
+from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.checkpoint import Custody
 from actors.model.leftovers import LeftFiles, Leftovers
@@ -46,11 +49,11 @@ class Trained(Given):
     def nodes(self):
         return [left.node for left, _ in left_files(self.state, load(self.state, self.id, 0))]
 
-    def delete(self, node, name):
-        """Delete a folder for lack of space, and return whether `job get` says so."""
+    def delete(self, node, name, reason="disk"):
+        """Delete a folder and return whether `job get` says so."""
         marker = KeptFolder(name, self.now, False, self.now, work_ms=3_600_000, size_bytes=9)
         (group,) = groups_of(self.state, node, [marker], FolderAge(DAY_MS))
-        if txn := before_deletion(self.state, node, group, "disk", self.now):
+        if txn := before_deletion(self.state, node, group, reason, self.now):
             self.commit(txn)
         return bool(why_deleted(self.state, self.id, group.kind))
 
@@ -90,6 +93,20 @@ def test_a_moved_checkpoint_ends_with_its_new_copy(has_record):
     if not has_record:
         evict(given, given.id)
     assert given.delete(TAKER, job_folder(given.id, 0))
+
+
+def test_a_folder_that_a_shorter_age_has_deleted_is_no_loss_when_the_age_is_raised_again():
+    def set_age(days):
+        policy = changed_policy(given.state, {"finished_ms": days * DAY_MS}, given.now)
+        given.commit(Txn((), (put(keys.RETENTION, policy),)))
+
+    given = Trained()
+    set_age(3)
+    given.now += 3 * DAY_MS
+    evict(given, given.id)
+    assert given.delete(NODE, given.attempt, "record")
+    set_age(14)
+    assert assess_losses(given.state, given.now) is None
 
 
 def test_an_older_cluster_records_no_folder_and_its_custody_opens():
