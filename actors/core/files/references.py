@@ -37,8 +37,7 @@ def no_such_set(digest: str) -> NotFound:
 
 def lost_set(view: View, digest: str) -> NotFound:
     """Return the error for reading a set that has no holder."""
-    entry = view.get(keys.file_set(digest))
-    if entry is None or not entry.record.holders:
+    if not is_lost(view, digest):
         return no_such_set(digest)
     return NotFound(
         f"the file set {digest} is lost, because its only copy was on a node that was removed",
@@ -118,6 +117,13 @@ def holders_of(view: View, digest: str) -> tuple[str, ...]:
     entry = view.get(keys.file_set(digest))
     holders = entry.record.holders if entry is not None else ()
     return tuple(node for node in holders if is_member(view, node))
+
+
+def is_lost(view: View, digest: str) -> bool:
+    """Return whether all nodes that held a set have been removed."""
+    entry = view.get(keys.file_set(digest))
+    listed = entry.record.holders if entry is not None else ()
+    return bool(listed) and not any(is_member(view, node) for node in listed)
 
 
 # -- times

@@ -77,6 +77,8 @@ def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
 def _reason_text(deletion: Deletion) -> str:
     if deletion.is_for_new_files:
         return "because new files didn't fit into the share for files of node {node}"
+    if deletion.reason == "pruned" and deletion.kind in ("artifacts", "output"):
+        return "after the last copy had gone with a node that was removed"
     return _REASONS[deletion.reason]
 
 

@@ -8,7 +8,7 @@ from typing import Final
 
 from actors import limits
 from actors.core.dag.reuses import Reuses
-from actors.core.files.references import holders_of
+from actors.core.files.references import holders_of, is_lost
 from actors.core.job.artifact_records import (
     delete_artifacts,
     expires_ms,
@@ -46,6 +46,8 @@ def result_of(
     expires_on_time = record.has_own_keep or not stays_when_overdue(
         policy, "artifacts_ms", record.created_ms
     )
+    # No disk will ever need the room of a lost set. Until its date, its node may still join again.
+    expires_on_time = expires_on_time or is_lost(view, record.set)
     failures_ms = [run.since_ms for run in runs if run.state not in RUN_SUCCEEDED]
     if failures_ms and not record.has_own_keep:
         # A rerun will want the artifacts, so they are promised for as long as finished runs are.
@@ -107,13 +109,15 @@ def trimming(view: View, reuses: Reuses, now_ms: int) -> Iterator[Txn | None]:
     Yields None between pages. The state may change at each yield.
     """
     results: list[Result] = []
-    for key, entry in walk(view, keys.ARTIFACTS):
-        results.append(result_of(view, key, entry.record, reuses, now_ms))
-        if len(results) % _READ_PER_STEP == 0:
+    lost: list[Result] = []
+    for count, (key, entry) in enumerate(walk(view, keys.ARTIFACTS), 1):
+        result = result_of(view, key, entry.record, reuses, now_ms)
+        (lost if is_lost(view, entry.record.set) else results).append(result)
+        if count % _READ_PER_STEP == 0:
             yield None
     needed = (each for each in results if each.is_needed and each.kept_until_ms <= now_ms)
-    ordered = chain(in_order(results, now_ms), needed)
-    going = list(islice(ordered, max(0, len(results) - limits.RESULTS)))
+    ordered = chain(lost, in_order(results, now_ms), needed)
+    going = list(islice(ordered, max(0, len(lost) + len(results) - limits.RESULTS)))
     if going and not going[-1].is_costly and (worth := worth_of(going[-1], now_ms)) < Worth.KEPT:
         # Choosing means reading all records, so a hundredth of the limit goes at once.
         peers = takewhile(lambda each: worth_of(each, now_ms) == worth, ordered)
@@ -150,6 +154,8 @@ def deletion(
     runs = (at(keys.run(id_), run.revision) for id_, run in runs_of(view, job_id).items())
     parts = [delete_artifacts(view, [key], now_ms), Txn((same_policy(view), *runs), ())]
     result = result_of(view, key, record, Reuses(), now_ms)
+    if is_lost(view, record.set):  # an admin has removed its node
+        reason = "pruned"
     if result.is_costly or (record.has_own_keep and reason != "age"):
         gone = Deletion(
             kind="output" if record.is_output else "artifacts",

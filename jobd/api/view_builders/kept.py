@@ -8,8 +8,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from actors.core.cluster.lacked_sets import is_member
 from actors.core.dag.reuses import Reuses
-from actors.core.files.references import holders_of
+from actors.core.files.references import holders_of, is_lost
+from actors.core.job.artifact_records import records_of
 from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.keeping import kept_until_ms
 from actors.core.job.leftovers import left_files
@@ -52,7 +54,8 @@ def with_kept(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
     if output := next(outputs, None):
         job = replace(job, output_kept=_kept_view(output, keep_ms))
     if work is not None and work.job.state in TERMINAL:
-        parts += _on_nodes(view, work, job, now_ms) if job.left_files or job.checkpoints else ()
+        on_nodes = _on_nodes(view, work, job, now_ms) if job.left_files or job.checkpoints else ()
+        parts += (part for part in on_nodes if any(is_member(view, node) for node in part[1]))
         is_costly = any(part[-1] for part in (*parts, output) if part)
         if parts or keep_ms or is_costly:
             parts += _own(view, work, now_ms, is_costly=is_costly)
@@ -74,6 +77,10 @@ def _with_deleted(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDet
     """Add the recorded deletion of each kind, or else explain the first result that is gone."""
     kinds = (entry.record.kind for _, entry in view.scan(keys.deletion(job.id)))
     found = {kind: recorded(view, job.id, kind) for kind in kinds}
+    for _, record in islice(records_of(view, job.id), _TASKS):
+        if is_lost(view, record.set):
+            lost = Gone(now_ms, "pruned", "lost with a node that was removed")
+            found["output" if record.is_output else "artifacts"] = lost
     tasks = range(min(job.tasks, _TASKS) if job.state in TERMINAL else 0)
     for kind, explain in _EXPLAINED.items():
         explanations = (explain(view, jobs, job.id, task, now_ms) for task in tasks)
@@ -90,7 +97,8 @@ def _with_deleted(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDet
 
 
 def _sets(view: View, prefix: Key[ArtifactRecord], now_ms: int) -> Iterator[_Kept]:
-    if records := list(islice(view.scan(prefix), _TASKS)):
+    first_records = islice(view.scan(prefix), _TASKS)
+    if records := [(key, e) for key, e in first_records if not is_lost(view, e.record.set)]:
         results = (result_of(view, key, entry.record, Reuses(), now_ms) for key, entry in records)
         first = min(results, key=lambda each: each.until_ms)
         nodes = [node for _, entry in records for node in holders_of(view, entry.record.set)]

@@ -4,10 +4,14 @@ import pytest
 
 from actors.core.cluster.node_state import drain
 from actors.core.cluster.session import open_session
+from actors.core.dag.reuses import Reuses
 from actors.core.files import holders
 from actors.core.files.originals import hand_over, is_cache
 from actors.core.files.port import ChunkUsage
+from actors.core.health.losses import assess_losses
+from actors.core.job.keeping import why_deleted
 from actors.core.job.work import put
+from actors.core.retention.artifacts import expire, trimming
 from actors.core.retention.room import Room
 from actors.core.retention.sole_copies import by_room, of_set, to_evacuate
 from actors.core.retention.uptime import HOUR_MS, add_hours
@@ -15,7 +19,9 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.node import NodeRecord
 from actors.model.spec import Checkpoint, JobSpec, Placement
-from tests.unit.jobs.file_sets import KEPT, A, leave, store
+from jobd.api.view_builders.jobs import detail_of
+from jobd.api.view_builders.kept import with_kept
+from tests.unit.jobs.file_sets import KEPT, A, B, leave, store
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST
 
@@ -113,6 +119,33 @@ def test_an_original_needs_evacuating_until_a_node_that_stays_has_taken_it_over(
     given.commit(hand_over(given.state, A, VOTER, given.now))
     assert not [*to_evacuate(given.state, NODE, A)]
     assert is_cache(given.state, A, NODE) and given.release(VOTER) is None
+
+
+def lose_with_its_node(given):
+    store(given, A, holders=(NODE,), copies="none")
+    given.commit(Txn((), ((keys.node(NODE), None), (keys.session(NODE), None))))
+
+
+def test_a_result_that_went_with_a_removed_node_is_shown_as_lost_and_its_record_ends():
+    given = Copied()
+    lose_with_its_node(given)
+    detail = detail_of(given.state, given.job_id, given.state.get(keys.job(given.job_id)))
+    shown = with_kept(given.state, given.state, detail, given.now)
+    assert not shown.kept and "node that was removed" in shown.deleted[0].detail
+    given.now += 8 * 24 * HOUR_MS
+    key, revision = keys.artifacts(given.job_id, 0), given.state.revision
+    given.commit(expire(given.state, key, Reuses(), revision, given.now))
+    assert "node that was removed" in why_deleted(given.state, given.job_id, "artifacts")
+
+
+@pytest.mark.limits(RESULTS=1)
+def test_a_lost_result_displaces_no_other_and_makes_no_alert():
+    given = Copied()
+    leave(given, cheap := given.accept(artifacts=KEPT), B)
+    store(given, B, holders=(VOTER,))
+    lose_with_its_node(given)
+    given.commit(next(filter(None, trimming(given.state, Reuses(), given.now))))
+    assert given.state.get(keys.artifacts(cheap, 0)) and not assess_losses(given.state, given.now)
 
 
 def test_a_cache_needs_no_evacuating():
