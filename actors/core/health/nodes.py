@@ -16,7 +16,7 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthFinding, HealthRecord
 
-DISK_PROBLEMS: Final = (READ_ONLY, DISK_FULL, ENGINE_DISK_FULL, DISK_SHORT)  # the worst first
+DISK_PROBLEMS: Final = (DISK_FULL, READ_ONLY, ENGINE_DISK_FULL, DISK_SHORT)  # by precedence
 _HARMLESS: Final = (DISK_LOW, NOT_READY)
 _LOST: Final = "lost"
 
@@ -53,7 +53,9 @@ def node_problems(
                 found[f"{keys.node(node)}/{name}"] = NodeProblem(name, message)
         if disk := _disk_problem(conditions):
             # It keeps its subject while it gets worse or better, so it breaks and recovers once.
-            name = next((name for name in stored if name in DISK_PROBLEMS), disk.condition)
+            # Writes may fail before the node has measured its disk.
+            first = DISK_FULL if disk.condition == READ_ONLY else disk.condition
+            name = next((name for name in stored if name in DISK_PROBLEMS), first)
             found[f"{keys.node(node)}/{name}"] = disk
     return found
 

@@ -144,7 +144,7 @@ def test_a_full_disk_is_reported_once(tmp_path: Path) -> None:
         until(lambda: "is unhealthy (disk full)" in text(), 60)
         filler.unlink()
         until(lambda: "has recovered (disk full)" in text(), 90)
-        assert text().count("is unhealthy (disk full)") == 1
+        assert text().count("is unhealthy") == text().count("has recovered") == 1
 
 
 def test_a_secret_that_colours_have_split_stays_masked(tmp_path: Path) -> None:

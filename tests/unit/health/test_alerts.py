@@ -53,7 +53,7 @@ def test_a_disk_that_fills_up_breaks_and_recovers_once() -> None:
         states.append(health.problem and (health.problem.state, health.problem.detail))
         titles += [message.title for message in world.deliver()]
     assert titles == ["Node pc is unhealthy (disk short)", "Node pc has recovered (disk short)"]
-    assert states[2] == ("read_only", "you could delete a model")
+    assert states[2] == ("disk_full", "you could delete a model")
 
 
 @pytest.mark.slow
