@@ -49,7 +49,8 @@ def test_a_disk_that_fills_up_breaks_and_recovers_once() -> None:
         stored = (key.removeprefix(keys.HEALTH) for key, _ in world.state.scan("health/node/"))
         [subject] = {*problems, *stored}
         health = assess_node(world.state, subject, problems.get(subject), world.now)
-        world.commit(announce(world.state, {subject: health}, world.now))
+        if txn := announce(world.state, {subject: health}, world.now):
+            world.commit(txn)
         states.append(health.problem and (health.problem.state, health.problem.detail))
         titles += [message.title for message in world.deliver()]
     assert titles == ["Node pc is unhealthy (disk short)", "Node pc has recovered (disk short)"]
