@@ -6,9 +6,10 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 import msgspec
+from msgspec.structs import replace
 
 from actors.core.dag.carried import whole
-from actors.core.dag.definition import plan_of
+from actors.core.dag.definition import current_plan, plan_of
 from actors.core.dag.expression import Expression, names_in
 from actors.core.dag.graph import Node
 from actors.core.dag.rerun import is_outdated
@@ -18,7 +19,7 @@ from actors.core.job.commits import commits_of_run, ref_name
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job_files import FileSource
-from actors.model.pipeline import StepSpec
+from actors.model.pipeline import PipelineSpec, StepSpec
 from actors.model.run import Run
 
 FILES: Final = "`files`"
@@ -118,7 +119,7 @@ class Changes:
             if child.definition in seen:
                 continue
             seen.add(child.definition)
-            if is_outdated(self._view, child):
+            if _has_other_definition(self._view, child):
                 yield f"the pipeline {child.pipeline}"
             for node in _nodes(self._view, child).values():
                 yield from self._of_contents(node.spec)
@@ -129,6 +130,20 @@ def _nodes(view: View, run: Run) -> dict[str, Node]:
     plan = plan_of(view, run.definition)
     assert plan is not None, "a run keeps its definition"
     return plan.graph.nodes
+
+
+def _has_other_definition(view: View, run: Run) -> bool:
+    """Return whether a run's pipeline has changed since, in anything but `ignore`."""
+    if not is_outdated(view, run):
+        return False
+    plans = plan_of(view, run.definition), current_plan(view, run.pipeline)
+    old, new = (plan and _without_ignore(plan.spec) for plan in plans)
+    return old != new
+
+
+def _without_ignore(spec: PipelineSpec) -> bytes:
+    steps = tuple(replace(step, job=step.job | {"ignore": None}) for step in spec.steps)
+    return msgspec.json.encode(replace(spec, steps=steps, ignore=()), order="sorted")
 
 
 def _sub_runs(view: View, run_id: str, spec: StepSpec) -> Iterator[tuple[str, Run]]:

@@ -176,3 +176,21 @@ def test_a_sub_pipeline_keeps_its_unchanged_steps(level, outcome, asked, is_kept
     world.go_on()
     assert bool(world.step("train").reused) == is_kept
     assert not is_kept or "rclone" in repr(world.spec_of("upload"))
+
+
+@pytest.mark.parametrize(("change", "is_kept"), [({}, True), ({"args": ["-v"]}, False)])
+def test_ignoring_a_warning_repeats_neither_a_step_nor_a_sub_run(change, is_kept):
+    steps = {"train": JOB, "inner": {"pipeline": "child"}, "upload": UPLOAD}
+    world, ignore = World(steps), {"ignore": ["unused_gpu"]}
+    world.commit(Txn((), ((keys.LEVEL, encode(Level(11))),)))
+    world.define("child", {"train": JOB})
+    world.go_on()
+    outer, world.run_id = world.run_id, world.step("inner").run
+    world.go_on()
+    world.end_job("train")
+    world.go_on()
+    world.run_id = outer
+    fail_last(world, "train", "upload")
+    world.define("child", {"train": JOB | ignore | change}, **ignore)
+    kept, _ = fix(world, {name: step | ignore for name, step in steps.items()}, **ignore)
+    assert kept == ["inner"] * is_kept + ["train"]
