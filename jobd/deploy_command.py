@@ -15,11 +15,13 @@ from pathlib import Path
 from typing import Final
 
 from actors.errors import InvalidInput, InvalidSpec, JobdError
+from actors.model.notice import Notice
 from jobd.files.project import code_folder
 from jobd.functions.app import App
 from jobd.functions.app_version import DeployOptions
 from jobd.functions.failure import JobFailed
 from jobd.functions.server import is_lone_server
+from jobd.notices import reporting_to
 
 _MISSING: Final = (
     "Error: a deploy imports your app on this machine, but {python} can't find {module}\n"
@@ -60,10 +62,15 @@ def deploy(target: str, *, prune: bool, now: bool) -> None:
     app._deploy(by_name=True, prune=prune, now=now)
 
 
+def _print_warning(notice: Notice) -> None:
+    sys.stderr.write(f"warning: {notice.line}\n")
+
+
 if __name__ == "__main__":
     advice = sys.argv[-1:] if "--advice" in sys.argv[2:] else []
     try:
-        deploy(sys.argv[1], prune="--prune" in sys.argv[2:], now="--now" in sys.argv[2:])
+        with reporting_to(_print_warning):  # whatever the app's code does to `logging`
+            deploy(sys.argv[1], prune="--prune" in sys.argv[2:], now="--now" in sys.argv[2:])
     except JobFailed as failed:
         adds_nothing = failed.remote_traceback.strip() in failed.message
         details = "" if adds_nothing else failed.remote_traceback

@@ -59,6 +59,11 @@ def report_once(notice: Notice) -> None:
     report(notice, once=True)
 
 
+def report_about(subject: str, notice: Notice, *, once: bool = False) -> None:
+    """Show a notice after the name of its app, function or key."""
+    report(notice._replace(text=f"{subject}: {notice.text}"), once=once)
+
+
 def mention(fact: str) -> None:
     """State a fact on which the user needn't act."""
     _MENTION.get()(fact)

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from actors.core.text.placement_advice import Syntax, placement_advice
-from jobd.notices import report
+from jobd.notices import report, report_about
 
 if TYPE_CHECKING:
     from jobd.api.base.problem import Place
@@ -25,6 +25,7 @@ def log_spec_warnings(
         notice = warning.notice
         if syntax is not None and warning.unpinned is not None:
             notice = placement_advice(warning.unpinned, syntax)
-        if (subject := about or warning.path) != "$":
-            notice = notice._replace(text=f"{subject}: {notice.text}")
-        report(notice, once=is_job)
+        if (subject := about or warning.path) == "$":
+            report(notice, once=is_job)
+        else:
+            report_about(subject, notice, once=is_job)

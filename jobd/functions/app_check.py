@@ -12,6 +12,7 @@ from jobd.client import Client
 from jobd.client.json_value import json_of
 from jobd.functions.call import Call
 from jobd.functions.failure import JobFailed
+from jobd.notices import report_about
 
 OWN_PYTHON: Final = f"{sys.version_info.major}.{sys.version_info.minor}"
 _OF_PLACEMENT: Final = ("name", "type", "resources", "isolated", "placement")
@@ -35,8 +36,7 @@ def check_app(
             check = check_of(app, spec, trial, OWN_PYTHON) | {"placement": place}
             checks[json_of(check)] = check
     for cause in sorted(unchecked):
-        notice = unchecked_version(f"no fitting node is awake: {cause}")
-        say(f"warning: {notice.line}")
+        report_about(app, unchecked_version(f"no fitting node is awake: {cause}"))
     for check in checks.values():  # in turn, so that an installation takes only one slot
         call: Call[Any] = Call(client.submit(check), client)
         say(f"installing and importing the code in job {call.id}")
@@ -48,7 +48,7 @@ def check_app(
             call.cancel()
             raise
         for notice in warnings_in(output, check["environment"].get(DEPLOYER_PYTHON, "")):
-            say(f"warning: {notice.line}")
+            report_about(app, notice)
     return not unchecked
 
 

@@ -23,6 +23,7 @@ from jobd.functions.function import JobFunction
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.server import declaration_of
 from jobd.functions.snapshots import with_app_version
+from jobd.notices import report_about
 
 Kind = Literal["app", "schedule", "server"]
 _TRIAL: Final = "getattr(sys.modules.get('jobd.functions.app_keys'), 'import_warning', str)()"
@@ -145,12 +146,12 @@ def say(app: str, line: str) -> None:
 
 
 def _checked(client: Client, app: AppKeys, spec: dict[str, Any]) -> dict[str, Any]:
-    """Return a spec with the app's code, and print its warnings. Raises InvalidSpec."""
+    """Return a spec with the app's code, and report its warnings. Raises InvalidSpec."""
     if "function" in spec and "module" in spec:
         spec = with_app_version(app, spec, LoadedModule(""), client)
     for warning in client.plan(spec).warnings:
         if not warning.ignored:
-            say(app.name, f"warning: {spec['name']}: {warning.notice.line}")
+            report_about(spec["name"], warning.notice)
     return spec
 
 

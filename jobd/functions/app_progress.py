@@ -15,6 +15,7 @@ from jobd.client.work_notices import notices_of
 from jobd.files.sizes import some_of
 from jobd.functions.app_check import explained
 from jobd.functions.call import failure_of
+from jobd.notices import report_about
 
 _FIRST_PAUSE_S: Final = 0.02
 _LONGEST_PAUSE_S: Final = 1.0
@@ -36,7 +37,7 @@ def follow(client: Client, app: str, begun: DeployView, say: Callable[[str], Non
                 client.cancel(job)
         raise
     for notice in notices_of(deploy):
-        say(f"warning: {notice.line}")
+        report_about(app, notice)
     if deploy.state == "waiting" and deploy.problem:
         notice = Notice(
             "no_fitting_node",
@@ -44,7 +45,7 @@ def follow(client: Client, app: str, begun: DeployView, say: Callable[[str], Non
             "The current version stays until you add a fitting node, or deploy with other "
             "requirements.",
         )
-        say(f"warning: {notice.line}")
+        report_about(app, notice)
         return False
     if deploy.state == "waiting":
         say(

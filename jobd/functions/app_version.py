@@ -25,6 +25,7 @@ from jobd.functions.app_settings import DEFAULTS, Settings, packed, portable, wi
 from jobd.functions.definition import Definition
 from jobd.functions.left_out import left_out_of
 from jobd.functions.spec_keys import with_class_names
+from jobd.notices import ignoring, report
 
 _CODE_KEYS: Final = ("type", "module", "code", "dependencies", "python", "files")
 _CHOSEN_BY_SCHEDULE: Final[tuple[str, ...]] = ("name", "labels", "trigger", "input")
@@ -191,8 +192,8 @@ class Version:
             "children of maps and durable functions may get those that the code has on the node",
             "move large values into files",
         )
-        if notice.code not in (self._settings.get(DEFAULTS, {}).get("ignore") or ()):
-            self._say(f"warning: {notice.line}")
+        with ignoring(self._settings.get(DEFAULTS)):
+            report(notice)
         defaults = {name: each for name, each in self._settings.items() if name == DEFAULTS}
         return defaults if len(packed(defaults)) <= room else {}
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import chain
 from typing import Any, NamedTuple
 
 import msgspec
@@ -10,6 +11,7 @@ import msgspec
 from actors.core.job.deployed import read_spec, written_spec
 from actors.core.python.app_check import OF_IMPORT, constructed_class
 from actors.core.spec.job import job_warnings
+from actors.core.spec.unfilled_templates import unfilled_in_job
 from actors.errors import InvalidSpec, Problem
 from actors.model.app import AppCode
 from actors.model.deploy import Check
@@ -48,7 +50,8 @@ def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:
         specs.append(spec)
         if function or spec.trigger.serve:
             checks.setdefault(_identity(written), (Check(function, index), spec))
-            for _, notice in job_warnings(written):  # a client plans each schedule itself
+            # A client plans each schedule by itself.
+            for _, notice in chain(job_warnings(written), unfilled_in_job(written)):
                 named = notice._replace(text=f"{function or spec.name}: {notice.text}")
                 is_ignored = notice.code in spec.ignore
                 warnings.setdefault((notice, is_ignored), NoticeGroup(named, is_ignored=is_ignored))

@@ -288,7 +288,7 @@ def _items(
     if "array" not in kinds:
         return _YES
     if wide.get("uniqueItems") and not narrow.get("uniqueItems"):
-        return Verdict("unknown", path, "uniqueItemsis required")
+        return Verdict("unknown", path, "uniqueItems is required")
     if "items" in wide and narrow.get("maxItems") != 0:
         return _within(narrow.get("items", True), wide["items"], (*path, "[]"), depth + 1)
     return _YES
