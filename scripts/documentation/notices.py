@@ -20,9 +20,10 @@ stable, so a program can test for it, but the wording may change.
 A run or a broadcast has the warnings of its jobs. It lists each code once, with the text of the
 first job, and names the steps or nodes that had it. A fan-out does the same for its tasks.
 
-Once you have considered a warning, silence it with `ignore: [CODE]` in a job, a step or a
-pipeline, or with `--set 'ignore=[CODE]'`. That changes neither the work nor its cache key. The API
-still lists the warning, as `ignored`, and older fields such as `warning` keep their text.
+Once you have considered a warning, silence it with `ignore: [CODE]` in a job, a step, a
+pipeline, a hook, a trigger or an app, or with `--set 'ignore=[CODE]'`. That changes neither the
+work nor its cache key. The API still lists the warning, as `ignored`, and older fields such as
+`warning` keep their text.
 """
 
 

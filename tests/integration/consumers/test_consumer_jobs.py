@@ -409,7 +409,7 @@ def test_a_trigger_on_a_misspelt_topic_gets_a_warning(node: NodeProcess, tmp_pat
     produce(node, "orders", "first")
     code = 'await jobd.register({ name: "typo", function: "run", stream: { topic: "ordrs" } });'
     job = ended(node, f"export async function run() {{ {code} }}")
-    assert "there is no topic ordrs yet" in "".join(lines(node, job, "stderr"))
+    assert "there is no topic ordrs yet" in job["notices"][0]["text"]
     spec = tmp_path / "typo.yaml"
     spec.write_text("{name: typo2, type: command, cmd: 'true', trigger: {stream: {topic: ordrs}}}")
     assert "there is no topic ordrs yet" in Jobctl(node.data)("apply", "-f", str(spec)).err

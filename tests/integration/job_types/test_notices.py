@@ -42,7 +42,7 @@ JOBS = {
     "broken_registration": script("jobd.register({name: 'broken', function: 'f', events: 'no'})"),
     "discarded_changes": function("def run(): open('sent', 'w').write('new')", files=["sent"]),
     "doubtful_registration": script(
-        "jobd.register({name: 'doubtful', function: 'f', stream: {topic: 'no'}}); function f() {}"
+        "jobd.register({name: 'doubtful', function: 'f', events: 'jobd:no'}); function f() {}"
     ),
     "entry_guessed": script("function main() {} if (false) main()"),
     "entry_not_called": script("function main() {} try { JSON.parse('?'); main() } catch {}"),

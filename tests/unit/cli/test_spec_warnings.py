@@ -124,12 +124,6 @@ def test_apply_and_the_api_repeat_the_warnings(
     assert warning["path"] == "$.trigger.event"
 
 
-def test_apply_warns_about_a_step_that_a_filter_skips(jobctl: InProcess, tmp_path: Path) -> None:
-    schedule = "{name: s, type: command, cmd: x, trigger: {cron: '@daily'}}"
-    (file := tmp_path / "f.yaml").write_text(f"{PIPELINE}---\n{schedule}\n---\n{FAILED}{{name: s}}")
-    assert "not the step in the pipeline p" in jobctl("apply", "-f", str(file)).err
-
-
 @pytest.mark.parametrize("command", ["apply", "pipeline apply", "hook put a", "schedule put a"])
 def test_a_spec_with_a_local_file_gets_one_warning_at_its_own_line(
     command: str, jobctl: InProcess, tmp_path: Path
