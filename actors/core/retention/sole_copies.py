@@ -100,8 +100,13 @@ def may_have_folder(view: View, node: str, item: SoleCopy, now_ms: int) -> bool:
 def takers(
     view: View, item: SoleCopy, nodes: Iterable[str], voters: Container[str]
 ) -> Sequence[str]:
-    """Return the nodes to try: first those that could continue the job, and then the voters."""
-    order = sorted(nodes, key=lambda node: (node not in voters, node))
+    """Return the nodes to try. Those that could continue the job come first, in their given order.
+
+    Sent files and datasets go to the voters first.
+    """
+    order = list(nodes)
+    if item.digest:
+        return sorted(order, key=lambda node: (node not in voters, node))
     if item.kind not in ("checkpoint", "abandoned") or (work := load_job(view, item.name)) is None:
         return order
     freed = custody_of(view, directory_of(item.name, work.job)).freed
@@ -110,7 +115,7 @@ def takers(
 
 
 def by_room(view: View, item: SoleCopy, rooms: Mapping[str, int]) -> list[str]:
-    """Return the nodes to try for artifacts, from the most room for files to the least."""
+    """Return the nodes from the most room to the least. A holder needs no room for its copy."""
     holders = holders_of(view, item.digest)
 
     def room_left(node: str) -> int:

@@ -3,7 +3,7 @@
 An evacuation is a task of the node that got the request, and stores nothing. Only the list says
 whether data is safe, so an interrupted evacuation can simply be repeated.
 
-The original of artifacts goes to the node with the most room, even if another node has a cache.
+Results go to the node with the most room. An original goes even if another node has a cache.
 """
 
 from __future__ import annotations
@@ -197,33 +197,34 @@ class Evacuations:
             return await self._move_original(node, item)
         if isinstance(request := self._request(node, item), str):
             return request
-        able = takers(view, item, self._folders.staying() - {node}, self._peers.voters())
+        able = takers(view, item, await self._staying(node, item), self._peers.voters())
         problem = await self._folders.offer(able, request, actor)
         is_outdated = isinstance(request, TakeState) and not is_current(view, request.move)
         return "" if is_outdated else problem
 
     async def _move_original(self, node: str, item: SoleCopy) -> str:
         """Give artifacts to the node with the most room. Return why no node took them, or ""."""
-        staying = self._folders.staying() - {node}
-        newer = {other for other in staying if self._folders.may_keep(other, TAKE_SET_SCHEMA)}
-        order = by_room(self._view, item, await self._rooms(newer))
         problems = []
-        for taker in (*order, *sorted(staying.difference(order))):
-            if not (problem := await self._offer(node, item.digest, taker, taker in newer)):
+        for taker in await self._staying(node, item):
+            if not (problem := await self._offer(node, item.digest, taker)):
                 return await self._hand_over(item.digest, taker)
             problems.append(problem)
         return "; ".join(problems) or NO_TAKER
 
-    async def _rooms(self, nodes: set[str]) -> dict[str, int]:
-        rooms = {}
-        for node in nodes:
-            with suppress(JobdError):  # it is still offered the files, and then says what is wrong
-                room = await self._folders.ask(node, AskFileRoom(), addresses.FILES)
-                rooms[node] = room.size_bytes
-        return rooms
+    async def _staying(self, node: str, item: SoleCopy) -> list[str]:
+        """Return the other nodes, the most room first. Those that can't tell are last."""
+        staying, rooms = self._folders.staying() - {node}, {}
+        for other in filter(self._is_upgraded, staying):
+            with suppress(JobdError):  # it is still offered the data, and then says what is wrong
+                room = await self._folders.ask(other, AskFileRoom(), addresses.FILES)
+                rooms[other] = room.size_bytes
+        return [*by_room(self._view, item, rooms), *sorted(staying.difference(rooms))]
 
-    async def _offer(self, node: str, digest: str, taker: str, is_newer: bool) -> str:
-        if is_newer:
+    def _is_upgraded(self, node: str) -> bool:
+        return self._folders.may_keep(node, TAKE_SET_SCHEMA)
+
+    async def _offer(self, node: str, digest: str, taker: str) -> str:
+        if self._is_upgraded(taker):
             return await self._folders.offer([taker], TakeSet(digest), addresses.FILES)
         unpromised = Room(self._view, node, self._host.clock.now_ms()).result(digest)
         if unpromised is not None and unpromised.is_costly:
