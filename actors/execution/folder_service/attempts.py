@@ -348,7 +348,10 @@ class AttemptFolders:
             return left
         saves = await self._tally(Selection(folder, _ALL, checkpoint=folder), bool)
         has_state = spec.is_resumable or bool(saves)
-        work_ms = work_ms if has_state or spec.artifacts else 0
+        # After a success, the artifacts that the folder has carried are only duplicates.
+        is_collected = ending.artifacts is not None and not ending.artifacts.skipped
+        has_artifacts = spec.artifacts and not (ending.outcome == "succeeded" and is_collected)
+        work_ms = work_ms if has_state or has_artifacts else 0
         is_uncollected = ending.reason == "artifacts" and ending.artifacts is None
         await self.kept.keep_shared(folder, attempt, work_ms, is_uncollected=is_uncollected)
         tallies: dict[Place, Tally] = {"checkpoint": saves}
