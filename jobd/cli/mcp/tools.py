@@ -187,7 +187,9 @@ class RunJob(Tool):
             )
         # Unlike `jobctl job create`, this must never resolve a spec's files on this machine.
         answer = _submit(call, Ops.submit_job(body=self.spec).reading(as_it_is))
-        made = brief(json_body(answer), "id", "warnings")
+        accepted = json_body(answer)
+        heeded = [each for each in accepted.get("warnings", ()) if not each.get("ignored")]
+        made = brief({"id": accepted["id"], "warnings": heeded})
         if self.spec.get("idempotency") and "Idempotent-Replayed" in answer.headers:
             made["note"] = "This is an existing job with the spec's idempotency key."
         return bounded(compact(made), "`jobctl validate` lists a spec's warnings.")

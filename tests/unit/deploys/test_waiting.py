@@ -70,14 +70,14 @@ def test_a_node_that_wakes_checks_the_version_before_it_takes_calls(asleep, exit
         ({"placement": {"pool": "ray"}}, "no node has a pool ray"),
     ],
 )
-def test_a_version_that_no_known_node_could_run_says_why(shop, is_awake, needs, lack):
+def test_a_version_that_no_known_node_could_run_says_why(shop, caplog, is_awake, needs, lack):
     if not is_awake:
         shop.stop_node(PC)
     shop.deploy("2", functions={"embed": needs})
-    said = []
-    assert not follow(None, "shop", shop.latest, said.append)
-    assert "no known node can run embed" in said[0] and lack in said[0]
-    assert "awake" not in said[0] and "--now" not in said[0]
+    assert not follow(None, "shop", shop.latest, pytest.fail)
+    (said,) = caplog.messages
+    assert "no known node can run embed" in said and lack in said
+    assert "awake" not in said and "--now" not in said
 
 
 def test_a_first_version_that_no_known_node_could_run_says_why():
