@@ -128,6 +128,7 @@ def test_a_hook_that_can_never_fire_shows_a_warning(tab: Tab) -> None:
     tab.write("name: typo\non: jobd:job:failure\njob: {name: a, type: command, cmd: id}")
     tab.button("Create hook").click()
     expect(tab.main).to_contain_text("did you mean jobd:job:failed?")
+    expect(tab.main.locator(".notice a[href*='reference']")).to_be_visible()
 
 
 def test_an_event_is_traced_to_its_job_and_its_delivery(tab: Tab) -> None:

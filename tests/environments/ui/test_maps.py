@@ -30,7 +30,9 @@ def test_the_failed_item_of_a_map_is_found_from_the_overview(tab, monkeypatch):
     expect(tab.main.locator(".line[aria-current]")).to_contain_text("Item 13 failed:")
     expect(tab.button("Go to the end")).to_have_count(0)  # it would cover the short log
     tab.row("Item 13").get_by_role("link", name="job").click()
-    expect(tab.main.locator("header")).to_contain_text("succeeded with failed items")
+    expect(tab.main.locator("header")).to_contain_text(
+        re.compile(r"succeeded: 1 of \d+ items? failed")
+    )
 
 
 @pytest.mark.parametrize("path", ["/", "/jobs"])

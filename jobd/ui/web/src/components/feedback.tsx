@@ -4,6 +4,7 @@ import { useEffect, useState, type ReactNode } from "react";
 import { Problem } from "@/lib/api";
 import { cache, refreshAll, type Source } from "@/lib/queries";
 import type { Place } from "@/lib/schema";
+import { NoticeCode } from "./notices";
 import { prose, Snippet } from "./text";
 
 export function Empty({ command, children }: { command?: string; children: ReactNode }) {
@@ -21,19 +22,18 @@ function Places({ places }: { places: Place[] }) {
       <span className="mono mute">
         {line ? `Line ${line}, column ${column}` : path !== "$" && path}
       </span>{" "}
-      {prose(message)}
-      {code && <span className="mono mute"> [{code}]</span>}
+      {prose(message)} {code && <NoticeCode code={code} />}
     </p>
   ));
 }
 
-/** The settings of a valid spec that are probably mistakes. */
+/** The settings of a valid spec that are probably mistakes, unless the spec ignores them. */
 export function SpecWarnings({ warnings = [] }: { warnings?: Place[] }) {
-  const heeded = warnings.filter((warning) => !warning.ignored);
-  if (!heeded.length) return null;
+  const shown = warnings.filter(({ ignored }) => !ignored);
+  if (!shown.length) return null;
   return (
     <div className="notice ask">
-      <Places places={heeded} />
+      <Places places={shown} />
     </div>
   );
 }

@@ -2,6 +2,7 @@
 
 import { Action } from "@/components/action";
 import { Subject } from "@/components/link";
+import { Notices } from "@/components/notices";
 import { Facts, ObjectPage, Page, Section } from "@/components/page";
 import { State } from "@/components/state";
 import { Table } from "@/components/table";
@@ -70,11 +71,7 @@ function Progress(broadcast: BroadcastDetail) {
         )
       }
     >
-      {broadcast.warnings?.map((warning) => (
-        <div key={warning} className="notice ask">
-          <p>Warning: {warning}</p>
-        </div>
-      ))}
+      <Notices notices={broadcast.notices} />
       <Facts
         facts={{
           Id: <Id id={id} />,

@@ -1,4 +1,4 @@
-// The files that only a job's node has, and the warnings about its files and checkpoint.
+// The files that only a job's node has.
 
 import { Snippet } from "@/components/text";
 import { asJobctl } from "@/lib/command";
@@ -26,16 +26,10 @@ function Place({ job, left }: { job: JobDetail; left: LeftFilesView }) {
 }
 
 export function LeftFiles({ job }: { job: JobDetail }) {
-  const { left_files = [], file_warnings = [] } = job;
-  const warnings = job.warning ? [job.warning, ...file_warnings] : file_warnings;
-  if (left_files.length + warnings.length === 0) return null;
+  const { left_files = [] } = job;
+  if (!left_files.length) return null;
   return (
     <div className="stack">
-      {warnings.map((warning) => (
-        <div key={warning} className="notice ask">
-          <p>Warning: {warning}</p>
-        </div>
-      ))}
       {left_files.map((left) => (
         <Place key={`${left.task}/${left.attempt}/${left.place}`} job={job} left={left} />
       ))}

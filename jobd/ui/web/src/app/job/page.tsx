@@ -8,6 +8,7 @@ import { Log } from "@/components/job/log";
 import { WhyItWaits } from "@/components/job/reasons";
 import { changesOf, hasCheckpoint, RunAgain } from "@/components/job/run-again";
 import { Link, Subject } from "@/components/link";
+import { Notices } from "@/components/notices";
 import { Facts, ObjectPage, Page, Tabs } from "@/components/page";
 import { JobState } from "@/components/job/state";
 import { Steering } from "@/components/job/steering";
@@ -173,6 +174,7 @@ export default function Job() {
         >
           <Training job={job}>{!job.finished_at && <WhyItWaits job={job} />}</Training>
           <JobFacts job={job} />
+          <Notices notices={job.notices} />
           <LeftFiles job={job} />
           <Tabs
             tabs={{

@@ -21,11 +21,21 @@ const surroundingsOf = (page: string): Surroundings => ({
   },
 });
 
+/** Return the row of a table that explains a name, such as the code of a warning. */
+const rowOf = (name: string) =>
+  [...document.querySelectorAll(".manual tr")].find((row) => row.firstChild?.textContent === name);
+
 function Article({ page, text }: { page: string; text: string }) {
   const content = useMemo(() => renderMarkdown(text, surroundingsOf(page)), [page, text]);
   // The browser has looked for the anchor before the text arrived.
   useEffect(() => {
-    document.getElementById(location.hash.slice(1))?.scrollIntoView();
+    const anchor = location.hash.slice(1);
+    if (!anchor) return;
+    const heading = document.getElementById(anchor);
+    if (heading) return heading.scrollIntoView();
+    const row = rowOf(anchor);
+    row?.setAttribute("aria-current", "true");
+    row?.scrollIntoView({ block: "center" });
   }, [page]);
   return <article className="manual">{content}</article>;
 }

@@ -4,6 +4,7 @@ import dynamic from "next/dynamic";
 import { Start } from "@/components/definition/start";
 import { History } from "@/components/events";
 import { Link, Subject } from "@/components/link";
+import { Notices } from "@/components/notices";
 import { Facts, ObjectPage, Page, Section, Tabs } from "@/components/page";
 import { RunActions } from "@/components/pipeline/run-actions";
 import { Inputs } from "@/components/pipeline/runs";
@@ -58,17 +59,6 @@ function RunWithChanges({ run }: { run: RunDetail }) {
   return <Start definition={data} repeats={run} />;
 }
 
-function Warnings({ run }: { run: RunDetail }) {
-  const ofSteps = run.graph.flatMap(({ name, warnings = [] }) =>
-    warnings.map((warning) => `step ${name}: ${warning}`),
-  );
-  return [...(run.warnings ?? []), ...ofSteps].map((warning) => (
-    <div key={warning} className="notice ask">
-      <p>Warning: {warning}</p>
-    </div>
-  ));
-}
-
 /** Return a run's newest rerun or, if that was also rerun, the end of the chain. */
 async function readLastRerun(id?: string): Promise<RunView | null> {
   const [rerun] = (await get("/runs", { parent_run: id, limit: 1 })).items;
@@ -97,7 +87,7 @@ export default function Run() {
             </RunActions>
           }
         >
-          <Warnings run={run} />
+          <Notices notices={run.notices} />
           <Facts
             facts={{
               Id: <Id id={run.id} />,

@@ -1,12 +1,13 @@
 import type { ReactNode } from "react";
 import { pageOf } from "@/lib/address";
-import { count, displayName, sentence } from "@/lib/format";
+import { count, displayName } from "@/lib/format";
 import type { Source } from "@/lib/queries";
 import type { QueuedJob } from "@/lib/schema";
 import type { Queue } from "@/lib/waiting";
 import { Loaded } from "../feedback";
 import { Link } from "../link";
-import { prose, Time } from "../text";
+import { Notices } from "../notices";
+import { Time } from "../text";
 import { WaitingReasons } from "./reasons";
 import { StateWithProgress } from "./progress";
 import { Steering } from "./steering";
@@ -18,7 +19,7 @@ const needsExplaining = ({ standing, tasks }: QueuedJob) =>
   standing === "running" ? tasks > 1 : standing !== "held";
 
 function Entry({ job, isExplained }: { job: QueuedJob; isExplained: boolean }) {
-  const { id, position, priority, timeout, warning } = job;
+  const { id, position, priority, timeout, notices } = job;
   const name = displayName(job);
   return (
     <li aria-label={name}>
@@ -36,7 +37,7 @@ function Entry({ job, isExplained }: { job: QueuedJob; isExplained: boolean }) {
             <WaitingReasons id={id} />
           </div>
         ) : (
-          warning && <p className="ask">{prose(sentence(warning))}</p>
+          <Notices notices={notices} />
         )}
       </div>
       <div className="row">

@@ -73,12 +73,6 @@ export function JobState({ job }: { job: JobView }) {
   const { state, held, cancel_requested, due_at } = job;
   if (held && !cancel_requested) return <Sentence job={job} state="paused" />;
   if (state === "running" && !cancel_requested) return <Started job={job} />;
-  if (state === "succeeded" && job.labels.map && job.detail.includes(" failed"))
-    return (
-      <State state={state}>
-        succeeded <span className="ask">with failed items</span>
-      </State>
-    );
   return (
     <Sentence job={job} state={state}>
       {due_at && (
