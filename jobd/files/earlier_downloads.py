@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import posixpath
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from actors.core.files.patterns import Patterns
@@ -34,9 +35,13 @@ def named_folders(folder: Path, artifacts: Sequence[str], place: str = "") -> li
 
 
 def named_results(folder: Path, artifacts: Sequence[str], place: str = "") -> list[str]:
-    """Return the files and subfolders that `artifacts` name as a whole."""
+    """Return the paths that `artifacts` name as a whole, and the top entries that they match."""
+    if not artifacts:
+        return []
     patterns = Patterns(artifacts)
-    paths = (path for path in _fixed_paths(artifacts, place) if os.path.lexists(folder / path))
+    paths = [path for path in _fixed_paths(artifacts, place) if os.path.lexists(folder / path)]
+    with suppress(OSError):  # packing the folder reports this
+        paths += sorted(entry.name for entry in folder.iterdir())
     return [path for path in paths if patterns.covers(posixpath.join(place, path))]
 
 
