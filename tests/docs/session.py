@@ -18,6 +18,7 @@ from typing import NamedTuple
 
 from tests.docs.pages import FILE_NAME, Block
 from tests.support.forking.commands import forked
+from tests.support.given_warnings import printed_warnings
 from tests.support.jobctl import MODULE
 
 INTERPRETERS = {
@@ -35,6 +36,7 @@ DOCTEST = """
 import doctest
 doctest.run_docstring_examples({!r}, globals(), optionflags=doctest.ELLIPSIS)
 """
+DEFAULT_URL = "http://127.0.0.1:8080"
 BETWEEN = "\x1e"  # printed behind each command of a session
 VARYING = (
     (r"\b[0-9a-hjkmnp-tv-z]{26}\b", "ID"),
@@ -133,7 +135,7 @@ def run(block: Block, directory: Path, variables: Mapping[str, str]) -> str:
     """Run a block; return what is wrong with it, nothing when it does as the page says."""
     if block.language != "console":
         status, printed = _execute(block.language, block.code, directory, variables)
-        return f"exit status {status}\n{printed}" if status else ""
+        return f"exit status {status}\n{printed}" if status else _unshown_warnings("", printed)
     session = list(commands(block.code))
     script = "\n".join(f"{c.text}\n{{ s=$?; printf '{BETWEEN}'; (exit $s); }}" for c in session)
     _, printed = _execute("console", script, directory, variables)
@@ -143,8 +145,13 @@ def run(block: Block, directory: Path, variables: Mapping[str, str]) -> str:
     return "\n".join(
         f"$ {command.text}\nthe page says:\n{command.prints}\nit printed:\n{part}"
         for command, part in zip(session, parts, strict=False)
-        if not agrees(command.prints, part)
+        if not agrees(command.prints, part) or _unshown_warnings(command.prints, part)
     )
+
+
+def _unshown_warnings(said: str, printed: str) -> str:
+    """Return the warnings of a command, unless the page shows that the reader gets a warning."""
+    return "" if "warning" in said else "\n".join(printed_warnings(printed))
 
 
 def _execute(

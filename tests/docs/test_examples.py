@@ -13,8 +13,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.docs.example_folders import check_folder
 from tests.docs.pages import EXAMPLE_FOLDERS, ROOT, Block, blocks, commented_session, links, pages
-from tests.docs.session import agrees, commands, environment, run, sessions, with_forks
+from tests.docs.session import DEFAULT_URL, agrees, commands, environment, run, sessions, with_forks
 from tests.integration.node_process import NodeProcess
 from tests.support.parts import need
 
@@ -23,7 +24,6 @@ EXAMPLES = {
     for page in pages()
     if (found := list(blocks(page.read_text("utf-8"))))
 }
-DEFAULT_URL = "http://127.0.0.1:8080"
 HOST_NAME = "uname -n"  # a node's default name, whereas the shared node is `vm`
 SPECS = sorted(EXAMPLE_FOLDERS.glob("*/*.yaml"))
 QUICK = ("README.md",)
@@ -56,14 +56,8 @@ def test_examples_run(page: str, node: NodeProcess, tmp_path: Path, tmp_path_fac
 @pytest.mark.parametrize(
     "spec", list(filter(commented_session, SPECS)), ids=lambda spec: spec.parent.name
 )
-def test_a_copy_of_a_folder_works_as_its_spec_says(spec, node, tmp_path, tmp_path_factory) -> None:
-    folder = shutil.copytree(spec.parent, tmp_path / spec.parent.name)
-    variables = environment(tmp_path) | {"JOBD_DATA": str(node.data)}
-    variables = with_forks(variables, tmp_path_factory.mktemp("bin"))
-    session = commented_session(spec).replace(DEFAULT_URL, node.url)
-    # Without `set -e`, a `…` would hide the error of a failed command.
-    wrong = run(Block(1, "console", f"$ set -e\n{session}"), folder, variables)
-    assert not wrong, wrong
+def test_a_copy_of_a_folder_works_as_its_spec_says(spec, node, tmp_path) -> None:
+    check_folder(spec, commented_session(spec), node, tmp_path)
 
 
 def test_a_new_recording_moves_no_other_recording_to_another_task(tmp_path: Path) -> None:
@@ -152,6 +146,8 @@ def test_a_session_is_read_as_commands_and_what_they_print() -> None:
         ("console", "$ echo a\nb\n"),
         ("console", "$ echo a\n"),
         ("console", "$ true\na\n"),
+        ("console", "$ echo 'jobctl: warning: a [b]'\n…\n"),
+        ("bash", "echo '[jobd] warning: a [b]'\n"),
         ("console", "$ exit\n$ echo a\na\n"),
         ("console", "$ (exit 3)\n$ echo $?\n4\n"),
     ],

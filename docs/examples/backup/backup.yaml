@@ -9,6 +9,7 @@
 # $ jobctl job download folder-backup --to restored
 # …
 # $ tar -xzf restored/*.tar.gz -C restored && cmp backup.yaml restored/backup.yaml
+# $ rm -r restored
 # $ jobctl delete folder-backup
 # …
 name: folder-backup

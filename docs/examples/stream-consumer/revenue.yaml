@@ -1,6 +1,8 @@
 # Runs revenue.py for each batch of records in the topic `sales`. If records have failed, fix the
 # script, apply this spec again, and run `jobctl stream redrive sales revenue`.
 #
+# $ jobctl stream create sales
+# …
 # $ jobctl apply -f revenue.yaml
 # …
 # $ jobctl stream produce sales < sales.ndjson

@@ -1,5 +1,7 @@
 """Compare the files that a program leaves as a job with those that it leaves in a shell.
 
+A job must get no warning that its row doesn't name.
+
 The same files must exist. A file must have the same contents if the shell's runs agree on them,
 and the row's `load` command must print the same. All programs run in the container engine's
 network, which has no route, so their telemetry and update checks reach nobody. Commands get
@@ -69,9 +71,24 @@ class Judge:
         references = [*self._undisturbed, *([self._interrupted] if interrupted else [])]
         actual = self._run(self._jobs[job_type], job_type, interrupted=interrupted)
         self._compare(actual, references)
+        self._check_warnings(job_type)
 
     def check_second_run(self, job_type: str) -> None:
         self._compare(self._run_twice(self._jobs[job_type], job_type), self._repeated)
+        self._check_warnings(job_type)
+
+    def check_third_run(self, job_type: str) -> None:
+        """Continue in the folder of `check_second_run`."""
+        folder = self._folder / f"{job_type}-twice"
+        self._shell.call(self._program.change, folder)
+        self._jobs[job_type].run(self._program, folder)
+        self._check_warnings(job_type)
+
+    def _check_warnings(self, job_type: str) -> None:
+        given, self._jobs[job_type].warnings = self._jobs[job_type].warnings, []
+        expected = tuple(f"[{code}]" for code in self._program.warnings)
+        unexpected = [line for line in given if not line.endswith(expected)]
+        assert not unexpected, unexpected
 
     def _compare(self, actual: Result, references: list[Result]) -> None:
         expected = references[-1]

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from functools import partial
 
 from tests.bench.environments import interpreter
@@ -27,6 +27,8 @@ class Program:
     proof: str  # a regular expression that matches only if it has stopped and continued properly
     load: str = ""  # a shell command that prints the results whose bytes differ from run to run
     varying: tuple[str, ...] = ()  # patterns of files whose names, number or contents are random
+    # The codes of the warnings that its jobs may get, each with the reason why its user must act.
+    warnings: Mapping[str, str] = field(default_factory=dict)
     known_failure: str = ""  # why its jobs don't end with the shell's files
     known_second_failure: str = ""  # likewise, but only for a second new run
 

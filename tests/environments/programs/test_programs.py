@@ -36,7 +36,8 @@ def test_a_job_ends_with_the_files_that_the_shell_has(judge, job_type, interrupt
 
 @pytest.mark.parametrize("job_type", ["command", "isolated", "container"])
 @pytest.mark.timeout(1800)
-def test_a_second_run_with_changed_data_ends_as_in_the_shell(judge, job_type, request):
+def test_a_second_run_ends_as_in_the_shell_and_three_runs_get_no_warning(judge, job_type, request):
     if failure := request.node.callspec.params["judge"].known_second_failure:
         request.applymarker(pytest.mark.xfail(reason=failure, raises=AssertionError))
     judge.check_second_run(job_type)
+    judge.check_third_run(job_type)

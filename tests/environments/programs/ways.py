@@ -14,6 +14,7 @@ from pathlib import Path
 from jobd.system.process_tree import below
 from tests.environments.programs.table import HALFWAY, Program
 from tests.integration.node_process import TERMINAL, NodeProcess, until
+from tests.support.given_warnings import listed_warnings, printed_warnings
 from tests.support.jobctl import Laptop
 
 _PATIENCE_S = 180
@@ -82,6 +83,7 @@ class Jobs:
     """Runs a program with `jobctl run`, which sends its folder and gets all of it back."""
 
     def __init__(self, node: NodeProcess, *flags: str, is_project: bool = False) -> None:
+        self.warnings: list[str] = []  # of all jobs and commands so far
         self._node = node
         self._flags = ("--project" if is_project else "--send", ".", "--get", ".", *flags)
 
@@ -101,7 +103,7 @@ class Jobs:
             (attempt,) = self._node.call("GET", f"/jobs/{job}/attempts")["items"]
             assert attempt["signal"] != signal.SIGKILL, f"it didn't stop by itself:\n{before}"
             if not program.resume:
-                Laptop(self._node, folder)("job", "release", job, code=0)
+                self._jobctl(folder, "job", "release", job)
                 until(lambda: self._node.job(job)["attempt"] == 2)
                 return before + self._continue(job, folder)
         with self._job(folder, program.resume, "--resume", job) as resumed:
@@ -110,7 +112,7 @@ class Jobs:
     @contextmanager
     def _job(self, folder: Path, command: str, *flags: str) -> Iterator[str]:
         words = ("run", "--detach", *flags, "--", *shlex.split(command))
-        job = Laptop(self._node, folder)(*words, code=0).text.strip()
+        job = self._jobctl(folder, *words).strip()
         try:
             yield job
         finally:
@@ -125,8 +127,14 @@ class Jobs:
     def _finish(self, job: str, folder: Path) -> str:
         until(lambda: self._state(job) in TERMINAL, _PATIENCE_S)
         assert self._state(job) == "succeeded", f"{self._node.job(job)['detail']}\n{self._log(job)}"
-        Laptop(self._node, folder)("job", "download", "--force", job, code=0)
+        self._jobctl(folder, "job", "download", "--force", job)
+        self.warnings += listed_warnings(self._node, job)
         return self._log(job)
+
+    def _jobctl(self, folder: Path, *words: str) -> str:
+        ran = Laptop(self._node, folder)(*words, code=0)
+        self.warnings += printed_warnings(ran.err)
+        return ran.text
 
     def _has_printed(self, job: str, pattern: str) -> bool:
         assert self._state(job) not in TERMINAL, self._log(job)

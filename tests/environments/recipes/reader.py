@@ -13,6 +13,7 @@ from tests.docs.session import INTERPRETERS, environment
 from tests.integration.containers.engines import Engine
 from tests.integration.containers.offline_node import offline_node
 from tests.integration.node_process import NodeProcess, until
+from tests.support.given_warnings import printed_warnings
 from tests.support.nvml.machine import GPU, RTX_4090, Machine
 
 
@@ -26,6 +27,7 @@ class Reader:
     def __init__(self, node: NodeProcess, home: Path) -> None:
         self.node, self.folder = node, home / "project"
         self.folder.mkdir(parents=True)
+        self._has_example = False
         self._environment = environment(home) | {"JOBD_URL": node.url, "JOBD_TOKEN": node.token}
 
     def save_files(self, page: str) -> None:
@@ -34,6 +36,7 @@ class Reader:
 
     def copy_example(self, name: str) -> None:
         shutil.copytree(EXAMPLE_FOLDERS / name, self.folder, dirs_exist_ok=True)
+        self._has_example = True
 
     def start(self, commands: str) -> subprocess.Popen[str]:
         pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
@@ -47,6 +50,9 @@ class Reader:
         finally:
             shell.kill()
         assert shell.returncode == 0, output
+        if self._has_example:  # its programs can't use the stand-in for a GPU
+            warnings = [line for line in printed_warnings(output) if "[unused_gpu]" not in line]
+            assert not warnings, warnings
         return output
 
 
