@@ -6,7 +6,7 @@ from typing import Final
 
 _ANY_PROCESS: Final = {
     "ignored_shebang": (
-        "JobD 0.3.0 or earlier stored this spec, so `/bin/sh` runs its script instead of the "
+        "An early release of JobD stored this spec, so `/bin/sh` runs its script instead of the "
         "interpreter in the `#!` line."
     ),
     "memory_not_enforced": (
