@@ -266,7 +266,7 @@ def test_an_expired_log_is_explained(served: Facade, jobctl: InProcess) -> None:
         ran = jobctl("logs", "old", *options)
         assert (ran.code, ran.out) == (0, b"")
         assert "older than the retention period" in ran.err
-        assert "cluster retention --logs" in ran.err.splitlines()[1]
+        assert "cluster retention --logs" in ran.err and "[log_expired]" in ran.err
     jobctl("logs", "old", "-f", "--attempt", "2", code=0)  # its page is refused
 
 
