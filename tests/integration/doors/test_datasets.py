@@ -137,8 +137,9 @@ def test_a_dataset_has_every_task_of_a_fan_out(node, client, tmp_path):
 
 
 def test_a_dataset_says_how_many_tasks_it_lacks(node, tmp_path):
-    shell = "test $JOBD_TASK_INDEX = 1 || echo 1 >n"
-    made = succeeded(node, node.submit(shell=shell, artifacts=["n"], tasks=2))
+    one_by_one = {"tasks": 2, "parallelism": 1, "fail_fast": True}
+    made = node.submit(shell="echo 1 >n; false", artifacts=["n"], **one_by_one)
+    node.ended(made)
     said = Laptop(node, tmp_path)("dataset", "create", "half", "--job", made, code=0).err
     assert "lacks 1 of the tasks" in said and "[incomplete_dataset]" in said
 
