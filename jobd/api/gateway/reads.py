@@ -259,33 +259,34 @@ class Reads:
             pieces = self._peers.download(
                 node, "get_artifact", params, (("task", str(task)), *rest)
             )
-            return self._or_copy(pieces, copy)
+            return self._or_copy(node, pieces, copy)
         path = self._outputs.path(job_id, task) if name == "output" else None
         if path is not None:
             return path
         if node is not None and self._peers.is_other(node):
-            return await self._copy(copy, NodeUnreachable.at(node, "its output file"))
+            return await self._copy(copy, node, NodeUnreachable.at(node, "its output file"))
         raise NotFound(f"job {job_id} has no output file {name!r}")
 
     async def _or_copy(
-        self, pieces: AsyncGenerator[bytes, None], copy: ReadOutputCopy
+        self, node: str, pieces: AsyncGenerator[bytes, None], copy: ReadOutputCopy
     ) -> AsyncGenerator[bytes, None]:
-        """Yield the pieces of an output. If its node goes away, continue from a copy."""
+        """Yield the pieces of an output. If its node fails to send them, continue from a copy."""
         offset = copy.offset
         try:
             async with aclosing(pieces):
                 async for piece in pieces:
                     offset += len(piece)
                     yield piece
-        except NodeUnreachable as away:
-            async with aclosing(await self._copy(replace(copy, offset=offset), away)) as rest:
+        except (NodeUnreachable, NotFound) as error:  # an older node deletes outputs on time
+            rest = await self._copy(replace(copy, offset=offset), node, error)
+            async with aclosing(rest):
                 async for piece in rest:
                     yield piece
 
     async def _copy(
-        self, asked: ReadOutputCopy, away: NodeUnreachable
+        self, asked: ReadOutputCopy, maker: str, error: NodeUnreachable | NotFound
     ) -> AsyncGenerator[bytes, None]:
-        """Return the pieces of the copy of an output. Raises `away` if no voter has one."""
+        """Return the pieces of the copy of an output. Raises `error` if no voter has one."""
 
         async def pieces(node: str | None, data: bytes) -> AsyncGenerator[bytes, None]:
             offset = asked.offset
@@ -295,10 +296,10 @@ class Reads:
                 data = await self._copy_at(node, replace(asked, offset=offset))
 
         if asked.digest and level_of(self._state) >= COPIES_LEVEL:
-            for node in (None, *(each for each in self._peers.other_voters() if each != away.node)):
+            for node in (None, *(each for each in self._peers.other_voters() if each != maker)):
                 with suppress(NotFound, NodeUnreachable):
                     return pieces(node, await self._copy_at(node, asked))
-        raise away
+        raise error
 
     async def _copy_at(self, node: str | None, asked: ReadOutputCopy) -> bytes:
         if node is not None:
