@@ -159,6 +159,13 @@ def own_folder(view: View, attempt: str) -> LeftFiles | None:
     return next((left for left in own if left.attempt == n), None)
 
 
+def unsettled_folders(view: View, work: Work) -> list[LeftFiles]:
+    """Return a task's own folders if its job has several, because then any of them may remain."""
+    found = _recorded(work, custody_of(view, directory_of(work.job_id, work.job)))
+    own = [left for left in found if not _is_in_job_folder(work.spec, left)]
+    return own if len(own) > 1 or work.spec.tasks > 1 else []
+
+
 def _was_deleted(view: View, work: Work, left: LeftFiles) -> bool:
     """A job has one `Deletion` for all of its folders, so this is a guess for a fan-out."""
     kind = "checkpoint" if _is_in_job_folder(work.spec, left) else "folder"

@@ -13,7 +13,7 @@ from actors.core.files.holders import record_of
 from actors.core.files.originals import has_only_original
 from actors.core.files.references import holders_of, is_referenced
 from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_of_task
-from actors.core.job.leftovers import left_files, own_folder
+from actors.core.job.leftovers import left_files, own_folder, unsettled_folders
 from actors.core.job.moves import earlier_move
 from actors.core.job.work import Work, load, load_job
 from actors.core.store.view import View
@@ -83,7 +83,8 @@ def _folders(view: View, work: Work, now_ms: int) -> Iterator[SoleCopy]:
     """Yield the folders with files of costly work, or with artifacts that weren't collected."""
     record, since_ms = work.record, now_ms - limits.UNCOLLECTED_KEEP_S * 1000
     sizes = {e.n: 0 for e in record.last if e.reason == "artifacts" and e.ended_ms > since_ms}
-    sizes |= {e.attempt: e.size_bytes for e, _ in left_files(view, work) if e.place == "folder"}
+    known = [*(left for left, _ in left_files(view, work)), *unsettled_folders(view, work)]
+    sizes |= {left.attempt: left.size_bytes for left in known if left.place == "folder"}
     for n, size_bytes in sizes.items():
         yield SoleCopy("folder", work.job_id, size_bytes, task=work.task_index, n=n)
 

@@ -9,7 +9,7 @@ import msgspec
 
 from actors.core.job.artifacts import recorded_work
 from actors.core.job.checkpoint import awaits_resume
-from actors.core.job.leftovers import left_files
+from actors.core.job.leftovers import left_files, unsettled_folders
 from actors.core.job.work import load
 from actors.core.retention.outputs import results_of_task
 from actors.core.retention.uptime import promised_ms
@@ -45,7 +45,11 @@ def has_costly_files(view: View, job_id: str, index: int, now_ms: int) -> bool:
         if result.is_costly and worth_of(result, now_ms) != Worth.EXPIRED:
             return True
     work = load(view, job_id, index)
-    return work is not None and any(left.stays_longer for left, _ in left_files(view, work))
+    if work is None:
+        return False
+    if any(left.stays_longer for left, _ in left_files(view, work)):
+        return True
+    return any(left.stays_longer for left in unsettled_folders(view, work))
 
 
 def _last_promise_ms(view: View, job_id: str, index: int, now_ms: int) -> int:

@@ -76,6 +76,15 @@ def test_the_folder_of_an_attempt_that_was_given_up_is_a_result_like_any_other()
     assert not given.state.count("custody") and given.try_record(NODE) is None
 
 
+def test_the_deletion_of_one_folder_ends_neither_another_nor_the_jobs_record():
+    given = Trained()
+    other = replace(given.left, attempt=2)
+    given.commit(record_folder(given.state, keys.attempt(given.id, 0, 2), other, given.now))
+    given.delete(NODE, given.attempt)
+    assert 2 in [item.n for item in of_task(given.state, NODE, given.id, 0, given.now)]
+    assert has_costly_files(given.state, given.id, 0, given.now)
+
+
 def test_an_evacuated_folder_ends_with_its_new_copy():
     given = Trained()
     given.commit(given.try_record(TAKER))
