@@ -945,6 +945,10 @@ FILE_REREAD_FILES: Final = 2_000
 FILE_MISSING: Final = 8_192
 # A transfer between nodes or from a URL that makes no progress for this long fails.
 FILE_SILENT_S: Final = 600
+# Workspaces in a cluster. A further workspace gets Conflict.
+WORKSPACES: Final = 1_000
+# Unfinished runs of one workspace. A further run gets Busy.
+WORKSPACE_RUNS: Final = 100
 # Datasets in a cluster. A further name gets Conflict.
 DATASETS: Final = 1_000
 # Files, folders and links in a dataset. A push with more gets TooLarge before it sends anything.

@@ -27,6 +27,7 @@ from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ENTRIES, FILES, PARTIAL, Check
 from actors.folders.archives import time_in_archive
 from actors.folders.packing import is_folder, walk
+from actors.model.notice import Notice
 
 SENT: Final = "sent"
 
@@ -69,6 +70,11 @@ class SentFiles(msgspec.Struct, frozen=True, array_like=True):
     start: str = ""  # the directory in which the last container started
     image: ImageFiles | None = None
     first_user: str = ""  # of the first container that used the folder
+    # Only a workspace has the following; see `workspace_files.py`.
+    path: str = ""  # at which the last job saw it
+    was_isolated: bool = False
+    missing: tuple[str, ...] = ()  # the sent files that jobs had deleted by the last update
+    notices: tuple[Notice, ...] = ()  # of that update
 
     def find(self, path: str, found: Stamp) -> Stamp | None:
         """Return the stamp with which a file arrived, or None if the job has written it."""
@@ -92,7 +98,7 @@ def read_sent(folder: Path) -> SentFiles:
 
 def note_sent(folder: Path, check: Check) -> None:
     """Record that all files of a new working directory were sent."""
-    if stamps := dict(_stamps(folder / FILES, lambda _: "", check)):
+    if stamps := dict(stamps_in(folder / FILES, lambda _: "", check)):
         (folder / SENT).write_bytes(msgspec.msgpack.encode(SentFiles(stamps)))
 
 
@@ -103,7 +109,7 @@ def update(
 
     Files that the job has written stay as they are. `done` names the update. Raises OSError.
     """
-    new, sent, top = dict(_stamps(arrived, version_of, check)), read_sent(folder), folder / FILES
+    new, sent, top = dict(stamps_in(arrived, version_of, check)), read_sent(folder), folder / FILES
     sent = _expecting(sent, new)
     commit(folder, sent)
     unreplaced, new_folders = set(), {}
@@ -122,8 +128,8 @@ def update(
         if as_sent is not None and as_sent.version == stamp.version:
             new[path] = as_sent  # it keeps its time for `make`, or stays deleted
         elif there is not None and (as_sent is None or there == FOLDER):
-            unreplaced |= set() if _is_same(arrived / path, top / path) else {path}
-        elif not _move_in(arrived, top, path):
+            unreplaced |= set() if is_same(arrived / path, top / path) else {path}
+        elif not move_in(arrived, top, path):
             unreplaced.add(path)
         elif stamp == FOLDER:
             new_folders[path] = (arrived / path).lstat().st_mtime_ns
@@ -157,9 +163,10 @@ def _expecting(sent: SentFiles, new: dict[str, Stamp]) -> SentFiles:
     )
 
 
-def _stamps(
+def stamps_in(
     top: Path, version_of: Callable[[str], str], check: Check
 ) -> Iterator[tuple[str, Stamp]]:
+    """Yield the path and the stamp of everything in a directory."""
     for found in walk(top):
         check()
         yield found.path, stamp_of(found.stat, version_of(found.path))
@@ -192,7 +199,7 @@ def remove_entry(path: Path, *, is_a_folder: bool) -> None:
         path.rmdir()
 
 
-def _move_in(arrived: Path, top: Path, path: str) -> bool:
+def move_in(arrived: Path, top: Path, path: str) -> bool:
     """Put an entry in its place. Return False if the job has put a file or a link above it."""
     for name in path.split("/"):
         arrived, top = arrived / name, top / name
@@ -206,7 +213,8 @@ def _move_in(arrived: Path, top: Path, path: str) -> bool:
     return True
 
 
-def _is_same(sent: Path, written: Path) -> bool:
+def is_same(sent: Path, written: Path) -> bool:
+    """Return whether two files have the same contents, or two links the same target."""
     with suppress(OSError):
         if sent.is_symlink() or written.is_symlink():
             return sent.readlink() == written.readlink()

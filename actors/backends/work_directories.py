@@ -8,6 +8,9 @@
             abandoned-*/     a state that a move has set aside (see `core/job/moves.py`)
             stray-*/         files that other jobs wrote to its path while it was renamed
             sent, secrets/, *-until-*    as below
+        workspace-<id>/      a job folder that no cleaner lists (`folder_store/workspaces.py`)
+            digests          of its artifacts, so that unchanged files aren't read again
+            generation       tells it from an outdated copy
         <job>.<task>.<n>/    the folder of one attempt
             files/           the working directory, unless the job runs in a container
             sent             the files in it that the job didn't write; see `sent_files.py`
@@ -55,7 +58,13 @@ from actors.backends.secret_files import (
     write_secret_files,
 )
 from actors.backends.sent_files import note_sent
-from actors.core.files.kept import job_folder
+from actors.core.files.kept import (
+    WORKSPACE,
+    is_workspace,
+    job_folder,
+    workspace_folder,
+    workspace_named,
+)
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
 from actors.core.files.times import as_arriving
@@ -103,6 +112,8 @@ class WorkDirectories:
 
     def running_path(self, attempt: str) -> Path:
         """Return the path at which a job sees a directory."""
+        if is_workspace(attempt):
+            return self._root / directory_name(attempt).partition(".")[0]
         return self._root / directory_name(attempt)
 
     def finished_path(self, attempt: str) -> Path:
@@ -311,8 +322,12 @@ class WorkDirectories:
 
     @refusing(_WHAT)
     def folders(self, *creators: str) -> list[str]:
-        """Return the names of all folders, or of those that some jobs have created."""
-        names = set()
+        """Return the names of all folders, or of those that some jobs have created.
+
+        A workspace is included only if it is named among the creators.
+        """
+        named = map(workspace_folder, filter(None, map(workspace_named, creators)))
+        names = {name for name in named if self.path(name).exists()}
         for checkpoint in self._old_checkpoints.glob("*/*"):
             job, task = checkpoint.parts[-2:]
             if is_id(job) and task.isdecimal() and (job in creators or not creators):
@@ -325,6 +340,12 @@ class WorkDirectories:
                 ):
                     names.add(name)
         return sorted(names)
+
+    @refusing(_WHAT)
+    def workspaces(self) -> list[str]:
+        """Return the ids of the workspaces that have a folder here."""
+        ids = (workspace_named(path.name) for path in self._root.glob(f"{WORKSPACE}*"))
+        return sorted(filter(is_id, ids))
 
     @refusing(_WHAT)
     def empty_trash(self, check: Check) -> None:

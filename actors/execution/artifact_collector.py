@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 
 from msgspec.structs import replace
 
-from actors.core.files.kept import Selection
+from actors.core.files.kept import Selection, workspace_folder
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import Stage
 from actors.core.job.artifacts import (
@@ -22,7 +22,8 @@ from actors.core.job.artifacts import (
     works_in_job_folder,
 )
 from actors.core.job.copies import copy_every_ms
-from actors.core.job.work import brief
+from actors.core.job.work import Work, brief
+from actors.core.job.workspace_notices import lost_artifacts_notice
 from actors.core.python.variables import RESULT_FILES
 from actors.core.text.artifact_paths import all_as_collected, as_collected, relative_only
 from actors.core.text.sizes import size_text
@@ -36,6 +37,7 @@ from actors.files.threads import Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord, Artifacts
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
 
@@ -63,6 +65,8 @@ class ArtifactCollector:
             stay = "they are the function's result, which `jobctl job download --folder` may get"
         elif spec.cwd and not runs_apart(spec):
             stay = f"they are in {spec.cwd}"
+        elif spec.workspace is not None:
+            stay = "they are in the workspace, from which `jobctl job download` gets them"
         assert spec.artifacts is not None, "a result counts as artifacts"
         try:
             stage = await files.threads.run(stage_of, attempt)
@@ -78,9 +82,11 @@ class ArtifactCollector:
                 cause = "the machine was restarted, so its artifacts may be incomplete"
                 return Collected(problem=f"{cause}; {stay}", is_lost=True)
             pack = partial(self._pack, attempt, self._folders.job_folder_of(attempt), spec)
-            take = partial(
+            take: Callable[[], Awaitable[Packed]] = partial(
                 files.take_from, "disk", pack, "one", at_any_size=copy_every_ms(spec) > 0
             )
+            if spec.workspace is not None:
+                take = partial(self._take_changes, spec, files)
             packed = await patiently(attempt, take, is_stopping)
         except Exception as error:
             size = await self._size(attempt, spec, files) if isinstance(error, ReadOnly) else ""
@@ -98,6 +104,34 @@ class ArtifactCollector:
             problem = f"its artifacts were kept, but could not be uploaded: {final_cause(error)}"
             return Collected(record, problem)
         return Collected(record, links=tuple(map(brief, links[:SKIPPED_TOLD])))
+
+    async def collect_late(self, run: Work, files: NodeFiles) -> tuple[Notice, ...]:
+        """Store the artifacts of a workspace's finished run, or return why they are lost."""
+        assert run.spec.artifacts is not None, "only a job with artifacts has them collected"
+        try:
+            packed = await patiently(run.job_id, partial(self._take_changes, run.spec, files))
+            record = await files.threads.run(_record_of, packed, run.spec.artifacts)
+            await self._folders.workspaces.keep_artifacts(run.job_id, record)
+        except Exception as error:
+            return (lost_artifacts_notice(run.job_id, final_cause(error)),)
+        return ()
+
+    async def _take_changes(self, spec: JobSpec, files: NodeFiles) -> Packed:
+        """Store a workspace's artifacts. Those of earlier runs aren't read again."""
+        assert spec.workspace and spec.artifacts, "only such a job has them collected"
+        folder = workspace_folder(spec.workspace.id)
+        selection = Selection(folder, relative_only(spec.artifacts.paths))
+
+        def pack(name: str, store: Store, worker: Worker) -> Packed:
+            def has_chunks(digests: Sequence[str]) -> bool:
+                return not files.store.offer(name, digests)
+
+            self._folders.store.admit(folder, {}, None, worker.check)  # deletes its secret files
+            packed = self._folders.contents.pack_changes(selection, has_chunks, store, worker.check)
+            return packed.without(secret_places(spec))
+
+        async with files.temporary_name() as name:
+            return await files.take_from("disk", partial(pack, name), "one")
 
     def _stage_of_result(self, attempt: str) -> Stage:
         """A function syncs the files of its result, so a restart doesn't matter."""

@@ -41,6 +41,7 @@ from actors.core.spec.upload_folders import with_upload_folders
 from actors.core.store.view import View
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import ExitRecord, WorkerFiles
+from actors.execution.folder_service.kept import InSlot
 from actors.execution.working_directories import WorkingDirectories
 from actors.files.keeper import RunFileTask
 from actors.files.node_files import NodeFiles
@@ -93,8 +94,10 @@ class AttemptFiles:
         self._changed: str | None = None  # like `_problem`, for the check of the datasets
         self.may_have_run: bool | None = None  # None until `look` has been answered
         self._unmoved: str | None = None  # like `_problem`, for fetching the saved state
+        self._in_slot: InSlot | None = None
         if spec.checkpoint is not None:
-            directories.folders.kept.in_slots[attempt] = self
+            self._in_slot = InSlot(directories.folders.job_folder_of(attempt))
+            directories.folders.kept.in_slots[attempt] = self._in_slot
         if spec.checkpoint is not None and not needs_directory(spec):
             self._problem, self.may_have_run = "", True
 
@@ -293,7 +296,12 @@ class AttemptFiles:
             await self._directories.discard(self._attempt, stays, files)
             if self._spec.checkpoint is not None:
                 await self._directories.folders.kept.trim_if_due()
+            if self._spec.workspace is not None:
+                await self._directories.folders.workspaces.measure(self._spec.workspace.id)
 
-        if self._spec.checkpoint is not None:
-            self._directories.folders.kept.in_slots.pop(self._attempt, None)
+        self.leave_slot()
         return self._ask("discard", discard)
+
+    def leave_slot(self) -> None:
+        """Let others have the job folder, which is guarded only as long as this reference lasts."""
+        self._in_slot = None

@@ -12,6 +12,7 @@ from functools import partial
 from typing import Final, Protocol, TypeVar
 
 from actors import limits
+from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of, with_node_names
 from actors.core.files.bundle import Chunk
 from actors.core.files.kept import Selection, Source
@@ -20,10 +21,9 @@ from actors.core.files.saved_state import MANIFEST, Recipient
 from actors.core.files.work_port import Check
 from actors.core.job.artifacts import recorded_work
 from actors.core.job.checkpoint import resumed_on
-from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.folder_dates import job_folder_of
 from actors.core.job.leftovers import own_folder
-from actors.core.job.moves import Move, arrive, awaited_by, is_abandoned, is_current
+from actors.core.job.moves import Move, arrive, awaited_by, is_abandoned, is_current, moved_work
 from actors.core.job.work import load
 from actors.core.spec.job_types import JOB_TYPES
 from actors.errors import Busy, Conflict, JobdError, NodeUnreachable, NotFound
@@ -33,6 +33,7 @@ from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.files.transfers import together
 from actors.model import keys
+from actors.model.spec import JobSpec
 from actors.runtime import Clock
 
 T = TypeVar("T")
@@ -145,9 +146,9 @@ class Moves:
     async def fetch(self, move: Move) -> None:
         """Return once this node has the state that a move names. Raises JobdError."""
         self._check(move)
-        work = load(self._view, move.job_id, move.task)
-        assert work is not None, "a current move has its task"
-        spec, attempt = work.spec, keys.attempt(move.job_id, move.task, move.n)
+        work = moved_work(self._view, move)
+        spec = work.spec if work else JobSpec(name="", type="command")
+        attempt = keys.attempt(move.job_id, move.task, move.n)
         folder, datasets = job_folder_of(self._view, attempt), (e.folder for e in spec.datasets)
         selection = Selection(
             folder, tuple(datasets), move=secrets.token_hex(8), is_aside=move.earlier == "aside"

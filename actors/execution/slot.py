@@ -191,6 +191,11 @@ class ExecutorSlot(LoopActor):
         self._sent = ""
         self._sent_timeout_ms = 0
 
+    def on_stop(self) -> None:
+        """Stop guarding the job folder. The next slot or the agent takes the attempt over."""
+        if self._files is not None:
+            self._files.leave_slot()
+
     @handles(Begin)
     def begin(self, message: Begin, context: Context) -> Effects:
         """Hold an attempt from now on; a repeated message changes nothing."""

@@ -50,6 +50,7 @@ class SlotKeeper(StoreActor):
         "node",
         "session",
         "fileset",
+        "workspace",
         *_OF_USUAL_NODES,
     )
 

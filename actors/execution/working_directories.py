@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, nullcontext, suppress
 from functools import partial
 from itertools import filterfalse
 from pathlib import Path, PurePosixPath
@@ -23,6 +23,7 @@ from actors.core.files.objects import OpenObjects
 from actors.core.files.sending import Sending, is_sent_once, sources_of
 from actors.core.files.volumes import VolumeStore
 from actors.core.files.work_port import FILES, FOR_WORKER, SECRETS, Download
+from actors.core.files.workspace_update import Visit, take_changes
 from actors.core.job.artifacts import (
     runs_apart,
     works_in_job_folder,
@@ -118,7 +119,8 @@ class WorkingDirectories:
             if spec.placement.pool is None:  # a pool's workers have their own trees
                 await self._trees.enter(attempt, source, may_write=not runs_apart(spec))
         if works_in_job_folder(spec):
-            await self._send(attempt, spec, in_use, files)
+            send = self._send if spec.workspace is None else self._send_to_workspace
+            await send(attempt, spec, in_use, files)
             spec = _of_each_attempt(spec)
         parts = await self._fetch(attempt, spec, in_use, files)
         context = await _fetch_context(spec, in_use, files)
@@ -131,12 +133,20 @@ class WorkingDirectories:
         if not runs_apart(spec):  # else its supervisor has yet to read the chunks
             self._in_use.pop(attempt).close()
 
-    async def _send(self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles) -> None:
+    async def _send(
+        self,
+        attempt: str,
+        spec: JobSpec,
+        in_use: ExitStack,
+        files: NodeFiles,
+        visit: Visit | None = None,
+    ) -> None:
         """Bring a resumable job's files into its job folder, unless an earlier attempt has."""
         job_id, folder = keys.attempt_parts(attempt)[0], self.folders.job_folder_of(attempt)
         store, is_apart = self.folders.store, runs_apart(spec)
         volumes = await files.threads.run(self._volumes.create, spec)
-        if await files.threads.run(store.has_received, folder, sources_of(job_id, spec, volumes)):
+        sources = sources_of(job_id, spec, volumes, visit)
+        if await files.threads.run(store.has_received, folder, sources):
             return
         once = replace(spec, files=tuple(filter(is_sent_once, spec.files)))
         parts = await self._fetch(attempt, once, in_use, files)
@@ -144,6 +154,11 @@ class WorkingDirectories:
         def send(worker: Worker) -> None:
             laid_out = lay_out(parts, CONTAINER_WORK)
             entries = inside_work(leaving_room(laid_out, spec, CONTAINER_WORK))
+            read, this_visit = partial(_read_chunk, parts, files, worker), visit
+            if visit is not None:
+                entries, changes = take_changes(entries, read)
+                copies = inside_work(lay_out((e for e in parts if e[0].job), CONTAINER_WORK))
+                this_visit = visit._replace(changes=changes, copies={e.path for e in copies})
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
             add = partial(self._complete_directory, spec, inside_work(laid_out), worker)
             sending = Sending(
@@ -152,12 +167,25 @@ class WorkingDirectories:
                 entries,
                 is_mounted=is_apart and not spec.placement.pool,
                 volumes=volumes,
+                visit=this_visit,
             )
-            store.send(
-                folder, sending, partial(_read_chunk, parts, files, worker), add, worker.check
-            )
+            store.send(folder, sending, read, add, worker.check)
 
-        await files.threads.run_long("disk", send)
+        workspaces = self.folders.workspaces
+        async with (
+            workspaces.held_by(attempt, spec.workspace.id) if spec.workspace else nullcontext()
+        ):
+            await files.threads.run_long("disk", send)
+
+    async def _send_to_workspace(
+        self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles
+    ) -> None:
+        """Store the artifacts of the run before if it lacks them, and then send a run's files."""
+        visit, last_job = await self.folders.workspaces.enter(attempt, spec)
+        if uncollected := self.folders.workspaces.uncollected(last_job):
+            visit = visit._replace(notices=await self.artifacts.collect_late(uncollected, files))
+        spec = self.folders.workspaces.without_copied(attempt, spec, last_job)
+        await self._send(attempt, spec, in_use, files, visit)
 
     def _complete_directory(
         self, spec: JobSpec, sent: Sequence[FileEntry], worker: Worker, top: Path

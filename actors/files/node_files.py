@@ -11,7 +11,7 @@ import io
 import secrets
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable, Sequence
-from contextlib import aclosing, nullcontext
+from contextlib import aclosing, asynccontextmanager, nullcontext
 from functools import partial
 from itertools import islice
 from typing import Final, Literal
@@ -259,22 +259,28 @@ class NodeFiles:
         *,
         at_any_size: bool = False,
     ) -> Packed:
+        async with self.temporary_name() as name:
+            packed = await collect(name)
+            digest = packed.summary.digest
+            if packed.summary.size_bytes > self._copied_bytes and not at_any_size:
+                copies = "none"
+            with self.using(digest):
+                await self.holdings.pin(digest)
+                if await self.holdings.hold(digest, copies, guard) is None:
+                    raise Corrupt(f"chunks of the file set {digest} were lost on this disk")
+        return packed
+
+    @asynccontextmanager
+    async def temporary_name(self) -> AsyncIterator[str]:
+        """Yield a pinned name, under which chunks stay until their set is held. Raises Busy."""
         name = secrets.token_hex(32)
         self.holdings.check_recordable(name)
         with self.using(name):
             await self.holdings.pin(name)
             try:
-                packed = await collect(name)
-                digest = packed.summary.digest
-                if packed.summary.size_bytes > self._copied_bytes and not at_any_size:
-                    copies = "none"
-                with self.using(digest):
-                    await self.holdings.pin(digest)
-                    if await self.holdings.hold(digest, copies, guard) is None:
-                        raise Corrupt(f"chunks of the file set {digest} were lost on this disk")
+                yield name
             finally:
                 await self.threads.run(self.store.unpin, name)
-        return packed
 
     def _collect(
         self, name: str, make: Callable[[Store, Worker], Packed], worker: Worker

@@ -54,6 +54,7 @@ from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import TriggerRecord
 from actors.model.usual_node import UsualNode
 from actors.model.worker_starts import WorkerStarts
+from actors.model.workspace import Workspace
 
 SCHEMA: Final = 11  # the newest that this node reads
 
@@ -125,6 +126,7 @@ RECORD_TYPES: Final[dict[str, Any]] = {
     "usual": UsualNode,
     "wait": TriggerRecord,
     "webhook": str,
+    "workspace": Workspace,
 }
 _NEEDS: Final = NEEDS  # CPython calls the methods of an imported name more slowly
 _DECODERS: Final = {kind: msgspec.msgpack.Decoder(record) for kind, record in RECORD_TYPES.items()}

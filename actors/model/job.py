@@ -156,6 +156,8 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     unused_gpu: UnusedGpu | None = None
     date: str = ""  # if it has taken over the date of another job or run
     move_warning: str = ""  # about its latest attempt away from its usual node
+    workspace: str = ""  # the id of the workspace in which it runs
+    after_failure: str = ""  # the run for which it has waited there, if that didn't succeed
 
     @property
     def repeats(self) -> str:

@@ -56,6 +56,7 @@ if TYPE_CHECKING:
     from actors.model.trigger import TriggerRecord
     from actors.model.usual_node import UsualNode
     from actors.model.worker_starts import WorkerStarts
+    from actors.model.workspace import Workspace
 
 
 _Record_co = TypeVar("_Record_co", covariant=True)
@@ -121,6 +122,7 @@ TRIGGERS: Final[Key[TriggerRecord]] = "trigger/"
 UPTIMES: Final[Key[Uptime]] = "uptime/"
 USUAL_NODES: Final[Key[UsualNode]] = "usual/"
 WAITS: Final[Key[TriggerRecord]] = "wait/"
+WORKSPACES: Final[Key[Workspace]] = "workspace/"
 
 # The records of the cluster itself.
 AUTHORITY: Final[Key[Authority]] = "authority/cluster"
@@ -236,6 +238,11 @@ def cached(digest: str) -> Key[CachedResult]:
 def custody(job_id: str) -> Key[Custody]:
     """The owner of the checkpoint that a job created."""
     return f"custody/{job_id}"
+
+
+def workspace(workspace_id: str) -> Key[Workspace]:
+    """A project's lasting folder."""
+    return f"workspace/{workspace_id}"
 
 
 def cache_name(name: str) -> Key[str]:

@@ -67,6 +67,7 @@ from actors.model.trigger import INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRe
 from actors.model.used_image import USED_IMAGE_SCHEMA
 from actors.model.usual_node import USUAL_SCHEMA, UsualNode
 from actors.model.worker_starts import WORKER_STARTS_SCHEMA, WorkerStarts
+from actors.model.workspace import WORKSPACE_SCHEMA, Workspace
 
 _SHARED_FIELDS_OF_7: Final = ("place_ms", "reservation", "displaced_by", "unsaved", "metrics")
 _TASK_FIELDS_OF_7: Final = attrgetter(*_SHARED_FIELDS_OF_7)
@@ -213,6 +214,8 @@ def _of_hook(hook: HookRecord) -> int:
 
 
 def _of_job(job: Job) -> int:
+    if job.workspace:
+        return WORKSPACE_SCHEMA
     if _has_notices(job):
         return NOTICES_SCHEMA
     if job.move_warning:
@@ -409,4 +412,5 @@ NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Uptime: lambda _: KEEPING_SCHEMA,
     UsualNode: lambda _: USUAL_SCHEMA,
     WorkerStarts: lambda _: WORKER_STARTS_SCHEMA,
+    Workspace: lambda _: WORKSPACE_SCHEMA,
 }

@@ -33,6 +33,7 @@ from actors.model.trigger import (
     TriggerRecord,
     WebhookSource,
 )
+from actors.model.workspace import WORKSPACE_SCHEMA, WorkspaceId
 
 __all__ = [
     "KILL_GRACE_MS",
@@ -277,6 +278,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     changes: Annotated[RunChanges | None, Requires(RUN_CHANGES_SCHEMA), UNCACHED] = None
     # the codes of the notices that clients don't show
     ignore: Annotated[tuple[str, ...], Requires(NOTICES_SCHEMA), UNCACHED] = ()
+    workspace: Annotated[WorkspaceId | None, Requires(WORKSPACE_SCHEMA), UNCACHED] = None
 
     @property
     def executor(self) -> str:

@@ -23,7 +23,7 @@ from jobd.api.cluster import (
     retention,
 )
 from jobd.api.define import routes as define
-from jobd.api.files import dataset_pushes, datasets, file_sets
+from jobd.api.files import dataset_pushes, datasets, file_sets, workspaces
 from jobd.api.history import sql
 from jobd.api.jobs import (
     app_calls,
@@ -103,6 +103,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *file_sets.ROUTES,
     *datasets.ROUTES,
     *dataset_pushes.ROUTES,
+    *workspaces.ROUTES,
     *registrations.ROUTES,
     *schedule_preview.ROUTES,
     *schedules.ROUTES,

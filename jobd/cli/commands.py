@@ -56,6 +56,7 @@ _TOPICS: Final = {
         "why": "jobd.cli.why:why",
     },
     "Data": {
+        "workspace": "jobd.cli.jobs.workspace:workspace",
         "dataset": "jobd.cli.jobs.dataset:dataset",
         "stream": "jobd.cli.streams.stream:stream",
         "kv": "jobd.cli.kv:kv",

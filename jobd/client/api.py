@@ -20,6 +20,7 @@ from jobd.client.runner import Runner
 from jobd.client.schedules import Schedules
 from jobd.client.sections import KeyValues, Members, Secrets, Tokens
 from jobd.client.streams import Streams
+from jobd.client.workspaces import Workspaces
 
 C = TypeVar("C")
 
@@ -29,6 +30,7 @@ class Api(JobVerbs[C], FileVerbs[C], EventVerbs[C], NodeVerbs[C]):
 
     kv: KeyValues[C] = KeyValues()
     datasets: Datasets[C] = Datasets()
+    workspaces: Workspaces[C] = Workspaces()
     secrets: Secrets[C] = Secrets()
     broadcasts: Broadcasts[C] = Broadcasts()
     pipelines: Pipelines[C] = Pipelines()

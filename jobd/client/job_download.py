@@ -19,6 +19,7 @@ from jobd.files.outcomes import Downloaded
 from jobd.files.received import Received
 from jobd.files.sent_sets import Sent
 from jobd.files.transfer import Progress
+from jobd.files.workspace_downloads import WorkspaceDownload
 from jobd.notices import ignoring, mention
 
 _MERGES: Final = 3  # tries, if local files change while they are being downloaded
@@ -131,6 +132,10 @@ class JobDownload:
         sent, received = self._sent(job, folder), Received(folder)
 
         def plan(files: TaskFiles) -> Download:
+            workspace = None
+            if job is not None and not self.checkpoint:
+                is_complete = not (self.live or self.is_kept or files.skipped)
+                workspace = WorkspaceDownload.of(folder, job, sent, is_complete=is_complete)
             return Download(
                 files.read_chunks,
                 files.set,
@@ -142,6 +147,7 @@ class JobDownload:
                 received=received,
                 before=before,
                 overwrite=overwrite,
+                workspace=workspace,
             )
 
         plans = list(map(plan, sets))  # a conflict in any task leaves the folder as it is

@@ -153,6 +153,7 @@ from jobd.api.views.trigger_views import (
     TriggerView,
     WebhookView,
 )
+from jobd.api.views.workspace_views import WorkspaceView
 from jobd.client.client import Client
 from jobd.client.follow import Gap
 from jobd.client.sections import Stored
@@ -358,4 +359,5 @@ __all__ = [
     "WaitingGate",
     "WebhookView",
     "WorkHealth",
+    "WorkspaceView",
 ]

@@ -131,7 +131,7 @@ def _values(spec: Spec) -> Any:
         return with_whole_steps(dict(spec))
     text = _document(spec)
     if (
-        any(word in text for word in (b"file", b"wasm", b"project", b"build"))
+        any(word in text for word in (b"file", b"wasm", b"project", b"build", b"workspace"))
         or len(text) > SPEC_BYTES // 2
     ):
         with suppress(InvalidSpec, TooLarge):  # the node reports the problem with its line

@@ -15,12 +15,13 @@ from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import Call
 from jobd.client.ignored_lock import warn_of_ignored_lock
 from jobd.client.operation import body_of
+from jobd.client.workspace_runs import Sender, with_all_sets
 from jobd.files.env_files import with_env_files
 from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Pushed
 from jobd.files.outputs import EarlierJobs
 from jobd.files.sent_scripts import warn_of_scripts
-from jobd.files.sources import Source, prepare, with_sets
+from jobd.files.sources import Source, prepare
 from jobd.files.transfer import Progress
 from jobd.files.upload import upload
 from jobd.notices import ignoring, mention, report_once
@@ -32,7 +33,8 @@ def with_uploaded_sets(
     """Return the values of a spec with file sets, which are only computed unless `uploads`."""
     with ignoring(values):
         values = with_env_files(values, start, report_once)
-        sent = with_sets(values, start, partial(_send, call, uploads), earlier_jobs(call, resumed))
+        sender = Sender(call, partial(_send, call, uploads), is_dry_run=not uploads)
+        sent = with_all_sets(values, start, earlier_jobs(call, resumed), sender)
         warn_of_scripts(values, start, "mapping")
         if uploads:
             warn_of_ignored_lock(sent, call)

@@ -15,13 +15,14 @@ from typing import Final, NamedTuple
 
 from actors import limits
 from actors.core.files.patterns import Patterns
+from actors.core.files.workspace_update import LOCAL_STATE, REPLACED
 from actors.core.text.dockerfile import Dockerfile
 from actors.errors import InvalidInput
 from actors.folders.packing import Found, is_folder, link_of, reading, walk
 from actors.model.build import DOCKERIGNORE, OUTER_DOCKERFILE, dockerfile_in_set
 from jobd.files.dockerignore import DockerIgnore, matches, with_folders
 from jobd.files.earlier_downloads import earlier_downloads
-from jobd.files.ignore import CREDENTIALS, ENVIRONMENT, IGNORED, REPLACED, holds_credentials
+from jobd.files.ignore import CREDENTIALS, ENVIRONMENT, IGNORED, holds_credentials
 from jobd.files.received import Received
 from jobd.files.selection import Selection, check_not_home, check_sendable
 
@@ -119,7 +120,7 @@ class _Rules:
             return ""
         if parent in self._searched:
             reason = self._searched[parent]
-        elif name in (".git", REPLACED):
+        elif name in (".git", REPLACED, LOCAL_STATE):
             reason = _HISTORY
         elif holds_credentials(self._folder, path, is_a_folder):
             reason = _CREDENTIALS

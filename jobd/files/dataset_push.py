@@ -25,9 +25,9 @@ from actors.core.files.listing import FileEntry, build_listing, digest_of
 from actors.core.files.packs import MARKER, check_dataset_size, index_of, paths_of
 from actors.errors import InvalidInput, ReadOnly, Unavailable
 from actors.folders.dataset_reading import LocalPack, scan
+from actors.folders.known_digests import SETTLED_NS
 from actors.folders.packing import FileChanged
 from jobd.files.cache_files import cache_of, name_for, save
-from jobd.files.digest_cache import SETTLED_NS
 from jobd.files.outcomes import Pushed
 from jobd.files.transfer import Progress, counting, in_any_order, overlapped
 

@@ -24,6 +24,7 @@ from jobd.files.sent_sets import Sent
 from jobd.files.set_aside import setting_aside
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting, overlapped
+from jobd.files.workspace_downloads import WorkspaceDownload
 from jobd.notices import mention
 
 ReadChunks = Callable[[Sequence[str]], bytes]  # returns a bundle; safe to call from any thread
@@ -52,6 +53,7 @@ class Download:
         received: Received | None = None,
         before: Before | None = None,
         overwrite: bool = False,
+        workspace: WorkspaceDownload | None = None,
     ) -> None:
         patterns, listing = Patterns(paths or ["."]), fetch_listing(read_chunks, digest)
         wanted = [entry for entry in listing if patterns.covers(entry.path)]
@@ -70,6 +72,13 @@ class Download:
         taken = {entry.path for entry in select(listing, "", inside)}
         self._present = Present(folder, taken, partial(received.add, job_id=job_id))
         self._received = received
+        self._workspace, self._patterns = workspace, patterns
+        self._known = {
+            entry.path: entry.size_bytes
+            for entry in entries
+            if workspace and workspace.is_known(entry, overwrite=overwrite)
+        }
+        entries = [entry for entry in entries if entry.path not in self._known]
         merge = Merge(entries, self._present, sent, received, inside, before, overwrite)
         self._entries = sorted(merge.entries, key=lambda entry: entry.path)
         self.paths = [entry.path for entry in self._entries]
@@ -96,6 +105,8 @@ class Download:
                 present=present,
                 skip_link=skipped.append,
             )
+        if self._workspace is not None:
+            self._workspace.finish(entries, present.taken, self._patterns, self._received)
         if skipped:
             text = f"left out symbolic links that can't be created here: {some_of(skipped)}"
             remedy = "They need a file system that has links, and Developer Mode on Windows"
@@ -103,8 +114,10 @@ class Download:
         if self._kept:
             mention(f"kept your changes to files that the job didn't change: {some_of(self._kept)}")
         return Downloaded(
-            files=sum(entry.kind != "directory" for entry in entries) - len(skipped),
-            size_bytes=sum(entry.size_bytes for entry in entries),
+            files=sum(entry.kind != "directory" for entry in entries)
+            - len(skipped)
+            + len(self._known),
+            size_bytes=sum(entry.size_bytes for entry in entries) + sum(self._known.values()),
             received_bytes=total,
             unmatched=self._unmatched,
         )

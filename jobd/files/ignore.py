@@ -24,13 +24,13 @@ from itertools import accumulate
 from pathlib import Path, PurePath
 from typing import Final, Literal, NamedTuple
 
+from actors.core.files.workspace_update import LOCAL_STATE, REPLACED
 from actors.model.notice import Notice
 from jobd.files.ignore_files import IgnoreFile, excludes, read_ignore_file
 from jobd.files.repository import Repository, is_repository, read_repository
 
 JOBDIGNORE: Final = ".jobdignore"
 GITIGNORE: Final = ".gitignore"
-REPLACED: Final = ".jobd-replaced"  # has copies of the files that a download has replaced
 IGNORED: Final = "ignored"
 CREDENTIALS: Final = "may contain credentials"
 ENVIRONMENT: Final = "installed packages"
@@ -40,6 +40,7 @@ data_folders: Final[set[Path]] = set()
 _HISTORY: Final = re.compile(r"\.git|\.hg|\.svn")
 _NEVER_NEEDED: Final = re.compile(
     rf"{_HISTORY.pattern}|__pycache__|\.DS_Store|\.jobd-[0-9a-f]{{16}}\.part|{re.escape(REPLACED)}"
+    rf"|{re.escape(LOCAL_STATE)}"
 )
 _CREDENTIALS: Final = re.compile(
     r"\.env(\.(?!(example|sample|template)$).+)?|\.envrc|\.netrc|\.npmrc|\.pypirc|\.git-credentials"

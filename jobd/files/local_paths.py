@@ -19,7 +19,7 @@ def has_local_paths(spec: Any) -> bool:
 
     def look(job: dict[str, Any]) -> dict[str, Any]:
         found.append(unlisted_module(job) or large_modules(job) or has_project(job))
-        found.append(local_build(job))
+        found.append(local_build(job) or names_workspace(job))
         return map_files(job, lambda _written, _target: found.append(True))
 
     map_jobs(spec, look)
@@ -52,6 +52,11 @@ def has_project(job: dict[str, Any]) -> bool:
     """Return whether a command or a Python job names a local project."""
     is_path = isinstance(job.get("project"), str | os.PathLike)
     return is_path and job.get("type") in ("command", "python")
+
+
+def names_workspace(job: dict[str, Any]) -> bool:
+    """Return whether a job's `workspace` is a local folder, and not yet an id."""
+    return isinstance(job.get("workspace"), str | os.PathLike)
 
 
 def local_build(job: dict[str, Any]) -> dict[str, Any]:

@@ -59,7 +59,7 @@ def sending_folder(spec: Any, start: Path) -> Path:
         found.extend([source] if PurePath(target or source) == PurePath() else [])
 
     def look(job: dict[str, Any]) -> dict[str, Any]:
-        found.extend((job.get("project"), local_build(job).get("context")))
+        found.extend((job.get("project"), job.get("workspace"), local_build(job).get("context")))
         return map_files(job, note)
 
     map_jobs(spec, look)

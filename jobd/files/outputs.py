@@ -39,6 +39,7 @@ class Outputs(NamedTuple):
     downloads: tuple[tuple[str, str], ...] = ()  # with their jobs; sending them is mentioned
     superseded: tuple[str, ...] = ()  # downloads that would mix with another job's artifacts
     results: tuple[str, ...] = ()  # the existing paths that the artifacts name
+    in_workspace: tuple[str, ...] = ()  # downloads from the workspace in which the job runs
 
     def is_result(self, path: str) -> bool:
         """Return whether a job's changes to a local file are among its artifacts."""
@@ -72,7 +73,7 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
     found = {entry.path: entry for entry in selection.found}
     if superseded := [path for path in outputs.superseded if path in found]:
         selection.left_out[_SUPERSEDED] = superseded
-    found = _without(found, outputs.superseded)
+    found = _without(found, (*outputs.superseded, *outputs.in_workspace))
     for path in outputs.folders:
         parent = path.rpartition("/")[0]
         is_in_real_folder = not parent or (parent in found and is_folder(found[parent].stat))

@@ -11,10 +11,10 @@ from contextlib import contextmanager, suppress
 from pathlib import Path, PurePosixPath
 
 from actors import limits
+from actors.core.files.workspace_update import REPLACED
 from actors.errors import Conflict
 from actors.folders.resuming import Version, status_of, version_of
 from actors.model.notice import Notice
-from jobd.files.ignore import REPLACED
 from jobd.files.received import Received
 from jobd.files.sizes import some_of
 from jobd.notices import mention
@@ -46,6 +46,17 @@ def setting_aside(
         if earlier:  # only downloads are rotated, because the user's own work has no other copy
             _rotate(received, place, earlier)
             mention(f"the previous download of {some_of(earlier)} is now in {place}")
+
+
+def set_aside_deleted(received: Received, jobs: Mapping[str, str]) -> None:
+    """Move away the downloads that a later job has deleted, given their jobs. Raises Conflict."""
+    place = _copy(received.folder, jobs)
+    for path in jobs:
+        with suppress(OSError):  # the file then merely stays
+            (received.folder / path).unlink()
+        received.forget(path)
+    _rotate(received, place, jobs)
+    mention(f"the job has deleted {some_of(jobs)}, so your download is now in {place}")
 
 
 def _copy(folder: Path, paths: Collection[str]) -> str:

@@ -21,8 +21,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
 
+from actors.folders.known_digests import SETTLED_NS
 from jobd.dev.free_port import free_port
-from jobd.files.digest_cache import SETTLED_NS
 from tests.bench.report import Report
 from tests.bench.sshd import sshd
 from tests.integration.gpu.downloads import REACH

@@ -27,7 +27,7 @@ import time
 from pathlib import Path
 from typing import Final
 
-from jobd.files.digest_cache import SETTLED_NS
+from actors.folders.known_digests import SETTLED_NS
 from tests.bench.load import processes_of
 from tests.bench.processes import cpu_s, rss_mib
 from tests.bench.report import Report

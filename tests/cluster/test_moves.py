@@ -94,6 +94,48 @@ def test_a_training_follows_a_drain_and_a_resume(home):
     assert any(home.rented.data.glob("work/*/files/saves/4"))
 
 
+def test_a_workspace_waits_through_a_drain_and_moves_when_asked(home, tmp_path):
+    jobctl = Jobctl(home.cloud.data, tmp_path)
+
+    def run(script, *flags):
+        return jobctl("run", "--workspace", ".", *flags, "--", "sh", "-c", script, code=0)
+
+    run("echo rented >seen", "--node", "rented")
+    home.tell("pc", "uncordon")
+    assert "workspace_path_changed" in run("echo pc >>seen", "--node", "pc").err
+    home.tell("pc", "drain", mode="requeue")
+    job = run("cat seen texts/a", "-d", "--dataset", "texts").text.strip()
+    until(lambda: "which has the job's workspace" in jobctl("job", "why", job).text)
+    jobctl("node", "drain", "pc", "--evacuate", code=0)
+    assert home.cloud.ended(job)["state"] == "succeeded"
+    assert {"rented", "pc", "words"} <= set(home.log(job))
+    home.tell("pc", "uncordon")
+    jobctl("workspace", "delete", ".", code=0)
+    assert not any(any(node.data.glob("work/workspace-*")) for node in (home.pc, home.rented))
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_given_up_run_exits_before_the_next_run_enters_its_workspace(home, tmp_path, restarts):
+    run = partial(Jobctl(home.cloud.data, tmp_path), "run", "-d", "--workspace", ".", code=0)
+    slow = "trap 'sleep 2; echo first >>order; exit' TERM; echo saved; sleep 600 & wait"
+    at_once = "--set", "node_lost={wait: 1ms, then: fail}", "--set", "checkpoint.wait=1ms"
+    first = run("--node", "rented", *at_once, "--", "sh", "-c", slow).text.strip()
+    second = run("--", "sh", "-c", "echo second >>order; cat order").text.strip()
+    until(lambda: home.cloud.job(first)["state"] == "running" and "saved" in home.log(first))
+    home.rented.freeze()
+    try:
+        assert home.cloud.ended(first)["state"] == "failed"
+        assert home.cloud.job(second)["state"] == "pending"
+        if restarts:
+            home.rented.kill()
+            home.rented.launch()
+    finally:
+        home.rented.thaw()
+    assert home.cloud.ended(second)["state"] == "succeeded"
+    assert home.log(second)[-2:] == ["first", "second"]
+    Jobctl(home.cloud.data, tmp_path)("workspace", "delete", ".", code=0)
+
+
 def test_a_move_shows_its_progress(home):
     save = "head -c 256M /dev/urandom > m; echo saved; sleep 600"
     job = home.start_on_rented(f"cd $JOBD_CHECKPOINT; rm m && exit; {save}", checkpoint={})

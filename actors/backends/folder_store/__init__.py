@@ -3,4 +3,5 @@
 kept      marks, measures and deletes a folder
 contents  reads its files
 shared    writes into the job folder that the attempts of a task share
+workspaces  creates, measures and deletes the job folders that outlive their jobs
 """

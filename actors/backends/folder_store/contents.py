@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import tarfile
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -45,9 +45,11 @@ from actors.folders.collecting import (
 )
 from actors.folders.environments import moved_warnings
 from actors.folders.in_place import ArchiveInPlace, FolderInPlace, InPlace, OpenArchive
+from actors.folders.known_digests import KnownDigests
 from actors.folders.packing import Packed, Progress, Skipped, Store, is_folder, pack
 from actors.folders.tar_reader import Readable, TarReader
 from actors.model.notice import Notice
+from actors.system.replace_file import replace_file
 
 _WHAT: Final = "the job's folder"
 
@@ -134,6 +136,24 @@ class FolderContents:
                 strict=False,
             )
         packed.skipped = skipped_in_archive(packed)
+        return packed
+
+    @refusing(_WHAT)
+    def pack_changes(
+        self,
+        selection: Selection,
+        has_chunks: Callable[[Sequence[str]], bool],
+        store: Store,
+        check: Check,
+    ) -> Packed:
+        """Like `pack`, but read no unchanged file of a workspace whose chunks are still stored."""
+        directory, skipped = self._work.path(selection.attempt), list[Skipped]()
+        known = KnownDigests(directory / "digests", has_chunks)
+        found = artifacts_in(directory / FILES, Patterns(selection.patterns), skipped, check)
+        packed = pack(found, store=store, cache=known, progress=lambda _: check(), strict=False)
+        packed.skipped += skipped + dangling_links(packed)
+        with suppress(OSError):  # the next run then reads the files again
+            replace_file(known.file, known.encoded(with_others=True))
         return packed
 
     @refusing(_WHAT)

@@ -20,7 +20,7 @@ from actors.backends.job_supervisor.spool import attempt_of, directory_name
 from actors.backends.secret_files import delete_secret_files
 from actors.backends.sent_files import SENT
 from actors.backends.work_directories import WorkDirectories
-from actors.core.files.kept import FolderSize, KeptFolder, is_job_folder
+from actors.core.files.kept import FolderSize, KeptFolder, is_job_folder, is_workspace
 from actors.core.files.work_port import (
     ARCHIVE,
     FILES,
@@ -127,6 +127,7 @@ class KeptDirectories:
     @refusing(_WHAT)
     def delete(self, name: str, check: Check) -> None:
         """Delete a folder. If the engine is away, the job supervisor or a sweep catches up."""
+        assert not is_workspace(name), "no cleaner lists a workspace"
         if self.is_in_engine(name):
             try:
                 self._connect().drop(name)

@@ -20,13 +20,16 @@ from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
 from actors.backends.secret_files import delete_secret_files, write_secret_files
 from actors.backends.sent_files import SENT, SentFiles, read_sent, update
 from actors.backends.work_directories import WorkDirectories, hand_over
+from actors.backends.workspace_files import WorkspaceUpdate
 from actors.core.files.listing import Read
 from actors.core.files.sending import Sending
 from actors.core.files.times import as_arriving
 from actors.core.files.work_port import FILES, Check
+from actors.core.job.leftovers import unreplaced_notice
 from actors.folders.access_lists import keep_deletable
 from actors.folders.packing import is_folder, walk
 from actors.folders.removing import remove_tree
+from actors.model.notice import Notice
 
 _WHAT: Final = "the job's folder"
 
@@ -55,10 +58,12 @@ class JobDirectories:
         return is_there and read_sent(self._work.path(folder)).sources == sources
 
     @refusing(_WHAT)
-    def unreplaced(self, folder: str, job_id: str) -> tuple[str, ...]:
-        """Return the written files that the files of a resume would have replaced or deleted."""
+    def notices(self, folder: str, job_id: str) -> tuple[Notice, ...]:
+        """Return the notices about the update in which a job's files have arrived."""
         sent = read_sent(self._work.path(folder))
-        return sent.unreplaced if sent.job_id == job_id else ()
+        if sent.job_id != job_id:
+            return ()
+        return (unreplaced_notice(sent.unreplaced),) if sent.unreplaced else sent.notices
 
     @refusing(_WHAT)
     def send(
@@ -78,6 +83,9 @@ class JobDirectories:
             touched = {*sent.files, *(each.path for each in entries)}
             touched = {FILES, *(f"{FILES}/{path}" for path in touched)}
             unlock(directory, self._connect, check, touched.__contains__)
+            if sending.visit is not None:
+                WorkspaceUpdate(directory, arriving, sending, sending.visit, check).run()
+                return
             done = SentFiles(sources=sending.sources, job_id=sending.job_id)
             update(directory, arriving, sending.version_of, done, check)
 

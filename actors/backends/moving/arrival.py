@@ -26,7 +26,7 @@ from actors.backends.work_directories import WorkDirectories, hand_over
 from actors.core.files.bundle import Chunk
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.saved_state import ASIDE, CHECKPOINT, Recipient, Row
-from actors.core.files.work_port import FILES, FROM_IMAGE, Check
+from actors.core.files.work_port import FILES, FROM_IMAGE, GENERATION, Check
 from actors.errors import Corrupt, JobdError
 from actors.folders.access_lists import keep_deletable
 from actors.folders.removing import remove_tree
@@ -142,6 +142,7 @@ class ArrivingFolder:
         if not (new := list(self._top.iterdir())):
             return
         directory = self._directory()
+        (directory / GENERATION).unlink(missing_ok=True)  # it would make the new files look old
         aside = (directory if keeps_old else self._top) / f"{ASIDE}{time.time_ns()}"
         for name, old in parts_of(self._work, self._folder).items():
             aside.mkdir(0o700, exist_ok=True)

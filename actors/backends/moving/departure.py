@@ -17,13 +17,13 @@ from actors.backends.engine_files import Connect, unlock
 from actors.backends.secret_files import secret_paths
 from actors.backends.sent_files import SENT, read_sent, stamp_of
 from actors.backends.work_directories import WorkDirectories
-from actors.core.files.kept import Selection
+from actors.core.files.kept import Selection, is_workspace
 from actors.core.files.listing import FileEntry, check_size
 from actors.core.files.patterns import Patterns
 from actors.core.files.saved_state import ASIDE, CHECKPOINT, MANIFEST, EarlierCopy, Row
 from actors.core.files.settling import Cut, Stamps, folders_of, is_log
 from actors.core.files.work_port import FILES, FROM_IMAGE, Check
-from actors.errors import InvalidInput, Unavailable
+from actors.errors import InvalidInput, NotFound, Unavailable
 from actors.folders.collecting import as_seen_by_job
 from actors.folders.in_place import ArchiveInPlace, is_inside
 from actors.folders.packing import (
@@ -99,6 +99,8 @@ class Departure:
         self._snapshot, store = snapshot, snapshot.store if snapshot else None
         self._directory = work.path(selection.attempt)
         self._parts = parts_of(work, selection.attempt)
+        if is_workspace(selection.attempt) and FILES not in self._parts:
+            raise NotFound("the workspace's folder is missing on its node")
         if selection.is_aside:
             self._parts = {each.name: each for each in self._directory.glob(f"{ASIDE}*")}
         self._sent = read_sent(self._directory)

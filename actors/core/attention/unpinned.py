@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from actors.core.attention.item import Item
+from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
 from actors.core.health.usual_nodes import sign_of_definition
-from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.usual_node.nodes import usual_of
 from actors.core.python.app_name import APP
 from actors.core.store.view import View

@@ -76,6 +76,12 @@ def is_replaced(view: View, node: str) -> bool:
     return former is not None and not former.clusters
 
 
+def is_member(view: View, node: str) -> bool:
+    """Return whether a node is still in the cluster, even if it is away."""
+    is_known = view.get(keys.session(node)) is not None or view.get(keys.node(node)) is not None
+    return is_known and not is_replaced(view, node)
+
+
 def adopt(view: View, node: str, now_ms: int) -> Txn | None:
     """Return the transaction that adopts a node, or None if it already is a member.
 

@@ -13,7 +13,7 @@ from actors.core.text.sizes import size_text
 _NAMED: Final = 3  # overdue results
 
 
-def disk_conditions(disks: Disks, node: str) -> dict[str, str]:
+def disk_conditions(disks: Disks, node: str, workspace_bytes: int = 0) -> dict[str, str]:
     """Return the conditions of the node with this name, each with its message."""
     found: dict[str, str] = {}
     for disk, which, full, work in (
@@ -38,7 +38,8 @@ def disk_conditions(disks: Disks, node: str) -> dict[str, str]:
     if disks.refused_bytes and disks.has_room:  # a short disk has its own message
         size = size_text(disks.refused_bytes)
         found[DISK_SHORT] = f"it has refused {size} of files, for which it can't make room"
-    return {name: f"{text}; see `jobctl node disk {node}`" for name, text in found.items()}
+    share = f"; workspaces take {size_text(workspace_bytes)}" if workspace_bytes else ""
+    return {name: f"{text}{share}; see `jobctl node disk {node}`" for name, text in found.items()}
 
 
 def overdue_text(items: Sequence[DiskItem]) -> str:

@@ -2,15 +2,18 @@
 
 A folder is named by the key of an attempt. The *job folder*, which all attempts and resumes of a
 task with a checkpoint share, has the attempt number 0 and the id of the job that created it.
+A workspace is a job folder whose creator is `workspace-<id>`.
 """
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import msgspec
 
 from actors.model import keys
+
+WORKSPACE: Final = "workspace-"
 
 
 def job_folder(creator: str, task: int) -> str:
@@ -21,6 +24,21 @@ def job_folder(creator: str, task: int) -> str:
 def is_job_folder(name: str) -> bool:
     """Return whether a folder outlasts attempts, instead of belonging to one."""
     return keys.attempt_parts(name)[2] == 0
+
+
+def workspace_folder(workspace_id: str) -> str:
+    """Return the name of a workspace's folder."""
+    return job_folder(WORKSPACE + workspace_id, 0)
+
+
+def workspace_named(creator: str) -> str:
+    """Return the id of the workspace for which a folder's creator stands, or ""."""
+    return creator.removeprefix(WORKSPACE) if creator.startswith(WORKSPACE) else ""
+
+
+def is_workspace(name: str) -> bool:
+    """Return whether a folder is a workspace."""
+    return name.startswith(keys.ATTEMPTS + WORKSPACE)
 
 
 class KeptFolder(msgspec.Struct, frozen=True):

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, digest_of
+from actors.core.files.workspace_update import MOUNT, Visit
 from actors.core.python.variables import ARGUMENT_FILES
 from actors.model.job_files import FileSource, without_origins
 from actors.model.spec import JobSpec
@@ -22,11 +23,15 @@ def is_sent_once(source: FileSource) -> bool:
     return is_inside and not source.secret and source.target != ARGUMENT_FILES
 
 
-def sources_of(job_id: str, spec: JobSpec, volumes: Mapping[str, str]) -> str:
+def sources_of(
+    job_id: str, spec: JobSpec, volumes: Mapping[str, str], visit: Visit | None = None
+) -> str:
     """Return a digest that differs if a resume may bring other files than its predecessor."""
     sources = tuple(filter(is_sent_once, spec.files))
     may_move = any(each.follows_ref or (each.url and not each.sha256) for each in sources)
     parts = spec.executor, without_origins(sources), job_id if may_move else ""
+    if visit is not None:  # each run of a workspace has its own update, and another after a move
+        return digest_of(msgspec.msgpack.encode((job_id, visit.path, visit.is_isolated, volumes)))
     if volumes:  # their paths depend on the node and on the job's user
         return digest_of(msgspec.msgpack.encode((parts, volumes)))
     return digest_of(msgspec.msgpack.encode(parts))
@@ -43,9 +48,11 @@ class Sending:
         *,
         is_mounted: bool,
         volumes: Mapping[str, str] = {},
+        visit: Visit | None = None,
     ) -> None:
+        self.visit = visit
         self.job_id = job_id
-        self.sources = sources_of(job_id, spec, volumes)
+        self.sources = sources_of(job_id, spec, volumes, visit)
         self.entries = entries
         self.is_mounted = is_mounted
         self.is_for_pool = spec.placement.pool is not None
@@ -55,6 +62,15 @@ class Sending:
 
     def version_of(self, path: str) -> str:
         """Identify the contents of an entry, of a file of a dataset, or of a volume's link."""
+        contents = self._contents_of(path)
+        if self.visit is None:
+            return contents
+        if (entry := self._by_path.get(path)) is None:
+            return MOUNT + contents
+        download = self.visit.changes.edited_downloads.get(path, "")
+        return f"{contents}{download}@{entry.modified_ns}"
+
+    def _contents_of(self, path: str) -> str:
         if path in self._volumes:
             return self._volumes[path]
         if (entry := self._by_path.get(path)) is not None:

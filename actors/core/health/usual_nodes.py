@@ -7,9 +7,9 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
+from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
-from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.deployed import find_function
 from actors.core.job.usual_node.learning import first_record, late_record
 from actors.core.job.usual_node.nodes import absence_of, usual_of

@@ -8,6 +8,7 @@ Rules:
   also a blob, and the job refers to its current version. So is a Python function's code.
 - The same transaction refers to the file sets of the job's `files` (see `files.py`).
 - A job whose result is cached is created as `succeeded`, without an attempt (see `cache.py`).
+- A run of a workspace gets its place in that workspace's line (see `workspace_turns.py`).
 - A call by name gets its app's current version (see `deployed.py`). If that fails, the job is
   stored as outdated, and its controller fails it with the cause.
 """
@@ -33,6 +34,7 @@ from actors.core.job.run_date import inherited_date
 from actors.core.job.shared_code import share_code
 from actors.core.job.states import first
 from actors.core.job.work import Work, event, pipeline_of, put
+from actors.core.job.workspace_turns import join_line
 from actors.core.records import buckets
 from actors.core.records.content import Change, combined
 from actors.core.store.txn import Check, Op, Txn, absent, at
@@ -99,8 +101,8 @@ def accept(
         raise busy
     code = spec.shareable_code
     spec, held = keep_content(view, job_id, spec, is_step=bool(run or parent))
-    directory = ""
-    if resumes:
+    directory = resumes
+    if resumes and spec.workspace is None:
         directory, taken = take_checkpoint(view, resumes, job_id, spec, older_copy=older_copy)
         spec, held = cache.refreshing(spec), combined(held, taken)
     record = msgspec.structs.replace(
@@ -151,6 +153,7 @@ def _new_job(view: View, spec: JobSpec, now_ms: int) -> Job:
         tasks=spec.tasks,
         priority=spec.priority,
         labels=spec.labels,
+        workspace=spec.workspace.id if spec.workspace else "",
     )
 
 
@@ -165,6 +168,8 @@ def _stored(
 ) -> Txn:
     """Return the transaction that writes a new job."""
     job_key, now_ms = keys.job(job_id), record.submitted_ms
+    if record.workspace:
+        held = combined(held, join_line(view, job_id, record, spec))
     if spec.cache is not None:
         spec, record, held = _through_cache(view, job_id, spec, record, held, code)
     if record.cause is not None and (added := add_to_ancestors(view, spec, record)).ops:

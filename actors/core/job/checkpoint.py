@@ -7,6 +7,7 @@ Rules (`checkpoint_wait.py` has those for waiting and requeueing):
   owner, and stays as long as either job, so that the creator can't become the owner again.
 - A node first commits that it gives a directory up, and then deletes it. So either that commit or a
   resume (`resume.py`) conflicts on the `Custody`.
+- The custody of a workspace follows from the workspace's own record, and is never stored.
 """
 
 from __future__ import annotations
@@ -17,8 +18,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from actors.core.files.kept import WORKSPACE, workspace_named
 from actors.core.files.references import drop_for_good, gain
 from actors.core.job.work import Work, load, load_job, put
+from actors.core.job.workspace import workspace_of
 from actors.core.records.content import Change, combined
 from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Txn, absent, at, exists
@@ -36,11 +39,13 @@ def directory_of(job_id: str, job: Job) -> str:
 
     It is named after the job that created it, which a resume doesn't change.
     """
-    return job.resumes or job_id
+    return WORKSPACE + job.workspace if job.workspace else job.resumes or job_id
 
 
 def custody_of(view: View, directory: str) -> Custody:
     """Return the custody of a directory, which is its creator's unless a record says otherwise."""
+    if (workspace_id := workspace_named(directory)) and (its := workspace_of(view, workspace_id)):
+        return Custody(its.owner or directory, elsewhere={its.node: (0,)} if its.node else {})
     entry = view.get(keys.custody(directory))
     return entry.record if entry is not None else Custody(directory)
 
@@ -64,6 +69,9 @@ def change_custody(view: View, directory: str, new: Custody | None) -> Change:
 def resumed_by(view: View, job_id: str, job: Job) -> str:
     """Return the later job that now owns a job's checkpoint, or ""."""
     owner = custody_of(view, directory_of(job_id, job)).owner
+    if job.workspace:  # a new run takes the folder over too, but it resumes nothing
+        entry = view.get(keys.job(owner))
+        return owner if entry is not None and entry.record.resumes == job_id else ""
     return "" if owner in (job_id, job.resumes) else owner
 
 

@@ -14,6 +14,8 @@ Rules (`checkpoint.py` has the others):
   that doesn't answer at the start, as after a reboot.
 - A job doesn't wait for a node that can send its checkpoint, but is drained or can't run the job.
   After a move has failed, only that node may claim the job for a while.
+- A run of a workspace waits for the workspace's node without a limit, even through a drain, unless
+  it names another node. If that node is removed, any node claims the run, and fails it.
 """
 
 from __future__ import annotations
@@ -28,7 +30,7 @@ from actors.core.cluster.absence import (
     obstacles,
     patience_ms,
 )
-from actors.core.cluster.adoption import is_replaced
+from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.node_state import is_draining
 from actors.core.job.checkpoint import resumed_on, saved_on
@@ -37,6 +39,8 @@ from actors.core.job.displace import takes_jobs
 from actors.core.job.end_causes import cause_of
 from actors.core.job.moves import can_send, keeps_copies
 from actors.core.job.work import Work, load, waits_since_ms
+from actors.core.job.workspace import workspace_of
+from actors.core.placement import Reason
 from actors.core.spec.quantity import duration_text
 from actors.core.store.level import level_of
 from actors.core.store.view import View
@@ -69,6 +73,9 @@ def bound_to(
     """Return which node has the checkpoint of a record that is to start."""
     if spec.checkpoint is None:
         return None
+    if job.workspace:
+        node = _workspace_node(view, job, spec)
+        return Bound(node, None) if node else None
     node = saved_on(view, job_id, job, index, record)
     if not node or not is_member(view, node) or copies_of(view, job_id, job).is_chosen:
         return None
@@ -96,6 +103,15 @@ def bound_to(
     return Bound(node, since_ms + spec.checkpoint.wait_ms)
 
 
+def _workspace_node(view: View, job: Job, spec: JobSpec) -> str:
+    """Return the node that has a run's workspace, unless the run may start elsewhere."""
+    workspace = workspace_of(view, job.workspace)
+    if workspace is None or not workspace.node or not is_member(view, workspace.node):
+        return ""
+    is_moving = _names_another(view, workspace.node, spec) and can_send(view, workspace.node, spec)
+    return "" if is_moving else workspace.node
+
+
 def longer_wait_ms(view: View, job_id: str, job: Job, spec: JobSpec, node: str) -> int:
     """Return the `wait_when_away` of a job's node if it replaces `checkpoint.wait`, or else 0."""
     if spec.checkpoint is None or spec.server is not None or spec.placement.pool:
@@ -113,9 +129,19 @@ def _must_leave(view: View, node: str, spec: JobSpec) -> bool:
 
 
 def _cannot_run(view: View, node: str, spec: JobSpec) -> bool:
-    if spec.placement.pool or spec.placement.node not in (None, node, name_of(view, node)):
+    if spec.placement.pool or _names_another(view, node, spec):
         return True
-    return any(e.permanent and e.code != "cordoned" for e in obstacles(view, node, spec) or ())
+    return bool(lasting_obstacles(view, node, spec))
+
+
+def _names_another(view: View, node: str, spec: JobSpec) -> bool:
+    return spec.placement.node not in (None, node, name_of(view, node))
+
+
+def lasting_obstacles(view: View, node: str, spec: JobSpec) -> list[Reason]:
+    """Return why a node could never run a job, even once it is idle and takes jobs."""
+    found = obstacles(view, node, spec) or ()
+    return [reason for reason in found if reason.permanent and reason.code != "cordoned"]
 
 
 def way_out(view: View, node: str, spec: JobSpec) -> str | None:
@@ -143,7 +169,7 @@ def survives_loss(spec: JobSpec, summary: Summary) -> bool:
 
 def fresh_start(view: View, work: Work, node: str, n: int) -> FreshStart | None:
     """Return the warning to store if a node claims attempt `n` without its checkpoint."""
-    if work.spec.checkpoint is None or level_of(view) < FRESH_START_SCHEMA:
+    if work.spec.checkpoint is None or work.job.workspace or level_of(view) < FRESH_START_SCHEMA:
         return None
     holder = saved_on(view, work.job_id, work.job, work.task_index, work.record)
     if holder in ("", node) or can_send(view, holder, work.spec):
@@ -271,15 +297,11 @@ def pinned(spec: JobSpec, node: str) -> JobSpec:
 
 
 def required_node(view: View, work: Work) -> str:
-    """Return the only node that may claim a resumed job's task, or ""."""
+    """Return the only node that may claim a resumed job's task or a workspace's run, or ""."""
+    if work.job.workspace:
+        return _workspace_node(view, work.job, work.spec)
     if not resumed_on(view, work.job, work.task_index):
         return ""
     node = saved_on(view, work.job_id, work.job, work.task_index, work.record)
     can_leave = can_send(view, node, work.spec) or fallback(view, work.job_id, work.job, node)
     return node if is_member(view, node) and not can_leave else ""
-
-
-def is_member(view: View, node: str) -> bool:
-    """Return whether a node is still in the cluster, even if it is away."""
-    is_known = view.get(keys.session(node)) is not None or view.get(keys.node(node)) is not None
-    return is_known and not is_replaced(view, node)

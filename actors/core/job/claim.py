@@ -17,6 +17,7 @@ Rules:
 - The claim of a job that is `waiting` for a key also admits it, so the job doesn't lose its turn to
   a job that is already `pending`.
 - The claim of a call by name checks `at(app/<name>)`, so no call starts on an outdated version.
+- The claim of a workspace's run checks `at(workspace)`, so only the run whose turn it is starts.
 
 A finish and the claim behind it stay separate transactions, because cancelling either job would
 otherwise undo the other job's step.
@@ -39,6 +40,8 @@ from actors.core.job.states import move
 from actors.core.job.usual_node.choice import choose, usual_wait
 from actors.core.job.usual_node.moving import move_warning, record_claim
 from actors.core.job.work import Work, is_queued, load, put
+from actors.core.job.workspace import awaited_run
+from actors.core.job.workspace_turns import take_turn
 from actors.core.records.content import combined
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.level import level_of
@@ -100,7 +103,11 @@ def claim(
     can_set_timeout = can_set_timeout and level_of(view) >= QUEUE_SCHEMA
     held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port, can_set_timeout)
     fresh = fresh_start(view, work, node, n)
-    state = at_claim(view, work, node, is_fresh=fresh is not None)
+    if work.job.workspace:
+        state, failed = take_turn(view, work, now_ms)
+        record = replace(record, after_failure=failed)
+    else:
+        state = at_claim(view, work, node, is_fresh=fresh is not None)
     if work.job.cause and (choice := choose(view, work.job, work.spec, now_ms)):
         state = combined(state, record_claim(view, work, choice, node, now_ms))
         warning = move_warning(view, work, choice, node) or work.job.move_warning
@@ -149,6 +156,8 @@ def _obstacle(
         return Wait("version", "it is about to get its app's new version")
     if held := why_held(view, work, node):
         return Wait("version", held)
+    if other := awaited_run(view, work.job_id, work.job):
+        return Wait("workspace", f"it is the turn of job {other}")
     if required_node(view, work) not in ("", node):
         return Wait("checkpoint", "another node has its checkpoint")
     if work.job.cause and (bound := usual_wait(view, work, now_ms)) and bound.node != node:
@@ -170,7 +179,8 @@ def frees_room_early(spec: JobSpec, ending: Ending) -> bool:
     """Return whether a claim may take an attempt's capacity while its finish is committing.
 
     It may not if the finish could release work that has to go first: the same job again, or a job
-    that waits for its permit. GPUs, containers and pools are also released later.
+    that waits for its permit or its workspace. GPUs, containers and pools are released later.
     """
     is_plain = JOB_TYPES[spec.type].frees_room_early and not spec.concurrency and not spec.gpu
-    return is_plain and not spec.placement.pool and ending.outcome in ("succeeded", "failed")
+    is_free = not spec.placement.pool and spec.workspace is None
+    return is_plain and is_free and ending.outcome in ("succeeded", "failed")

@@ -10,7 +10,7 @@ deadline. `core/retention/folder_limits.py` has the limits, and the time after a
 
 from __future__ import annotations
 
-from actors.core.files.kept import KeptFolder, is_job_folder, job_folder
+from actors.core.files.kept import KeptFolder, is_job_folder, is_workspace, job_folder
 from actors.core.job.artifacts import recorded_work
 from actors.core.job.checkpoint import custody_of, directory_of, is_kept
 from actors.core.job.work import load, load_job
@@ -28,7 +28,8 @@ def job_folder_of(view: View, attempt: str) -> str:
 
 def owner_of(view: View, folder: KeptFolder) -> str:
     """Return the id of the job to which a folder belongs, even after that job's eviction."""
-    if is_job_folder(folder.attempt) and view.get(keys.custody(folder.job_id)) is not None:
+    has_custody = is_workspace(folder.attempt) or view.get(keys.custody(folder.job_id)) is not None
+    if is_job_folder(folder.attempt) and has_custody:
         return custody_of(view, folder.job_id).owner
     return keys.attempt_parts(folder.used_by or folder.attempt)[0]
 

@@ -41,6 +41,8 @@ def as_isolated_child(view: View, spec: JobSpec, parent_id: str) -> JobSpec:
         raise Forbidden("the job that made this request has been deleted")
     if spec.trigger.defines:
         raise Forbidden("an isolated job can't create a schedule or a trigger")
+    if spec.workspace is not None:
+        raise Forbidden("an isolated job can't start a job in a workspace")
     if spec.priority >= URGENT > parent.spec.priority:
         raise _lacks("an urgent priority")
     key = spec.idempotency_key and f"isolated/{spec.idempotency_key}"

@@ -9,6 +9,8 @@ Rules:
   outdated, and is neither installed nor recorded.
 - A start without the newest state *abandons* that state. It may hold more work than any later
   state, so a move to its node sets it aside instead of replacing it.
+- A workspace moves in the same way, but its own record says where it is. Between its runs, a move
+  names the workspace instead of a job, and counts the claims of all its runs.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from typing import Literal, NamedTuple
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import name_of
+from actors.core.files.kept import WORKSPACE, workspace_named
 from actors.core.job.checkpoint import (
     change_custody,
     custody_of,
@@ -29,10 +32,12 @@ from actors.core.job.checkpoint import (
 )
 from actors.core.job.copies import copy_every_ms, fallback, restored
 from actors.core.job.work import Work, load, put
+from actors.core.job.workspace import is_lost, open_attempt, workspace_of
+from actors.core.job.workspace_life import arrived
 from actors.core.records.content import Change
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.level import level_of
-from actors.core.store.txn import Txn
+from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.checkpoint import MOVES_SCHEMA, Custody, TasksByNode
@@ -94,6 +99,8 @@ def move_of(view: View, job_id: str, index: int) -> Move | None:
     """Return the state of a task that a node could fetch, or None if it has none at rest."""
     if (work := load(view, job_id, index)) is None or work.spec.checkpoint is None:
         return None
+    if work.job.workspace:
+        return _awaited_workspace(view, work)
     custody = custody_of(view, directory_of(job_id, work.job))
     is_running = work.record.state == "running"
     if custody.owner != job_id or (is_running and not node_with(custody.elsewhere, index)):
@@ -101,6 +108,31 @@ def move_of(view: View, job_id: str, index: int) -> Move | None:
     source = saved_on(view, job_id, work.job, index, work.record)
     copy = custody.copies.restores if is_running else ""
     return Move(job_id, index, work.record.n, source, is_running, copy) if source else None
+
+
+def _awaited_workspace(view: View, work: Work) -> Move | None:
+    workspace = workspace_of(view, work.job.workspace)
+    attempt = view.get(keys.attempt(work.job_id, 0, work.record.n))
+    if workspace is None or attempt is None or is_lost(view, workspace):
+        return None
+    if workspace.node in ("", attempt.record.node):
+        return None
+    return Move(work.job_id, 0, work.record.n, workspace.node, is_awaited=True)
+
+
+def workspace_move(view: View, workspace_id: str) -> Move | None:
+    """Return the move by which an evacuation takes a workspace, or None while a run uses it."""
+    workspace = workspace_of(view, workspace_id)
+    if workspace is None or not workspace.node or open_attempt(view, workspace):
+        return None
+    return Move(WORKSPACE + workspace_id, 0, workspace.claims, workspace.node, is_awaited=False)
+
+
+def moved_work(view: View, move: Move) -> Work | None:
+    """Return the work whose state moves. A workspace may have outlived its last job."""
+    if workspace_named(move.job_id):
+        return load(view, custody_of(view, move.job_id).owner, 0)
+    return load(view, move.job_id, move.task)
 
 
 def earlier_move(view: View, job_id: str, index: int, source: str) -> Move | None:
@@ -149,6 +181,8 @@ def is_current(view: View, move: Move) -> bool:
 
     It doesn't once the state has another owner, or the task another attempt.
     """
+    if workspace_id := workspace_named(move.job_id):
+        return workspace_move(view, workspace_id) == move
     if move.earlier:
         return earlier_move(view, move.job_id, move.task, move.source) == move
     return move_of(view, move.job_id, move.task) == move
@@ -174,9 +208,14 @@ def is_outdated(view: View, node: str, job_id: str, index: int) -> bool:
 
 def arrive(view: View, move: Move, node: str, now_ms: int) -> Txn | None:
     """Return the transaction by which a node has a move's state, or None if it hasn't."""
-    work = load(view, move.job_id, move.task)
-    if work is None or not is_current(view, move):
+    if not is_current(view, move):
         return None
+    if workspace_id := workspace_named(move.job_id):
+        return arrived(view, workspace_id, node, now_ms)
+    work = load(view, move.job_id, move.task)
+    assert work is not None, "a current move has its task"
+    if work.job.workspace:
+        return with_checks(arrived(view, work.job.workspace, node, now_ms), work.checks())
     old = custody_of(view, directory := directory_of(move.job_id, work.job))
     new = (_with_earlier if move.earlier else _with_newest)(old, move, node)
     ops = [put(keys.custody(directory), new)]

@@ -11,6 +11,7 @@ from actors.core.job.moves import where_earlier
 from actors.core.job.notice_groups import by_code, ignoring, listed, within
 from actors.core.job.output import output_notice
 from actors.core.job.unused_gpu import unused_gpu_notice
+from actors.core.job.workspace_turns import failure_notice
 from actors.core.store.view import View
 from actors.core.text.stored_notices import notices_in_detail, stored_notice
 from actors.core.text.unmatched import unmatched_note
@@ -88,6 +89,8 @@ def _of_job(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> Iterator
             yield notice._replace(text=f"{notice.text}; {earlier}")
         else:
             yield notice
+    if earlier_failure := failure_notice(job):
+        yield earlier_failure
     is_readable = job.state == "succeeded" and (reads_tasks or job.tasks == 1)
     if is_readable and (patterns := _unmatched(view, job_id, job)):
         yield Notice("unmatched_artifacts", unmatched_note(patterns))

@@ -13,6 +13,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
 from actors.core.job.checkpoint import (
     custody_of,
@@ -22,7 +23,6 @@ from actors.core.job.checkpoint import (
     same_custody,
     saved,
 )
-from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.copies import fallback, oldest_held
 from actors.core.job.evict import is_partly_evicted
 from actors.core.job.keeping import why_deleted
@@ -48,6 +48,11 @@ def take_checkpoint(
     old = load_job(view, old_id)
     if old is None or is_partly_evicted(view, old_id, old.job):
         raise NotFound(f"job {old_id} and its checkpoint no longer exist", remedy=_AFRESH)
+    if old.job.workspace:
+        raise Conflict(
+            f"job {old_id} ran in a workspace, so it can only be resumed there",
+            remedy="give the new spec the same `workspace`",
+        )
     if old.job.state not in TERMINAL:
         remedy = "wait for it to finish, or cancel it first"
         raise Conflict(f"job {old_id} has not finished", remedy=remedy)
@@ -119,6 +124,8 @@ def why_not_saved(view: View, work: Work) -> str:
         return "its spec has no `checkpoint`"
     if owner := resumed_by(view, work.job_id, work.job):
         return f"job {owner} has taken its checkpoint over"
+    if work.job.workspace and work.job.state in TERMINAL and work.job.started_ms:
+        return "its workspace has been used by a later job, or has been deleted"
     if gone := why_deleted(view, work.job_id, "checkpoint"):
         return f"its checkpoint was {gone}"
     if work.job.state == "succeeded":

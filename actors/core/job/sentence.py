@@ -15,10 +15,12 @@ from actors.core.job.failure_text import failure_text
 from actors.core.job.moves import awaited_by
 from actors.core.job.permits import in_use
 from actors.core.job.poll import is_unmet_check
+from actors.core.job.workspace import awaited_run
 from actors.core.store.view import View
 from actors.core.text.stored_notices import without_warnings
 from actors.model import keys
 from actors.model.end_cause import EndCause
+from actors.model.ids import short_id
 from actors.model.job import TERMINAL, Job
 from actors.model.spec import JobSpec
 
@@ -58,6 +60,8 @@ def sentence_of(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
         )
     if job.state == "scheduled":
         return _scheduled(job, spec)
+    if other := awaited_run(view, job_id, job):
+        return f"waiting for {named(view, other)} ({short_id(other)}) in its workspace"
     return _interrupted(view, job) or f"queued{_for_what(view, spec)}"
 
 

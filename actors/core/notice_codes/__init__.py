@@ -7,13 +7,23 @@ from __future__ import annotations
 
 from typing import Final
 
-from actors.core.notice_codes import attempts, clients, deploys, downloads, jobs, sending, specs
+from actors.core.notice_codes import (
+    attempts,
+    clients,
+    deploys,
+    downloads,
+    jobs,
+    sending,
+    specs,
+    workspaces,
+)
 
 SECTIONS: Final = {
     "Specs": specs.CODES,
     "Sent files and projects": sending.CODES,
     "Deploys": deploys.CODES,
     "Jobs and runs": jobs.CODES | attempts.CODES,
+    "Workspaces": workspaces.CODES,
     "Downloads": downloads.CODES,
     "Clients and commands": clients.CODES,
 }

@@ -9,6 +9,7 @@ from actors.core.cluster.node_names import name_of
 from actors.core.files.datasets import dataset_of
 from actors.core.files.references import holders_of
 from actors.core.files.restore import workers_with
+from actors.core.job.workspace import workspace_of
 from actors.core.retention.future_work import backup_worker, missed_work, work_at_risk, work_needing
 from actors.core.security.recovery import is_sealed, recovery_of
 from actors.core.store.level import level_of
@@ -76,3 +77,18 @@ def lacking_sets(view: View, marked: Container[str]) -> list[str]:
     if others:
         sentences.append(f"missing file sets of finished work, such as artifacts: {others}")
     return sentences
+
+
+def lacking_workspaces(view: View) -> list[str]:
+    """Return a sentence about the workspaces, which no backup contains, if there are any."""
+    ids = (keys.last(key) for key, _ in view.scan(keys.WORKSPACES))
+    known = filter(None, (workspace_of(view, workspace_id) for workspace_id in ids))
+    if not (
+        nodes := sorted({name_of(view, workspace.node) for workspace in known if workspace.node})
+    ):
+        return []
+    return [
+        f"the backup lacks the workspaces on {', '.join(nodes)}: an adopted worker brings its own "
+        "back; from any other node, move `work/workspace-*` into the new data directory before "
+        "you start it"
+    ]

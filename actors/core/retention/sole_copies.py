@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from typing import Literal, NamedTuple
 
+from msgspec.structs import replace
+
 from actors import limits
 from actors.core.cluster.absence import obstacles
 from actors.core.cluster.node_state import is_draining
@@ -16,14 +18,18 @@ from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_o
 from actors.core.job.leftovers import left_files, own_folder, unsettled_folders
 from actors.core.job.moves import earlier_move
 from actors.core.job.work import Work, load, load_job
+from actors.core.job.workspace import unfinished_runs, workspace_of
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.spec import JobSpec
 
-Kind = Literal["artifacts", "dataset", "files", "checkpoint", "abandoned", "folder", "logs"]
+Kind = Literal[
+    "artifacts", "dataset", "files", "checkpoint", "abandoned", "folder", "workspace", "logs"
+]
 
 
 class SoleCopy(NamedTuple):
-    """`name` is that of a dataset, or a job's id. `size_bytes` is 0 if it isn't known."""
+    """`name` is that of a dataset, or else an id. `size_bytes` is 0 if it isn't known."""
 
     kind: Kind
     name: str = ""
@@ -64,7 +70,7 @@ def _held(view: View, node: str, digest: str) -> Iterator[SoleCopy]:
 def of_task(view: View, node: str, job_id: str, index: int, now_ms: int) -> Iterator[SoleCopy]:
     """Yield a task's saved state and its folders. Only the nodes know who still has a folder."""
     owner, work = load_job(view, job_id), load(view, job_id, index)
-    if owner is None:
+    if owner is None or owner.job.workspace:
         return
     if work is not None and not work.spec.is_resumable:
         yield from _folders(view, work, now_ms)
@@ -77,6 +83,12 @@ def of_task(view: View, node: str, job_id: str, index: int, now_ms: int) -> Iter
         yield SoleCopy("checkpoint", job_id, task=index)
     if earlier_move(view, job_id, index, node):
         yield SoleCopy("abandoned", job_id, task=index)
+
+
+def of_workspace(view: View, node: str, workspace_id: str) -> Iterator[SoleCopy]:
+    """Yield a workspace if a node has it."""
+    if (workspace := workspace_of(view, workspace_id)) and workspace.node == node:
+        yield SoleCopy("workspace", workspace_id, workspace.size_bytes)
 
 
 def _folders(view: View, work: Work, now_ms: int) -> Iterator[SoleCopy]:
@@ -108,11 +120,23 @@ def takers(
     order = list(nodes)
     if item.digest:
         return sorted(order, key=lambda node: (node not in voters, node))
+    if item.kind == "workspace":
+        spec = _next_spec(view, item.name)
+        return sorted(order, key=lambda node: obstacles(view, node, spec) != [])
     if item.kind not in ("checkpoint", "abandoned") or (work := load_job(view, item.name)) is None:
         return order
     freed = custody_of(view, directory_of(item.name, work.job)).freed
     able = (node for node in order if node not in freed)
     return sorted(able, key=lambda node: obstacles(view, node, work.spec) != [])
+
+
+def _next_spec(view: View, workspace_id: str) -> JobSpec:
+    """Return the spec of a workspace's next run, or else of its last one, for any node."""
+    workspace = workspace_of(view, workspace_id)
+    work = workspace and load_job(view, next(unfinished_runs(view, workspace), workspace.owner))
+    if work is None:
+        return JobSpec(name="", type="command")
+    return replace(work.spec, placement=replace(work.spec.placement, node=None))
 
 
 def by_room(view: View, item: SoleCopy, rooms: Mapping[str, int]) -> list[str]:

@@ -19,6 +19,7 @@ from actors.core.job.moves import can_send
 from actors.core.job.usual_node.choice import usual_wait
 from actors.core.job.usual_node.nodes import sole_node
 from actors.core.job.work import Work
+from actors.core.job.workspace import awaited_run
 from actors.core.placement import NodeRoom
 from actors.core.scheduling.node_reasons import node_obstacles
 from actors.core.scheduling.pool_report import pool_reasons
@@ -45,6 +46,9 @@ def work_obstacles(
     view: View, work: Work, nodes: Sequence[NodeRoom], ahead: Ahead, planned: Planned, now_ms: int
 ) -> Obstacles:
     """Return why a job or a task doesn't start. It may be bound to one node."""
+    if other := awaited_run(view, work.job_id, work.job):
+        text = f"waiting for {job_names(view, [other])}, which comes first in their workspace"
+        return [new_reason("workspace", text, holders=[other])], []
     bound = bound_to(view, work.job_id, work.job, work.task_index, work.record, work.spec)
     before = None if lends_on(view, work) else ahead(work.job_id, work.task_index)
     reasons, lacking = spec_obstacles(view, as_placed(view, work, now_ms), nodes, before)
@@ -88,6 +92,12 @@ def _with_checkpoint_wait(
 
 
 def _checkpoint_wait(view: View, work: Work, bound: Bound) -> dict[str, Any]:
+    if work.job.workspace:
+        text = (
+            f"waiting for node {name_of(view, bound.node)}, which has the job's workspace; while "
+            f"that node is up, `jobctl job update {work.job_id} --node NODE` moves both"
+        )
+        return new_reason("workspace", text, node=bound.node)
     if bound.until_ms is None and work.record.displaced_by:
         then = "a displaced job runs nowhere else"
     elif bound.until_ms is None and resumed_on(view, work.job, work.task_index):

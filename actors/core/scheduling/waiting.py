@@ -1,8 +1,8 @@
 """All the work that waits to be claimed, sorted by what it waits for.
 
 A queued job or task is in the `backlog` if it waits for capacity, `blocked` if it waits for a
-permit, or set aside until a node that has its files is up. It is nowhere while it is held or
-being claimed.
+permit, or set aside until a node that has its files is up. It is nowhere while it is held, is
+being claimed, or waits for its turn in a workspace.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from actors.core.job.permits import first_full, hash_of, is_full
 from actors.core.job.priority import URGENT, rank_of
 from actors.core.job.usual_node.choice import choose, usual_wait
 from actors.core.job.work import Work, is_queued, load, open_jobs, peek_spec
+from actors.core.job.workspace import awaited_run
 from actors.core.placement import (
     Candidate,
     NodeRoom,
@@ -108,6 +109,7 @@ class WaitingWork:
 
     def job_changed(self, key: Key[Job]) -> None:
         """Update a job, or the pending tasks of a fan-out, which a user may have steered."""
+        self.watched_changed(key)
         entry = self._view.get(key)
         if entry is None or entry.record.tasks == 1:
             self.update(key)
@@ -142,6 +144,11 @@ class WaitingWork:
             self._add(key, entry.record, job.record, spec_of(self._view, job_id))
 
     def _add(self, key: Key[Job | Task], record: Job | Task, job: Job, spec: JobSpec) -> None:
+        if job.workspace:
+            self._watchers.add(key, [keys.workspace(job.workspace)])
+            if other := awaited_run(self._view, keys.last(key), job):
+                self._watchers.add(key, [keys.job(other)])
+                return
         priority, tie = rank_of(record, job)
         place_ms = record.place_ms or record.eligible_ms
         if record.state == "waiting":
@@ -178,7 +185,7 @@ class WaitingWork:
         return spec
 
     def watched_changed(self, key: str) -> None:
-        """Update the work whose node depends on a key."""
+        """Update the work whose node or turn depends on a key."""
         for work in self._watchers.of(key):
             self.update(work)
 

@@ -58,6 +58,7 @@ from actors.core.spec.template import fill
 from actors.core.spec.unexpanded_values import unexpanded_values
 from actors.core.spec.unfilled_templates import may_have_templates, unfilled_in_job
 from actors.core.spec.upload_folders import upload_warnings
+from actors.core.text.workspace_refusals import FRESH_FOLDER, NOT_IN_DEFINITIONS
 from actors.errors import InvalidSpec, TooLarge
 from actors.limits import CODE_BYTES, DURATION_MS, ENV_BYTES, SPEC_BYTES
 from actors.model.codec import encode
@@ -173,7 +174,14 @@ def _accept(
     spec = None
     try:
         if type(value) is dict:
-            spec = read_job(value, problems, now_ms, is_stored=is_stored, is_template=is_template)
+            spec = read_job(
+                value,
+                problems,
+                now_ms,
+                is_stored=is_stored,
+                is_template=is_template,
+                stands_alone=not is_template,
+            )
         else:
             problems.add((), f"expected a mapping with name and type, got {shown(value)}")
     except TooManyProblemsError:
@@ -228,8 +236,14 @@ def read_job(
     *,
     is_stored: bool = False,
     is_template: bool = False,
+    stands_alone: bool = False,
 ) -> JobSpec | None:
-    """Read a spec from a mapping. If it is invalid, add to `problems` and return None."""
+    """Read a spec from a mapping. If it is invalid, add to `problems` and return None.
+
+    A spec `stands_alone` unless it is a part of another spec, such as a step.
+    """
+    if obj.get("workspace") is not None and not stands_alone:
+        problems.add(("workspace",), f"{NOT_IN_DEFINITIONS}; {FRESH_FOLDER}")
     values = _read_values(obj, problems, now_ms, is_stored=is_stored, is_template=is_template)
     return None if problems else JobSpec(**values)
 

@@ -6,7 +6,7 @@ Each method can be repeated after a crash. `actors/core/job/artifacts.py` has th
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -47,7 +47,6 @@ from actors.core.job.leftovers import (
     discarded_notice,
     own_folder,
     stranded_notice,
-    unreplaced_notice,
 )
 from actors.core.job.moves import awaited_by
 from actors.core.job.saves import unsaved_after
@@ -60,6 +59,7 @@ from actors.core.text.artifact_paths import all_as_collected
 from actors.errors import AskTimeout, JobdError, ReadOnly
 from actors.execution.folder_service.kept import KeptFolders
 from actors.execution.folder_service.old_paths import OldPaths
+from actors.execution.folder_service.workspaces import WorkspaceFolders
 from actors.execution.moves import Moves
 from actors.execution.state_copies import StateCopies
 from actors.files.threads import FileThreads, Worker
@@ -84,6 +84,15 @@ class ContentStore(Protocol):
     ) -> Packed:
         """Store the selected files, or `only` those with some paths."""
 
+    def pack_changes(
+        self,
+        selection: Selection,
+        has_chunks: Callable[[Sequence[str]], bool],
+        store: Store,
+        check: Check,
+    ) -> Packed:
+        """Like `pack`, but read no unchanged file of a workspace whose chunks are still stored."""
+
     def written(self, selection: Selection, check: Check) -> Iterator[WrittenFile]:
         """Yield the selected files that the job has created or changed."""
 
@@ -106,8 +115,8 @@ class JobFolderStore(Protocol):
     def has_received(self, folder: str, sources: str) -> bool:
         """Return whether a working directory already has the files of these sources."""
 
-    def unreplaced(self, folder: str, job_id: str) -> tuple[str, ...]:
-        """Return the written files that the files of a resume would have replaced or deleted."""
+    def notices(self, folder: str, job_id: str) -> tuple[Notice, ...]:
+        """Return the notices about the update in which a job's files have arrived."""
 
     def send(
         self, folder: str, sending: Sending, read: Read, add: Callable[[Path], None], check: Check
@@ -134,6 +143,7 @@ class AttemptFolders:
         old_paths: OldPaths,
         moves: Moves,
         copies: StateCopies,
+        workspaces: WorkspaceFolders,
         view: View,
         threads: FileThreads,
         clock: Clock,
@@ -144,6 +154,7 @@ class AttemptFolders:
         self.old_paths = old_paths
         self.moves = moves
         self.copies = copies
+        self.workspaces = workspaces
         self._view = view
         self._threads = threads
         self._clock = clock
@@ -169,11 +180,10 @@ class AttemptFolders:
         return str(await self._threads.run(self.store.checkpoint, folder, may_roll_back))
 
     async def resume_warnings(self, attempt: str) -> tuple[Notice, ...]:
-        """Return the warning about the files that a resume didn't replace, if there are any."""
+        """Return the warnings about what a job's files did to those of earlier jobs."""
         asked = self.job_folder_of(attempt), keys.attempt_parts(attempt)[0]
         with suppress(JobdError):
-            if paths := await self._threads.run(self.store.unreplaced, *asked):
-                return (unreplaced_notice(paths),)
+            return await self._threads.run(self.store.notices, *asked)
         return ()
 
     async def path_warnings(self, attempt: str, spec: JobSpec) -> tuple[Notice, ...]:
@@ -242,6 +252,12 @@ class AttemptFolders:
         self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
     ) -> Leftovers | None:
         """Keep the folders of an attempt that has ended, and describe them for its job's record."""
+        if spec.workspace is not None:  # it stays anyway, and may be too large for a search
+            warnings = (
+                *await self.resume_warnings(attempt),
+                *await self.path_warnings(attempt, spec),
+            )
+            return Leftovers(warnings=warnings, has_state=True)
         left = await self._keep_folders(attempt, spec, exit_, ending)
         if unsaved := await self._unsaved(attempt, spec, ending):
             left = replace(left or Leftovers(), unsaved=unsaved)

@@ -18,6 +18,7 @@ from actors.core.files.kept import KeptFolder, Selection
 from actors.execution.folder_service.kept import KeptFolders
 from actors.execution.folder_service.old_paths import OldPaths
 from actors.execution.folder_service.readings import FolderSet
+from actors.execution.folder_service.workspaces import WorkspaceFolders
 from actors.execution.keep_awake import StayAwake
 from actors.files.keeper import RunFileTask
 from actors.files.messages import ReadChunks
@@ -38,6 +39,7 @@ from actors.runtime import (
 _log: Final = logging.getLogger(__name__)
 _SWEEP_EVERY_S: Final = 600.0
 _TIDY_EVERY_S: Final = 10.0
+_SESSION_S: Final = 1.0
 _TASKS: Final = count()  # a task would cancel another task of the same name
 
 
@@ -73,10 +75,27 @@ class ForgetFolders(msgspec.Struct, frozen=True):
     job_id: str
 
 
-FOLDER_TYPES: Final = (FindFolders, FolderSet, FoundFolders, OpenFolder, ReadFolder)
+class SweepWorkspaces(msgspec.Struct, frozen=True):
+    """A workspace has been deleted. Answered once the node has deleted its copy, or has tried."""
+
+    revision: int
+
+
+FOLDER_TYPES: Final = (
+    SweepWorkspaces,
+    FindFolders,
+    FolderSet,
+    FoundFolders,
+    OpenFolder,
+    ReadFolder,
+)
 
 
 class _Sweep(msgspec.Struct, frozen=True):
+    pass
+
+
+class _AwaitSession(msgspec.Struct, frozen=True):
     pass
 
 
@@ -84,15 +103,21 @@ class _Tidy(msgspec.Struct, frozen=True):
     pass
 
 
+_NEXT_SWEEP: Final = After(_SWEEP_EVERY_S, _Sweep(), key="sweep")
+
+
 class FolderKeeper(LoopActor):
     """One per node."""
 
     mailbox_limit = 10_000
 
-    def __init__(self, folders: KeptFolders, old_paths: OldPaths) -> None:
+    def __init__(
+        self, folders: KeptFolders, old_paths: OldPaths, workspaces: WorkspaceFolders
+    ) -> None:
         super().__init__()
         self._folders = folders
         self._old_paths = old_paths
+        self._workspaces = workspaces
         self._readings = folders.readings
         self._was_asked = False  # for files, since the last tidying
 
@@ -101,7 +126,7 @@ class FolderKeeper(LoopActor):
 
     def on_start(self) -> Effects:
         """Wait for the first sweep."""
-        return [After(_SWEEP_EVERY_S, _Sweep(), key="sweep")]
+        return [_NEXT_SWEEP, After(_SESSION_S, _AwaitSession(), key="session")]
 
     def on_stop(self) -> None:
         """Stop reading."""
@@ -150,11 +175,25 @@ class FolderKeeper(LoopActor):
         """Delete the folders of a job."""
         return [Tell(addresses.FILES, self._task(partial(self._folders.forget, message.job_id)))]
 
+    @handles(_AwaitSession)
+    def await_session(self, message: _AwaitSession, context: Context) -> Effects:
+        """Look at the workspaces as soon as possible, because a restore may have forgotten some."""
+        if not self._workspaces.has_session():
+            return [After(_SESSION_S, message, key="session")]
+        return [Tell(addresses.FILES, self._task(self._workspaces.sweep))]
+
+    @handles(SweepWorkspaces)
+    def sweep_workspaces(self, message: SweepWorkspaces, context: Context) -> Effects:
+        """Delete the copies of deleted workspaces."""
+        work = partial(self._workspaces.sweep, message.revision)
+        return [PassOn(addresses.FILES, self._task(work))]
+
     @handles(_Sweep)
     def sweep(self, message: _Sweep, context: Context) -> Effects:
         """Delete the folders that have expired, and rename those that have finished."""
 
         async def work() -> None:
+            await self._workspaces.sweep()
             await self._folders.sweep()
             await self._old_paths.sweep()
 
@@ -163,10 +202,10 @@ class FolderKeeper(LoopActor):
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Effects:
         """Wait for the next sweep."""
-        return self.on_start()
+        return [_NEXT_SWEEP]
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
         """Try again in the next sweep."""
         _log.warning("old working directories can't be deleted: %s", message.error)
-        return self.on_start()
+        return [_NEXT_SWEEP]

@@ -114,6 +114,13 @@ class Membership(NamedTuple):
     submit: Callable[[Txn], Awaitable[object]]
 
 
+class InSlot:
+    """An attempt in a slot. Its job may leave the store before the attempt has exited."""
+
+    def __init__(self, job_folder: str) -> None:
+        self.job_folder = job_folder
+
+
 class KeptFolders:
     """The folders of this node. It is a `DiskUser` and a `ResultOwner`."""
 
@@ -135,7 +142,7 @@ class KeptFolders:
         self._started_s = clock.monotonic_s()
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         # The attempts with a job folder that slots hold. Even a superseded one may still be saving.
-        self.in_slots: WeakValueDictionary[str, object] = WeakValueDictionary()
+        self.in_slots: WeakValueDictionary[str, InSlot] = WeakValueDictionary()
         self._attempts_before_trim = 0
         self.readings = FolderReadings(open_, threads, clock)
 
@@ -144,25 +151,30 @@ class KeptFolders:
         """When the node started. It didn't know the cluster's time then."""
         return self._ageing.now_ms() - int((self._clock.monotonic_s() - self._started_s) * 1000)
 
-    def _lock(self, name: str) -> asyncio.Lock:
+    def lock(self, name: str) -> asyncio.Lock:
+        """Return the lock that each change of a folder holds."""
         return self._locks.setdefault(name, asyncio.Lock())
 
     # -- the start and the end of an attempt
 
     async def hand_over(self, name: str) -> None:
         """Wait until nothing reads or changes the job folder of an open attempt."""
-        async with self._lock(name):
+        async with self.lock(name):
             self.readings.close(name)
 
+    def is_in_slot(self, name: str, apart_from: str = "") -> bool:
+        """Return whether another attempt's process may be using a job folder."""
+        held = self.in_slots.items()
+        return any(slot.job_folder == name for attempt, slot in held if attempt != apart_from)
+
     def _check_at_rest(self, name: str, apart_from: str = "") -> None:
-        users = (each for each in self.in_slots if each != apart_from)
-        if not self._has_session() or any(job_folder_of(self._view, e) == name for e in users):
+        if not self._has_session() or self.is_in_slot(name, apart_from):
             raise Busy("an earlier attempt is still using the job's folder")
 
     @asynccontextmanager
     async def at_rest(self, name: str, apart_from: str = "") -> AsyncIterator[None]:
         """Guard a folder that no client reads and no other attempt uses. Raises Busy."""
-        async with self._lock(name):
+        async with self.lock(name):
             self._check_at_rest(name, apart_from)
             has_other_user = user_of(self._view, self.node, name) not in ("", apart_from)
             if has_other_user or self.readings.is_read(name):
@@ -175,7 +187,7 @@ class KeptFolders:
         self, name: str, attempt: str, install: Callable[[bool], Awaitable[None]]
     ) -> AsyncIterator[None]:
         """Call `install(is_protected)` for a job folder, and guard that folder. Raises Busy."""
-        async with self._lock(name):
+        async with self.lock(name):
             self._check_at_rest(name, apart_from=attempt)
             self.readings.close(name)
             old = await self._marker(name)
@@ -194,7 +206,7 @@ class KeptFolders:
     ) -> None:
         """Mark an attempt's folder. Raises JobdError."""
         folder = replace(self._from_now(attempt, is_uncollected), is_left=is_left, work_ms=work_ms)
-        async with self._lock(attempt):
+        async with self.lock(attempt):
             await self._mark(folder, await self._marker(attempt))
 
     async def record(self, attempt: str, left: LeftFiles) -> None:
@@ -210,7 +222,7 @@ class KeptFolders:
         self, name: str, attempt: str, work_ms: int, *, is_uncollected: bool
     ) -> None:
         """Mark a job folder in which an attempt has ended. Raises JobdError."""
-        async with self._lock(name):
+        async with self.lock(name):
             if (old := await self._marker(name)) is not None:
                 is_uncollected |= old.is_uncollected and not work_ms
                 work_ms = old.work_ms + (work_ms if old.used_by != attempt else 0)
@@ -323,7 +335,7 @@ class KeptFolders:
             if await self._threads.run(self._store.has_files, attempt) and not is_carried:
                 return selection
         name = await self._job_folder_of(attempt)
-        async with self._lock(name):
+        async with self.lock(name):
             if not self._has_ended(self._completed(name, await self._marker(name))):
                 raise NotFound("the job is running in its folder", remedy="Hold the job first.")
             if self._is_idle(name):
@@ -454,7 +466,7 @@ class KeptFolders:
         A node's downtime postpones a folder's deadline. Each sweep records that the node is
         running, so a node that restarts daily still reaches the deadline.
         """
-        async with self._lock(name):
+        async with self.lock(name):
             folder = self._completed(name, await self._marker(name))
             folder = replace(folder, seen_ms=max(folder.seen_ms, self._ageing.now_ms()), **changes)
             try:
@@ -506,7 +518,7 @@ class KeptFolders:
         """Delete a group's folders, unless a resume or a `job keep` comes first."""
         async with AsyncExitStack() as locks:
             for folder in group.folders:
-                await locks.enter_async_context(self._lock(folder.attempt))
+                await locks.enter_async_context(self.lock(folder.attempt))
                 marker = await self._marker(folder.attempt)
                 if marker is not None and marker.until_ms > folder.until_ms:
                     raise Conflict("it has just been used or replaced")

@@ -73,7 +73,8 @@ class OldPaths:
     def _applies_to(self, spec: JobSpec) -> bool:
         if level_of(self._view) < _RENAMING_SCHEMA:  # the node may return to an earlier release
             return False
-        return LOCAL_PROJECTS in spec.environment and spec.placement.pool is None
+        has_fresh_folder = spec.placement.pool is None and spec.workspace is None
+        return LOCAL_PROJECTS in spec.environment and has_fresh_folder
 
     async def _retire(self, name: str, apart_from: str = "") -> None:
         try:

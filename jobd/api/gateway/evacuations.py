@@ -25,8 +25,9 @@ from actors.core.files.originals import hand_over, makers_of
 from actors.core.job.checkpoint_wait import way_out
 from actors.core.job.copies import copies_of
 from actors.core.job.display_name import named
-from actors.core.job.moves import earlier_move, is_current, move_of, why_immovable
+from actors.core.job.moves import earlier_move, is_current, move_of, why_immovable, workspace_move
 from actors.core.job.work import load_job
+from actors.core.job.workspace import workspace_of
 from actors.core.retention.room import Room
 from actors.core.retention.sole_copies import (
     SoleCopy,
@@ -34,6 +35,7 @@ from actors.core.retention.sole_copies import (
     may_have_folder,
     of_set,
     of_task,
+    of_workspace,
     takers,
     to_evacuate,
 )
@@ -61,6 +63,7 @@ _TEXTS: Final = {
     "checkpoint": "the saved state of {job}",
     "abandoned": "the earlier saved state of {job}",
     "folder": "the files that attempt {n} of {job} wrote",
+    "workspace": "the workspace {name}",
     "logs": "logs and large outputs of jobs",
 }
 _LOGS_STAY: Final = (
@@ -122,7 +125,10 @@ class Evacuations:
         if entry is not None and copies_of(self._view, item.name, entry.record).kept:
             text = f"the changes to {text} since its last copy"
         name, size_bytes = item.name or None, item.size_bytes or None
-        return SoleCopyView(item.kind, name, text, size_bytes, is_copying, problem)
+        if item.kind == "workspace" and (workspace := workspace_of(self._view, item.name)):
+            text += f" of {workspace.folder}" if workspace.folder else ""
+        kind = "folder" if item.kind == "workspace" else item.kind  # clients know only those
+        return SoleCopyView(kind, name, text, size_bytes, is_copying, problem)
 
     def _is_on_its_way(self, node: str, item: SoleCopy) -> bool:
         if item.digest:
@@ -138,6 +144,8 @@ class Evacuations:
                 items += of_task(view, node, job_id, index, now_ms)
                 if index % _PAGE == _PAGE - 1:
                     await asyncio.sleep(0)
+        async for workspace_id, _ in self._scan(keys.WORKSPACES):
+            items += of_workspace(view, node, workspace_id)
         async for digest, _ in self._scan(keys.FILE_SETS):
             items += (to_evacuate if with_originals else of_set)(view, node, digest)
         return [e for e in items if e.kind != "folder" or await self._has_alone(node, e, now_ms)]
@@ -249,6 +257,9 @@ class Evacuations:
         """Return the message for a taker, or why there is none."""
         if item.digest:
             return CopySet(item.digest)
+        if item.kind == "workspace":
+            resting = workspace_move(self._view, item.name)
+            return TakeState(resting) if resting and resting.source == node else ""
         if item.kind == "folder":
             return TakeFolder(node, keys.attempt(item.name, item.task, item.n))
         work, move = load_job(self._view, item.name), move_of(self._view, item.name, item.task)

@@ -68,6 +68,7 @@ from jobd.api.gateway.stopping import Stopping
 from jobd.api.gateway.tokens import Tokens
 from jobd.api.gateway.topics import Topics
 from jobd.api.gateway.webhooks import Webhooks
+from jobd.api.gateway.workspaces import Workspaces
 from jobd.api.gateway.writer import Writer
 from jobd.api.views.job_views import Until
 
@@ -104,6 +105,7 @@ class Gateway:
         self.job_folders = JobFolders(host, state, peers, own.files)
         self.evacuations = Evacuations(host, state, peers, self.job_folders, writer)
         self.datasets = Datasets(repeats, host, peers)
+        self.workspaces = Workspaces(repeats, self.job_folders)
         self.audit = audit
         self.past = NodeHistory(host, history, self._others)
         self.job_files = JobFiles(repeats, own.files, self.past)

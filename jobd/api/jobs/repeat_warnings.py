@@ -37,7 +37,8 @@ def retry_warnings(
     """Yield the warnings for a new job that has an old job's spec or input."""
     if (old := load_job(view, old_id)) is None:
         return
-    if old.job.state != "succeeded" and saved(view, old_id) and has_saved(view, old):
+    is_fresh = old.spec.workspace is None
+    if is_fresh and old.job.state != "succeeded" and saved(view, old_id) and has_saved(view, old):
         remedy = (
             "to continue from the checkpoint instead, cancel it and run "
             f"`jobctl job retry {old_id} --resume`"

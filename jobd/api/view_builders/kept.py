@@ -124,7 +124,7 @@ def _on_nodes(view: View, work: Work, job: JobDetail, now_ms: int) -> Iterator[_
     expiring = []
     for task in filter(None, tasks):
         expiring += [files for files, until_ms in left_files(view, task) if until_ms]
-    if awaits_resume(view, job.id):
+    if awaits_resume(view, job.id) and not work.job.workspace:  # which has no date
         nodes = [each.node for each in job.checkpoints]
         is_costly = not has_only_sent_files(view, work)
         kind: KeptKind = "checkpoint" if job.has_saved else "folder"

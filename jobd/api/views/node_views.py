@@ -40,8 +40,8 @@ class SoleCopyView(msgspec.Struct, frozen=True):
     """Data that only one node has.
 
     `kind` is `artifacts`, `dataset`, `files`, `checkpoint`, `abandoned`, `folder` or `logs`. `name`
-    is a dataset's name or a job's id. `copying` means that another node fetches the data even
-    without an evacuation. `problem` says why an evacuation doesn't copy it.
+    is a dataset's name, or the id of a job or a workspace. `copying` means that another node
+    fetches the data even without an evacuation. `problem` says why an evacuation doesn't copy it.
     """
 
     kind: str

@@ -11,7 +11,7 @@ from jobd.cli.specs.documents import Document, values_of, warn_about
 from jobd.cli.specs.module_files import local_module
 from jobd.files.local_paths import jobs_in
 
-_OTHER_SOURCES: Final = ("code", "cwd", "project", "volumes")
+_OTHER_SOURCES: Final = ("code", "cwd", "project", "volumes", "workspace")
 
 
 def note_absent_scripts(document: Document) -> None:

@@ -36,6 +36,7 @@ _NO_NODE: Final = frozenset(
         "pool_unfit",
         "pool_unknown",
         "usual_node",
+        "workspace",
     )
 )
 _NOT_STARTED: Final = ("scheduled", "waiting", "pending")

@@ -63,6 +63,7 @@ class ResourceCommands:
         layout: Layout,
         text: str,
         more: Callable[[Session, Any], Any] = lambda _, item: item,
+        key: str = "name",
     ) -> None:
         """Add `list` with this help text. `more` completes an item with further requests."""
 
@@ -74,7 +75,7 @@ class ResourceCommands:
         def _(session: Session, limit: int, cursor: str | None, form: str) -> None:
             page = session.client.call(list_(limit=limit, cursor=cursor))
             page["items"] = [more(session, item) for item in page["items"]]
-            print_items(form, page, kind=self._kind, columns=columns, key="name", layout=layout)
+            print_items(form, page, kind=self._kind, columns=columns, key=key, layout=layout)
 
     def add_delete(self, delete: Endpoint, text: str) -> None:
         """Add `delete` with this help text."""

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from actors.core.text.sizes import size_text
 from actors.errors import (
     ConfigError,
     Conflict,
@@ -78,7 +79,7 @@ def create(session: Session, directory: Path, node: str | None, without_files: b
     """Back up a node into DIRECTORY and print the backup's path.
 
     The backup is named after the revision that it contains. A running node keeps working during the
-    backup. The output of attempts that are still running is not included.
+    backup. It includes neither workspaces nor the output of attempts that are still running.
 
     If a download from another machine is interrupted, repeat the command to resume it.
     """
@@ -87,6 +88,7 @@ def create(session: Session, directory: Path, node: str | None, without_files: b
         try:
             client = session.client if node is None else _with_recovery_key(session, node)
             dest = _of_running(client, directory, without_files or node is not None)
+            _note_workspaces(client)
         except JobdError as failure:
             if node or of_error(failure) != UNREACHABLE or not _means_stopped_node(session):
                 raise
@@ -205,6 +207,15 @@ def _means_stopped_node(session: Session) -> bool:
         if session.client.ca and not named_data(session.data):
             return False
     return (_data_of(session) / "format").exists()
+
+
+def _note_workspaces(client: Client) -> None:
+    with suppress(JobdError):  # an older node has none, and a recovery key may not ask
+        if items := client.call(Ops.list_workspaces(limit=500))["items"]:
+            size = size_text(sum(item["size_bytes"] for item in items))
+            note(
+                f"the backup lacks the files of the workspaces ({size}), which stay on their nodes"
+            )
 
 
 def _of_running(client: Client, directory: Path, without_files: bool) -> Path:

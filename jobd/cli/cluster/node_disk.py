@@ -130,6 +130,8 @@ def _deleted_with(item: dict[str, Any]) -> str:
         return "prune"
     if item["kind"] in ("artifacts", "inputs"):
         return "job delete"
+    if item["kind"] == "workspace":
+        return "workspace delete"
     if (item["kind"], item["name"]) == ("cache", "build"):
         return "prune --build-cache"
     has_flag = item["kind"] in ("volume", "image", "folder", "checkpoint", "cache")

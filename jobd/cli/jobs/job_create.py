@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import click
 
+from actors.core.text.workspace_refusals import FRESH_FOLDER
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import (
@@ -54,7 +55,7 @@ from jobd.notices import report, report_once
 _RUN_EXAMPLES: Final = {
     "Run a command on any node.": "jobctl run -- uname -a",
     "Train this folder's project on a GPU, and bring the model back.": (
-        "jobctl run --gpu 1 --resumable --project . --get model/ -- python train.py"
+        "jobctl run --gpu 1 --workspace . --get model/ -- python train.py"
     ),
     "Start a container, and return without waiting for it.": (
         "jobctl run -d --name hello --image alpine -- echo hello"
@@ -170,8 +171,7 @@ def _start(
     if request.sweeps:
         from jobd.cli.jobs.job_batch import submit_sweep
 
-        if (noun := created_noun(spec)) != "job":
-            raise Failure(f"--sweep submits jobs, but this creates a {noun}", exit_code=USAGE)
+        _check_sweep(spec)
         spec = refreshing(spec) if request.no_cache else spec
         submit_sweep(session, spec, request.sweeps, request.idempotency_key, request.form)
         _warn_of_missing_files(typed)
@@ -249,9 +249,19 @@ def _finish(
 
 
 def _sending_flags(options: dict[str, Any]) -> list[str]:
-    project = ["--project", options["project"]] if options["project"] else []
+    flag = "--workspace" if options["workspace"] else "--project"
+    project = [flag, options["project"]] if options["project"] else []
     build = ["--build", options["build"]] if options["build"] else []
     return [*project, *build, *(word for path in options["send"] for word in ("--send", path))]
+
+
+def _check_sweep(spec: Spec) -> None:
+    """Raise Failure unless a sweep can submit this spec several times."""
+    if (noun := created_noun(spec)) != "job":
+        raise Failure(f"--sweep submits jobs, but this creates a {noun}", exit_code=USAGE)
+    if (values_of(spec) if isinstance(spec, Document) else spec).get("workspace"):
+        text = "the jobs of a sweep run at the same time, so they can't share a workspace"
+        raise Failure(text, remedy=FRESH_FOLDER, exit_code=USAGE)
 
 
 def _check_definition(noun: str, request: Request, *, is_run: bool) -> None:

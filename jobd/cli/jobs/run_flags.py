@@ -23,7 +23,8 @@ from jobd.cli.specs.spec_command import ARGV
 
 SECTIONS: Final = {
     "Common options": (
-        "--name --detach --project --send --get --gpu --resumable --env --image --timeout"
+        "--name --detach --workspace --project --send --get --gpu --resumable --env --image "
+        "--timeout"
     ),
     "What to run": (
         "--file --build --type --module --extra --group --input --env-file --secret --set"
@@ -129,6 +130,9 @@ def take_request(ctx: click.Context, options: dict[str, Any]) -> Request:
             remedy="Those flags are for a single job. Check on a sweep with `jobctl job compare`.",
             exit_code=USAGE,
         )
+    if options["workspace"] is not None:
+        options["project"] = options["project"] or options["workspace"]
+        options["resumable"] = True
     if options["build"] is not None:
         _check_build(options)
     if request.file is not None:

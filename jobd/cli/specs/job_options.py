@@ -209,6 +209,12 @@ _OPTIONS: Final = (
         "requirements.txt, pyproject.toml or setup.py.",
     ),
     click.option(
+        "--workspace",
+        metavar="DIR",
+        help="Like --resumable --project DIR, but in a folder that lasts on its node, so each run "
+        "finds the files of the earlier runs.",
+    ),
+    click.option(
         "--extra",
         "extras",
         multiple=True,

@@ -90,6 +90,7 @@ def keys_of(options: dict[str, Any]) -> dict[str, Any]:
         "cwd": options["cwd"],
         "build": options["build"],
         "project": options["project"],
+        "workspace": options["workspace"],
         "extras": list(options["extras"]),
         "groups": list(options["groups"]),
         "files": _files(options),

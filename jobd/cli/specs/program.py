@@ -17,7 +17,7 @@ _SEND_ALL: Final = "files: [.]"
 def local_program(job: dict[str, Any], start: Path) -> str:
     """Return a job's `cmd` if it names a file at `start`, and the job has no folder of its own."""
     cmd = str(job.get("cmd"))
-    is_local = cmd.startswith(("./", "../")) and not job.keys() & {"cwd", "project"}
+    is_local = cmd.startswith(("./", "../")) and not job.keys() & {"cwd", "project", "workspace"}
     return cmd if is_local and os.path.isfile(start / cmd) else ""  # noqa: PTH113 - never raises
 
 

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import sys
 from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
+
+import click
 
 from actors.core.text.placement_advice import Syntax
 from actors.core.text.sizes import size_text
@@ -16,12 +19,13 @@ from jobd.cli.base.transfers import transferring
 from jobd.cli.specs.file_notes import note_files
 from jobd.client.ignored_lock import warn_of_ignored_lock
 from jobd.client.transfers import SetUploads, earlier_jobs
+from jobd.client.workspace_runs import Sender, with_all_sets
 from jobd.files.env_files import with_env_files
 from jobd.files.local_paths import has_local_paths
 from jobd.files.origin import origin_of, sending_folder
 from jobd.files.sent_scripts import warn_of_scripts
 from jobd.files.sizes import files_text
-from jobd.files.sources import Prepared, Source, prepare, with_sets
+from jobd.files.sources import Prepared, Source, prepare
 from jobd.files.upload import upload
 from jobd.notices import collecting_facts, ignoring, report_once
 
@@ -42,13 +46,22 @@ def send_files(session: Session, spec: Any, start: Path, syntax: Syntax) -> Any:
     with ignoring(spec):
         with transferring("files"), collecting_facts() as facts:
             spec = with_env_files(spec, start, report_once)
-            earlier = earlier_jobs(lambda asked: session.client.call(asked), session.resumed)
-            sent = with_sets(spec, start, partial(_send, session, uploads), earlier)
+            sender = Sender(
+                lambda asked: session.client.call(asked),
+                partial(_send, session, uploads),
+                session.is_dry_run,
+                _confirm if sys.stdin.isatty() and sys.stderr.isatty() else None,
+            )
+            sent = with_all_sets(spec, start, earlier_jobs(sender.call, session.resumed), sender)
         _report(uploads, list(dict.fromkeys(facts)), is_dry_run=session.is_dry_run)
         warn_of_scripts(spec, start, syntax)
         if not session.is_dry_run:
             warn_of_ignored_lock(sent, session.client.call)
     return sent
+
+
+def _confirm(question: str) -> bool:
+    return click.confirm(capitalized(question), default=None, err=True)
 
 
 def _note_origin(session: Session, folder: Path) -> None:

@@ -25,7 +25,7 @@ from jobd.files.local_paths import artifact_paths, jobs_in
 from jobd.files.sizes import some_of
 from jobd.notices import ignored_by
 
-_WITH_OWN_FILES: Final = ("build", "cwd", "project")
+_WITH_OWN_FILES: Final = ("build", "cwd", "project", "workspace")
 _BEFORE_OUTPUT: Final = (">", ">>", "&>", "-o", "--out", "--output", "tee", "touch")
 _IMPORT: Final = re.compile(rb"^[ \t]*(?:from|import)[ \t]+(\w+)", re.MULTILINE)
 _SCRIPT_BYTES: Final = 256 * 1024  # are searched for imports

@@ -48,7 +48,17 @@ from jobd.files.spec_values import default_warnings
 from jobd.notices import report_once
 
 # Signs that a document may name a path of this machine.
-_LOCAL: Final = (b"cwd", b"volumes", b"module", b"js", b"./", b"file", b"project", b"build")
+_LOCAL: Final = (
+    b"cwd",
+    b"volumes",
+    b"module",
+    b"js",
+    b"./",
+    b"file",
+    b"project",
+    b"build",
+    b"workspace",
+)
 
 
 def settle(
@@ -118,7 +128,18 @@ def with_sent_files(session: Session, spec: Any, start: Path, syntax: Syntax = "
     """Return a spec with file sets instead of the local paths in its `files`. Raises Failure."""
     if not isinstance(spec, dict) or not (
         spec.keys()
-        & {"artifacts", "build", "env_file", "files", "jobs", "job", "js", "code", "project"}
+        & {
+            "artifacts",
+            "build",
+            "env_file",
+            "files",
+            "jobs",
+            "job",
+            "js",
+            "code",
+            "project",
+            "workspace",
+        }
         or spec.get("type") == "wasm"
     ):
         return spec  # most commands needn't load the code for files

@@ -20,7 +20,7 @@ from actors.backends.segment_log import SegmentLog
 from actors.core.cluster.restore import leaped, starting_txns, succession
 from actors.core.files.restore import only_holder
 from actors.core.retention.future_work import essential_sets
-from actors.core.retention.recoverability import lacking_sets
+from actors.core.retention.recoverability import lacking_sets, lacking_workspaces
 from actors.core.storage.ports import Row, StateStore
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Op, Txn
@@ -232,7 +232,12 @@ def _begin_anew(
     _append_events(data, state.take_events())
     # The log goes on behind the image: its first record is the one after it.
     SegmentLog.open(data / "log", first_index=stored.applied_index + 1).close()
-    lacked = [*lacking(state, logs), *lacking_sets(state, sets), *lacking_keys]
+    lacked = [
+        *lacking(state, logs),
+        *lacking_sets(state, sets),
+        *lacking_workspaces(state),
+        *lacking_keys,
+    ]
     return Restored(state.revision, lacked, ports, inherited)
 
 

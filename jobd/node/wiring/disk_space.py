@@ -52,6 +52,7 @@ _COVERED: Final = (
     "python",
     "trees",
     "work/*.0000",
+    "work/workspace-*",
 )
 _FIND_ENGINE_S: Final = 5.0
 _TRIM_EVERY_S: Final = 60.0
@@ -115,8 +116,8 @@ class DiskSpace:
         inside = (each.relative_to(data) for each in homes.values() if each.is_relative_to(data))
         covered = (*_COVERED, *(str(each / CACHES) for each in inside))
         caches = ModelCaches(homes, _own_home(), self._running)
-        self._manual: list[DiskUser] = [OtherData(data, covered), caches]
-        self._cleaner = DiskCleaner(host.clock, self._measure, users, self._manual, self.owners)
+        self.manual: list[DiskUser] = [OtherData(data, covered), caches]
+        self._cleaner = DiskCleaner(host.clock, self._measure, users, self.manual, self.owners)
         self._refused_bytes: Callable[[], int] = lambda: 0
         self._engine_roots: list[Path] = []
         self._tasks: dict[str, asyncio.Task[Any]] = {}  # at most one of each kind runs
@@ -183,7 +184,7 @@ class DiskSpace:
         cache = BuildCache(store, records)
         self._cleaner.builders = Images(store, records, self._running), cache
         self._users.extend(self._cleaner.builders)
-        self._manual.append(EngineData(store, self._running, cache.built_ms))
+        self.manual.append(EngineData(store, self._running, cache.built_ms))
 
     def _measure(self) -> Disks:
         self._directory.check_in_place()

@@ -176,6 +176,7 @@ class Node(NodeParts):
         folders = open_folders(member, self.files, self.host, self.peers, data, self.config)
         self.disk_users.append(folders.kept)
         self.space.owners.append(folders.kept)
+        self.space.manual.append(folders.workspaces)
         return folders
 
     def _start_trees(self) -> Trees:

@@ -22,6 +22,7 @@ from actors.backends.folder_store.contents import FolderContents
 from actors.backends.folder_store.kept import KeptDirectories
 from actors.backends.folder_store.paths import FolderPaths
 from actors.backends.folder_store.shared import JobDirectories
+from actors.backends.folder_store.workspaces import WorkspaceDirectories
 from actors.backends.home_volumes import HomeVolumes
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals, fill_copy
 from actors.backends.regular_copies import copy_regularly
@@ -39,6 +40,7 @@ from actors.execution.folder_service.keeper import FolderKeeper
 from actors.execution.folder_service.kept import KeptFolders, Membership
 from actors.execution.folder_service.old_paths import OldPaths
 from actors.execution.folder_service.remote import JobFolders
+from actors.execution.folder_service.workspaces import WorkspaceFolders
 from actors.execution.git_files import GitFiles
 from actors.execution.move_keeper import MoveKeeper
 from actors.execution.moves import Moves
@@ -97,8 +99,25 @@ def open_folders(
     moves = Moves(*writers, others, kept, membership, files, clock)
     copies = StateCopies(copy_regularly, contents, others, membership, peers, clock)
     old_paths = OldPaths(FolderPaths(work), kept, membership.view, files.threads)
+    workspaces = WorkspaceFolders(
+        WorkspaceDirectories(work),
+        kept,
+        membership,
+        files.threads,
+        clock,
+        isolates_all=config.execution.isolate,
+    )
     return AttemptFolders(
-        shared, contents, kept, old_paths, moves, copies, membership.view, files.threads, clock
+        shared,
+        contents,
+        kept,
+        old_paths,
+        moves,
+        copies,
+        workspaces,
+        membership.view,
+        files.threads,
+        clock,
     )
 
 
@@ -127,7 +146,9 @@ def start_working_directories(
     """Spawn the actors that delete old records and directories, and return the slots' service."""
     directories = WorkDirectories(data / WORK_ROOT)
     actors.spawn(addresses.EXPIRY, lambda: ExpiryHome(view, peers))
-    actors.spawn(addresses.FOLDERS, lambda: FolderKeeper(folders.kept, folders.old_paths))
+    actors.spawn(
+        addresses.FOLDERS, lambda: FolderKeeper(folders.kept, folders.old_paths, folders.workspaces)
+    )
     actors.spawn(addresses.MOVES, lambda: MoveKeeper(folders.moves))
     allowed = Allowed(parse_networks(settings.download_networks), _KEY)
     open_objects = partial(_open_objects, settings.s3, vault)

@@ -21,7 +21,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
 
-from jobd.files.ignore import REPLACED
+from actors.core.files.workspace_update import REPLACED
 from tests.environments.programs.table import PROGRAMS, Program
 from tests.environments.programs.ways import Jobs, Shell, env_flags
 from tests.environments.programs.wheels import wheels_of

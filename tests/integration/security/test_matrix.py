@@ -103,6 +103,7 @@ SCOPE_OF: Final = {
         "list_results",
         "get_dataset",
         "list_datasets",
+        *("get_workspace", "list_workspaces"),
         "list_modules",
         "list_namespaces",
         "list_nodes",
@@ -147,6 +148,7 @@ SCOPE_OF: Final = {
         *("begin_push", "offer_chunks", "push_chunks", "finish_push"),
         *("put_dataset", "delete_dataset", "read_dataset_chunks"),
         *("add_chunks", "put_file_times"),
+        "put_workspace",
         "answer_gate",
         "backfill_schedule",
         "call_and_wait",
@@ -176,6 +178,7 @@ SCOPE_OF: Final = {
         "upload_archive",
     },
     "write": {
+        "delete_workspace",
         "commit_offsets",
         "cordon_node",
         *("delete_app", "deploy_app", "put_app", "roll_back_app"),

@@ -515,6 +515,27 @@ async def put_file_times(a: Node, b: Node) -> None:
     assert seen(a, keys.file_times(digest)).data == times
 
 
+# -- workspaces
+
+WORKSPACE = "0" * 26
+
+
+@case
+async def put_workspace(a: Node, b: Node) -> None:
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    await a.ask("put_workspace", {"folder": "first"}, id=WORKSPACE)
+    await b.ask("put_workspace", {"folder": "second"}, id=WORKSPACE)
+    assert seen(a, keys.workspace(WORKSPACE)).folder == "first"
+
+
+@case
+async def delete_workspace(a: Node, b: Node) -> None:
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    await a.ask("put_workspace", {}, id=WORKSPACE)
+    await b.ask("delete_workspace", id=WORKSPACE)
+    assert seen(a, keys.workspace(WORKSPACE)).deleting is not None
+
+
 # -- datasets
 
 NO_PACKS = build_listing([MARKER])

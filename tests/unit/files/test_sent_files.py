@@ -9,6 +9,7 @@ import pytest
 from actors.backends import sent_files
 from actors.backends.folder_store.contents import FolderContents
 from actors.backends.folder_store.shared import JobDirectories
+from actors.backends.sent_files import read_sent
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import Selection, job_folder
 from actors.core.files.layout import lay_out
@@ -45,7 +46,7 @@ class Folder:
         sending = Sending("a", spec, lay_out([(FileSource(), entries)]), is_mounted=False)
         if not self.store.has_received(FOLDER, sending.sources):
             self.store.send(FOLDER, sending, chunks.get, go_on, go_on)
-        return self.store.unreplaced(FOLDER, "a")
+        return read_sent(self.work.path(FOLDER)).unreplaced
 
     def carry(self):
         own = Selection(ATTEMPT, ("m",), is_artifacts=True)

@@ -8,8 +8,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
-from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.usual_node.nodes import absence_of, sole_node, usual_of
 from actors.core.job.usual_node.ties import tie_of
 from actors.core.job.work import Work, load_job, put

@@ -6,7 +6,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from actors.core.job.checkpoint_wait import is_member
+from actors.core.cluster.adoption import is_member
 from actors.core.placement import DISK_FULL, READ_ONLY
 from actors.core.store.view import View
 from actors.model import keys

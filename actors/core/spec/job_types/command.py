@@ -11,6 +11,7 @@ from actors.core.spec.job_types.job_type import SUMMARY_CHARS, JobType, LaunchCo
 from actors.core.spec.job_types.packages import PACKAGES, take_packages
 from actors.core.spec.job_types.process import CHECKPOINT, PROCESS, SHELL_LINE, USER
 from actors.core.spec.job_types.volumes import VOLUMES, take_volumes
+from actors.core.spec.job_types.workspace import WORKSPACE, take_workspace
 from actors.core.spec.kinds import BOOLEAN, LINE, LINES, Field, list_of, record, text
 from actors.core.spec.problems import Problems
 from actors.core.spec.shebang import script_argv, script_in
@@ -31,6 +32,7 @@ _FORM: Final = {
         "a script for `/bin/sh` or the interpreter in its `#!` line, instead of cmd and args",
     ),
     **PACKAGES,
+    "workspace": WORKSPACE,
     "umask": Field(
         "umask",
         text(r"0?[0-7]{3}", 'octal text such as "077"'),
@@ -79,6 +81,7 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
     elif cmd is not None:
         values["argv"] = (cmd, *(args or ()))
     take_process_keys(values, problems)
+    take_workspace(written, values, problems)
     if not PACKAGES.keys().isdisjoint(values.keys() | values["backend"].keys()):
         take_packages(written, values, problems)
         values["backend"] = {"dependencies": []} | values["backend"]  # it has an environment

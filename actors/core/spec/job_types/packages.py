@@ -44,7 +44,7 @@ PACKAGES: Final = {
 def take_packages(written: Values, values: Values, problems: Problems) -> None:
     """Check these keys, and add the needs in the script block of a job's `code`."""
     for key in "extras", "groups":
-        if values.pop(key, None) and not written.get("project"):
+        if values.pop(key, None) and not (written.get("project") or written.get("workspace")):
             problems.add(
                 (key,),
                 "needs `project`; for a package's extra, write NAME[EXTRA] in `dependencies`",

@@ -1,0 +1,72 @@
+"""Create, list, measure and delete the workspaces in `<data>/work/`.
+
+No listing of kept folders includes a workspace, so the code that frees disk space never sees one.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Final
+
+from actors.backends.disk import refusing, sync_path
+from actors.backends.disk_users.directories import size_of
+from actors.backends.sent_files import read_sent
+from actors.backends.work_directories import WorkDirectories
+from actors.core.files.kept import workspace_folder
+from actors.core.files.work_port import FILES, GENERATION, Check
+from actors.system.replace_file import replace_file
+
+_WHAT: Final = "the workspace"
+
+
+class WorkspaceDirectories:
+    """Implements `WorkspaceStore`."""
+
+    def __init__(self, work: WorkDirectories) -> None:
+        self._work = work
+        self.ids = work.workspaces
+
+    def path(self, workspace_id: str) -> str:
+        """Return the path at which jobs see a workspace."""
+        return str(self._work.path(workspace_folder(workspace_id)).absolute() / FILES)
+
+    def exists(self, workspace_id: str) -> bool:
+        """Return whether a workspace has its working directory here."""
+        return FILES in self._work.names(workspace_folder(workspace_id))
+
+    @refusing(_WHAT)
+    def create(self, workspace_id: str) -> None:
+        """Create a workspace's working directory durably, unless it is there."""
+        directory = self._work.create(workspace_folder(workspace_id))
+        (directory / FILES).mkdir(0o700, exist_ok=True)
+        for path in (directory, *directory.parents[:2]):
+            sync_path(path)
+
+    @refusing(_WHAT)
+    def generation(self, workspace_id: str) -> int:
+        """Return the generation that a workspace's folder has noted, or 0."""
+        with suppress(FileNotFoundError, ValueError):
+            return int((self._work.path(workspace_folder(workspace_id)) / GENERATION).read_text())
+        return 0
+
+    @refusing(_WHAT)
+    def note_generation(self, workspace_id: str, generation: int) -> None:
+        """Note the generation of a workspace in its folder."""
+        if self.generation(workspace_id) != generation:
+            directory = self._work.path(workspace_folder(workspace_id))
+            replace_file(directory / GENERATION, b"%d" % generation)
+            sync_path(directory)
+
+    @refusing(_WHAT)
+    def last_visit(self, workspace_id: str) -> tuple[str, bool]:
+        """Return the last job that got its files, and whether an isolated job has ever done so."""
+        sent = read_sent(self._work.path(workspace_folder(workspace_id)))
+        return sent.job_id, sent.was_isolated
+
+    def measure(self, workspace_id: str, check: Check) -> int:
+        """Return the size of a workspace."""
+        return size_of(self._work.path(workspace_folder(workspace_id)), check)
+
+    def delete(self, workspace_id: str, check: Check) -> None:
+        """Delete a workspace's folder, if it is there."""
+        self._work.discard(workspace_folder(workspace_id), check)

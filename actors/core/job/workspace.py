@@ -1,0 +1,86 @@
+"""Look up a workspace: its record, its node, and the run whose turn it is."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from actors.core.cluster.adoption import is_member
+from actors.core.cluster.node_names import name_of
+from actors.core.store.view import Entry, View
+from actors.errors import Conflict, NotFound
+from actors.model import keys
+from actors.model.job import TERMINAL, Job
+from actors.model.workspace import Workspace
+
+
+def workspace_of(view: View, workspace_id: str) -> Workspace | None:
+    """Return a workspace, unless it is unknown or has been deleted."""
+    entry = view.get(keys.workspace(workspace_id))
+    return None if entry is None or entry.record.deleting is not None else entry.record
+
+
+def find_workspace(view: View, workspace_id: str) -> Entry[Workspace]:
+    """Return the entry of a workspace. Raises NotFound."""
+    entry = view.get(keys.workspace(workspace_id))
+    if entry is None or entry.record.deleting is not None:
+        raise NotFound(
+            f"this cluster has no workspace {workspace_id}: it was deleted, belongs to another "
+            "cluster, or is on a node that hasn't returned since a restore",
+            remedy=how_to_start_anew(),
+        )
+    return entry
+
+
+def how_to_start_anew() -> str:
+    """Return the remedy for a workspace whose files are gone."""
+    return "to start anew without its files, run `jobctl workspace delete DIR` on its local folder"
+
+
+def is_lost(view: View, workspace: Workspace) -> bool:
+    """Return whether the node that has a workspace has left the cluster."""
+    return bool(workspace.node) and not is_member(view, workspace.node)
+
+
+def check_not_lost(view: View, workspace: Workspace) -> None:
+    """Raise Conflict if the node that has a workspace has left the cluster."""
+    if is_lost(view, workspace):
+        raise Conflict(
+            f"the workspace was on node {name_of(view, workspace.node)}, which has been removed "
+            "or replaced by a restore",
+            remedy=how_to_start_anew(),
+        )
+
+
+def is_unfinished(view: View, job_id: str) -> bool:
+    """Return whether a job may still run. A stale view never says no too early."""
+    entry = view.get(keys.job(job_id))
+    return entry is not None and entry.record.state not in TERMINAL
+
+
+def unfinished_runs(view: View, workspace: Workspace) -> Iterator[str]:
+    """Yield the unfinished runs of a workspace, in the order of their turns."""
+    return (job_id for job_id in workspace.line if is_unfinished(view, job_id))
+
+
+def runs_ahead(workspace: Workspace, job_id: str) -> tuple[str, ...]:
+    """Return the runs that are before a job in the line, even if they have finished."""
+    return workspace.line[: workspace.line.index(job_id)] if job_id in workspace.line else ()
+
+
+def awaited_run(view: View, job_id: str, job: Job) -> str:
+    """Return the nearest unfinished run before a job in its workspace's line, or ""."""
+    workspace = workspace_of(view, job.workspace) if job.workspace else None
+    ahead = runs_ahead(workspace, job_id) if workspace else ()
+    return next((other for other in reversed(ahead) if is_unfinished(view, other)), "")
+
+
+def open_attempt(view: View, workspace: Workspace) -> str:
+    """Return the attempt that may write to a workspace now, or ""."""
+    attempts = view.scan(keys.attempts_of(workspace.owner)) if workspace.owner else ()
+    return next((key for key, _ in attempts), "")
+
+
+def workspace_bytes(view: View, node: str) -> int:
+    """Return the recorded size of all workspaces on a node."""
+    records = (entry.record for _, entry in view.scan(keys.WORKSPACES))
+    return sum(workspace.size_bytes for workspace in records if workspace.node == node)

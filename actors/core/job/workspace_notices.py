@@ -1,0 +1,47 @@
+"""The notices of a run about the files in its workspace."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from actors.core.job.leftovers import named_paths
+from actors.model.notice import Notice
+
+
+def replaced_notice(paths: Sequence[str], place: str) -> Notice:
+    """Return the notice about written files that sent files have replaced."""
+    return Notice(
+        "workspace_files_replaced",
+        f"your files have replaced {named_paths(paths)}, which a job had written in the "
+        f"workspace; that version is now in {place} there",
+        f"to get it, run a job with `--get {place}`",
+    )
+
+
+def missing_notice(paths: Sequence[str]) -> Notice:
+    """Return the notice about sent files that a job has deleted."""
+    return Notice(
+        "workspace_files_missing",
+        f"an earlier run has deleted {named_paths(paths)} in the workspace, and you haven't "
+        "changed your copy since",
+        "delete your copy too, or `touch` it to send it again",
+    )
+
+
+def moved_notice(old_path: str, new_path: str) -> Notice:
+    """Return the notice about a workspace whose path has changed."""
+    return Notice(
+        "workspace_path_changed",
+        f"the workspace has moved from {old_path} to {new_path}",
+        "correct any file in which a program has stored the old path",
+    )
+
+
+def lost_artifacts_notice(job_id: str, cause: str) -> Notice:
+    """Return the notice about an earlier run's artifacts that couldn't be stored in time."""
+    return Notice(
+        "workspace_artifacts_lost",
+        f"job {job_id} has no artifacts of its last attempt, because they couldn't be stored "
+        f"before this run: {cause}",
+        "its files are still in the workspace unless this run has changed them, so use --get",
+    )

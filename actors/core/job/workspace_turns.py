@@ -1,0 +1,166 @@
+"""Let the runs of a workspace take turns.
+
+Rules:
+- The transaction that accepts a run gives it its place in the workspace's `line`: behind all other
+  runs, except those that wait for a later time. No run ever gets in front of one that has started.
+- It is the turn of the first unfinished run. So a run keeps its turn through holds, interruptions
+  and retries, and nothing has to be written when it ends.
+- Accepts, claims, moves and the deletion all check `at(workspace)` and rewrite it, so only one of
+  any two commits. A terminal state is final, so a stale view can only make a run wait longer.
+- An attempt that was given up may still be alive on its node. That node starts no other run until
+  the old attempt has exited (`docs/internals/workspaces.md`).
+"""
+
+from __future__ import annotations
+
+from itertools import pairwise
+from typing import Final
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.cluster.node_names import name_of
+from actors.core.job.checkpoint_wait import lasting_obstacles
+from actors.core.job.work import Work, load_job, put
+from actors.core.job.workspace import (
+    check_not_lost,
+    find_workspace,
+    is_unfinished,
+    runs_ahead,
+    unfinished_runs,
+)
+from actors.core.records.content import Change
+from actors.core.store.txn import at
+from actors.core.store.view import View
+from actors.errors import Busy, Conflict, Forbidden, NotFound
+from actors.model import keys
+from actors.model.job import Job
+from actors.model.notice import Notice
+from actors.model.spec import JobSpec
+from actors.model.workspace import Workspace
+
+_NEW_RUN: Final = "to continue with the files as they are now, leave out --resume"
+
+
+def join_line(view: View, job_id: str, job: Job, spec: JobSpec) -> Change:
+    """Return the change that gives a new run its turn. Raises NotFound, Conflict, Busy."""
+    entry = find_workspace(view, job.workspace)
+    workspace, line = entry.record, _without_finished(view, entry.record.line)
+    check_not_lost(view, workspace)
+    if len(list(unfinished_runs(view, workspace))) >= limits.WORKSPACE_RUNS:
+        raise Busy(
+            f"the workspace already has {limits.WORKSPACE_RUNS} unfinished runs (WORKSPACE_RUNS)",
+            remedy="Wait for them or cancel some, or use --project for runs that need no order.",
+        )
+    due_ms = job.due_ms or job.submitted_ms
+    place = next((i for i, other in enumerate(line) if _is_later(view, other, due_ms)), len(line))
+    ahead, behind = line[:place], line[place:]
+    if job.resumes:
+        _check_newest(view, workspace, job.resumes, ahead)
+    _check_isolation(view, workspace, spec, behind)
+    _check_fit(view, workspace, spec, ahead)
+    is_isolated = workspace.is_isolated or spec.isolated
+    joined = replace(workspace, line=(*ahead, job_id, *behind), is_isolated=is_isolated)
+    key = keys.workspace(job.workspace)
+    return Change((at(key, entry.revision),), (put(key, joined),))
+
+
+def _without_finished(view: View, line: tuple[str, ...]) -> tuple[str, ...]:
+    """A finished run stays while the next run waits, which has yet to hear how it ended."""
+    return tuple(
+        job_id
+        for job_id, following in pairwise((*line, ""))
+        if is_unfinished(view, job_id) or is_unfinished(view, following)
+    )
+
+
+def _is_later(view: View, job_id: str, due_ms: int) -> bool:
+    """Return whether a run still waits for its first start, at a later time than this."""
+    entry = view.get(keys.job(job_id))
+    if entry is None or entry.record.n:
+        return False
+    return entry.record.state == "scheduled" and entry.record.due_ms > due_ms
+
+
+def _check_newest(view: View, workspace: Workspace, old_id: str, ahead: tuple[str, ...]) -> None:
+    if (old := load_job(view, old_id)) is None:
+        raise NotFound(f"job {old_id} no longer exists", remedy=_NEW_RUN)
+    if old_id not in (workspace.owner, *workspace.line) and not old.job.workspace:
+        raise Conflict(
+            f"job {old_id} didn't run in a workspace, so it can't be resumed in one",
+            remedy="use --project instead of --workspace",
+        )
+    if is_unfinished(view, old_id):
+        remedy = "wait for it to finish, or cancel it first"
+        raise Conflict(f"job {old_id} has not finished", remedy=remedy)
+    waiting = (other for other in reversed(ahead) if is_unfinished(view, other))
+    newest = next(waiting, workspace.owner)
+    if newest != old_id:
+        why = f"that is job {newest}" if newest else "none has started in this one"
+        raise Conflict(
+            f"job {old_id} can't be resumed: only the newest job of a workspace can, and {why}",
+            remedy=_NEW_RUN,
+        )
+
+
+def isolation_refusal() -> Forbidden:
+    """Return the error for a run without isolation among the files of an isolated run."""
+    return Forbidden(
+        "an isolated run has had this workspace, so it accepts only isolated runs: its files may "
+        "contain that run's code",
+        remedy="Add --isolated, or start anew with `jobctl workspace delete DIR`.",
+    )
+
+
+def _check_isolation(
+    view: View, workspace: Workspace, spec: JobSpec, behind: tuple[str, ...]
+) -> None:
+    if workspace.is_isolated and not spec.isolated:
+        raise isolation_refusal()
+    for other in filter(None, (load_job(view, job_id) for job_id in behind)):
+        if spec.isolated and not other.spec.isolated and is_unfinished(view, other.job_id):
+            raise Conflict(
+                f"job {other.job_id} isn't isolated, and would run later in the same workspace",
+                remedy="cancel that job, or wait for it",
+            )
+
+
+def _check_fit(view: View, workspace: Workspace, spec: JobSpec, ahead: tuple[str, ...]) -> None:
+    waiting = (load_job(view, job_id) for job_id in ahead if is_unfinished(view, job_id))
+    specs = (spec, *(work.spec for work in waiting if work))
+    if not workspace.node or any(other.placement.node for other in specs):  # it may move first
+        return
+    if obstacles := lasting_obstacles(view, workspace.node, spec):
+        raise Conflict(
+            f"the workspace is on node {name_of(view, workspace.node)}, which can never run this "
+            f"job: {obstacles[0].message}",
+            remedy="to move the workspace, name another node with --node",
+        )
+
+
+def take_turn(view: View, work: Work, now_ms: int) -> tuple[Change, str]:
+    """Return a claim's part, and the run for which the job has waited if that didn't succeed."""
+    entry = find_workspace(view, work.job.workspace)
+    workspace, ahead = entry.record, runs_ahead(entry.record, work.job_id)
+    taken = replace(
+        workspace,
+        line=workspace.line[len(ahead) :],
+        owner=work.job_id,
+        claims=workspace.claims + 1,
+        used_ms=now_ms,
+    )
+    key, failed = keys.workspace(work.job.workspace), work.job.after_failure
+    if ahead and (before := view.get(keys.job(ahead[-1]))) and before.record.state != "succeeded":
+        failed = ahead[-1]
+    return Change((at(key, entry.revision),), (put(key, taken),)), failed
+
+
+def failure_notice(job: Job) -> Notice | None:
+    """Return the notice that a run has started after a run that didn't succeed."""
+    if not job.after_failure:
+        return None
+    return Notice(
+        "earlier_run_failed",
+        f"the job waited for job {job.after_failure} in its workspace, which didn't succeed",
+        "check whether this job needed that job's results",
+    )

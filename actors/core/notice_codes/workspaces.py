@@ -1,0 +1,30 @@
+"""The codes of the notices about workspaces."""
+
+from __future__ import annotations
+
+from typing import Final
+
+CODES: Final[dict[str, str]] = {
+    "earlier_run_failed": (
+        "The job waited for its turn behind another run of its workspace, which failed or was "
+        "cancelled."
+    ),
+    "workspace_artifacts_lost": (
+        "An earlier run's artifacts had never been collected, and the node couldn't store them "
+        "before the next run started."
+    ),
+    "workspace_files_missing": (
+        "A run has deleted files that you had sent, and that you still have. They stay deleted "
+        "until you change them."
+    ),
+    "workspace_files_replaced": (
+        "A file that you have changed replaced a job's version, which is now in the workspace's "
+        "`.jobd-replaced/`."
+    ),
+    "workspace_keeps_download": (
+        "You have deleted a download, which deletes nothing in the workspace. You hear this once."
+    ),
+    "workspace_path_changed": (
+        "The workspace has moved to a node on which its absolute path is different."
+    ),
+}

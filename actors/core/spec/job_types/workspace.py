@@ -1,0 +1,41 @@
+"""The key `workspace` of a command."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from actors.core.spec.job_types.job_type import Values
+from actors.core.spec.kinds import Field, either, record, text
+from actors.core.spec.problems import Problems
+from actors.core.text.workspace_refusals import FRESH_FOLDER, workspace_refusal
+from actors.model.ids import ID_RE
+from actors.model.job_files import FileSource
+from actors.model.spec import Checkpoint
+from actors.model.workspace import WorkspaceId
+
+_ID: Final = {"id": Field("id", text(ID_RE.pattern, "the id of a workspace"), "the workspace's id")}
+WORKSPACE: Final = Field(
+    "workspace",
+    either(
+        "the path of a folder, such as `.`, or {id}",
+        {
+            str: text(r".+", "the path of a folder, such as `.`", most=4096),
+            dict: record(_ID, WorkspaceId, ("id",)),
+        },
+    ),
+    "like `project`, but the job runs in that folder's lasting copy on a node; a client replaces "
+    "the path with the workspace's id",
+)
+
+
+def take_workspace(written: Values, values: Values, problems: Problems) -> None:
+    """Make a job with a workspace resumable, and refuse the settings that it can't have."""
+    if values.get("workspace") is None:
+        return
+    if why := workspace_refusal(written):
+        problems.add(("workspace",), f"{why}; {FRESH_FOLDER}")
+    if isinstance(values["workspace"], str):  # a node refuses an unsent path
+        values["files"] = (*(values.get("files") or ()), FileSource(source=values.pop("workspace")))
+    values["checkpoint"] = replace(values.get("checkpoint") or Checkpoint(), folder=True)

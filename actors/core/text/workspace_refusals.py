@@ -1,0 +1,39 @@
+"""Say which jobs can't have a `workspace`. Clients ask before they create one, as nodes do."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+FRESH_FOLDER: Final = "to give each job a fresh folder, use `project` (--project) instead"
+NOT_IN_DEFINITIONS: Final = (
+    "only a job that you submit yourself can use a workspace, and no schedule, trigger, saved job, "
+    "hook, pipeline or broadcast"
+)
+
+
+def workspace_refusal(job: Mapping[str, Any]) -> str:
+    """Return why a job, as it is written, can't run in a workspace, or ""."""
+    trigger, checkpoint = job.get("trigger"), _mapping(job, "checkpoint")
+    is_once = all(key.startswith(("at", "delay")) for key in _mapping(job, "trigger"))
+    if job.get("type") != "command":
+        return "only a command can use a workspace, and no container or other type of job"
+    if trigger and not (isinstance(trigger, Mapping) and is_once):
+        return NOT_IN_DEFINITIONS
+    if job.get("tasks") not in (None, 1):
+        return "tasks run at the same time, so they can't share a workspace"
+    if job.get("cache"):
+        return "a job in a workspace can't have `cache`, because it may read any file there"
+    if _mapping(job, "placement").get("pool") or job.get("pool"):
+        return "a workspace is on a node, so its jobs can't run in a pool"
+    if any(key.startswith("copy_every") for key in checkpoint):
+        return "a workspace has no copies, so its jobs can't have `copy_every`"
+    if job.get("cwd") or checkpoint.get("folder") is False:
+        return "a job in a workspace always works there, so it can't have another folder"
+    return ""
+
+
+def _mapping(job: Mapping[str, Any], key: str) -> dict[str, Any]:
+    given = job.get(key)
+    items = given.items() if isinstance(given, Mapping) else ()
+    return {str(name): value for name, value in items if value is not None}

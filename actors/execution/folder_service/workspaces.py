@@ -1,0 +1,232 @@
+"""Keep the workspaces on this node's disk in step with their records.
+
+`actors/core/job/workspace_life.py` has the rules. Each change of a workspace holds its folder's
+lock, and reads the view under that lock.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, suppress
+from functools import partial
+from typing import Final, Protocol
+
+from actors.core.files.kept import workspace_folder
+from actors.core.files.work_port import Check
+from actors.core.files.workspace_update import Visit
+from actors.core.job.work import Work
+from actors.core.job.workspace import (
+    check_not_lost,
+    find_workspace,
+    how_to_start_anew,
+    open_attempt,
+    workspace_of,
+)
+from actors.core.job.workspace_artifacts import keep_late_artifacts, uncollected_run, without_copied
+from actors.core.job.workspace_life import fate_of_copy, record_size, recover, settle, sign_off
+from actors.core.job.workspace_turns import isolation_refusal
+from actors.core.storage.disk_users import DiskItem
+from actors.core.store.txn import Committed, Txn
+from actors.errors import Conflict, JobdError, NotFound
+from actors.execution.folder_service.kept import KeptFolders, Membership
+from actors.files.threads import FileThreads
+from actors.model import keys
+from actors.model.job_files import ArtifactRecord
+from actors.model.spec import JobSpec
+from actors.runtime import Clock
+
+_log: Final = logging.getLogger(__name__)
+_AGAIN_S: Final = 0.02
+_LAG_S: Final = 5.0
+
+
+class WorkspaceStore(Protocol):
+    """The workspaces on this node's disk. Methods block, and raise JobdError."""
+
+    def ids(self) -> list[str]:
+        """Return the ids of all workspaces that have a folder here."""
+
+    def path(self, workspace_id: str) -> str:
+        """Return the path at which jobs see a workspace."""
+
+    def exists(self, workspace_id: str) -> bool:
+        """Return whether a workspace has its working directory here."""
+
+    def create(self, workspace_id: str) -> None:
+        """Create a workspace's working directory durably, unless it is there."""
+
+    def generation(self, workspace_id: str) -> int:
+        """Return the generation that a workspace's folder has noted, or 0."""
+
+    def note_generation(self, workspace_id: str, generation: int) -> None:
+        """Note the generation of a workspace in its folder."""
+
+    def last_visit(self, workspace_id: str) -> tuple[str, bool]:
+        """Return the last job that got its files, and whether an isolated job has ever done so."""
+
+    def measure(self, workspace_id: str, check: Check) -> int:
+        """Return the size of a workspace."""
+
+    def delete(self, workspace_id: str, check: Check) -> None:
+        """Delete a workspace's folder, if it is there."""
+
+
+class WorkspaceFolders:
+    """One per node. It is a `DiskUser`, which only shows the sizes."""
+
+    def __init__(
+        self,
+        store: WorkspaceStore,
+        kept: KeptFolders,
+        membership: Membership,
+        threads: FileThreads,
+        clock: Clock,
+        *,
+        isolates_all: bool,
+    ) -> None:
+        self._store = store
+        self._kept = kept
+        self._node, self._view, self.has_session, self._submit = membership
+        self._threads = threads
+        self._clock = clock
+        self._isolates_all = isolates_all
+
+    async def _commit(self, decide: Callable[[int], Txn | None]) -> None:
+        """Decide again after each conflict. Raises JobdError."""
+        while (txn := decide(self._clock.now_ms())) is not None:
+            if isinstance(await self._submit(txn), Committed):
+                return
+            await asyncio.sleep(_AGAIN_S)
+
+    # -- the start of an attempt
+
+    @asynccontextmanager
+    async def held_by(self, attempt: str, workspace_id: str) -> AsyncIterator[None]:
+        """Guard a workspace for an attempt that is still open. Raises Conflict."""
+        async with self._kept.lock(workspace_folder(workspace_id)):
+            self._check_open(attempt)
+            yield
+
+    def _check_open(self, attempt: str) -> None:
+        if self._view.get(attempt) is None:
+            raise Conflict("the attempt has ended")
+
+    async def enter(self, attempt: str, spec: JobSpec) -> tuple[Visit, str]:
+        """Check that an attempt may use its workspace, and create a new workspace's folder.
+
+        Also return the last job whose files have arrived there. Raises JobdError.
+        """
+        assert spec.workspace is not None, "only such a job enters one"
+        store, view, run, id_ = self._store, self._view, self._threads.run, spec.workspace.id
+
+        def settle_here(now_ms: int) -> Txn | None:
+            self._check_open(attempt)
+            return settle(view, id_, attempt, self._node, now_ms)
+
+        while self._kept.is_in_slot(workspace_folder(id_), apart_from=attempt):
+            await asyncio.sleep(_AGAIN_S)  # an attempt that was given up is still saving
+        async with self.held_by(attempt, id_):
+            if not find_workspace(view, id_).record.node:
+                await run(store.create, id_)
+                while not find_workspace(view, id_).record.node:
+                    await self._commit(settle_here)
+                    await asyncio.sleep(0)
+            check_not_lost(view, workspace := find_workspace(view, id_).record)
+            if workspace.node != self._node or not await run(store.exists, id_):
+                text = f"the workspace's folder {store.path(id_)} is missing on its node"
+                raise NotFound(f"{text}; {how_to_start_anew()}")
+            await run(store.note_generation, id_, workspace.generation)
+            last_job, was_isolated = await run(store.last_visit, id_)
+        is_isolated = spec.isolated or self._isolates_all
+        if was_isolated and not is_isolated:  # the record knows only what the specs said
+            raise isolation_refusal()
+        return Visit(store.path(id_), is_isolated), last_job
+
+    def uncollected(self, job_id: str) -> Work | None:
+        """Return a finished run whose artifacts are only in its workspace."""
+        return uncollected_run(self._view, job_id)
+
+    def without_copied(self, attempt: str, spec: JobSpec, last_job: str) -> JobSpec:
+        """Return a run's spec without the artifacts of other jobs that it has already got."""
+        return without_copied(self._view, keys.attempt_parts(attempt)[0], spec, last_job)
+
+    async def keep_artifacts(self, job_id: str, record: ArtifactRecord) -> None:
+        """Record the artifacts of a finished run. Raises JobdError."""
+        await self._commit(partial(keep_late_artifacts, self._view, job_id, self._node, record))
+
+    # -- upkeep
+
+    async def measure(self, workspace_id: str) -> None:
+        """Record the size of a workspace that this node has."""
+        workspace = workspace_of(self._view, workspace_id)
+        if workspace is not None and workspace.node == self._node:
+            with suppress(JobdError):  # the next run measures again
+                size_bytes = await self._size(workspace_id)
+                await self._commit(partial(record_size, self._view, workspace_id, size_bytes))
+
+    async def _size(self, workspace_id: str) -> int:
+        measure = partial(self._store.measure, workspace_id)
+        return await self._threads.run_long("disk", lambda worker: measure(worker.check))
+
+    async def sweep(self, revision: int = 0) -> None:
+        """Delete the copies that have to go, and record those that a restore has forgotten.
+
+        First wait a moment for the view to reach a revision.
+        """
+        until_s = self._clock.monotonic_s() + _LAG_S
+        while self._view.revision < revision and self._clock.monotonic_s() < until_s:
+            await asyncio.sleep(_AGAIN_S)
+        if not self.has_session():  # the view may be older than the folders
+            return
+        on_disk = await self._threads.run(self._store.ids)
+        records = self._view.scan(keys.WORKSPACES)
+        deleted = [keys.last(key) for key, entry in records if entry.record.deleting is not None]
+        for workspace_id in dict.fromkeys((*deleted, *on_disk)):
+            try:
+                await self._reconcile(workspace_id)
+            except JobdError as error:
+                _log.warning("workspace %s will be checked later: %s", workspace_id, error.message)
+
+    async def _reconcile(self, id_: str) -> None:
+        store, view, run = self._store, self._view, self._threads.run
+        async with self._kept.lock(folder := workspace_folder(id_)):
+            generation, exists = await run(store.generation, id_), await run(store.exists, id_)
+            fate = fate_of_copy(view, id_, self._node, generation)
+            if fate == "delete":
+                self._kept.readings.close(folder)
+                await self._threads.run_long("disk", lambda worker: store.delete(id_, worker.check))
+                await self._commit(partial(sign_off, view, id_, self._node))
+                return
+            if fate == "unrecorded" and exists:
+                now_ms = self._clock.now_ms()
+                await self._submit(recover(view, id_, self._node, generation, now_ms))
+            workspace = workspace_of(view, id_)
+            if not exists or workspace is None or workspace.node != self._node:
+                return
+            await run(store.note_generation, id_, workspace.generation)
+        if not workspace.size_bytes:
+            await self.measure(id_)
+
+    # -- the disk
+
+    async def items(self) -> list[DiskItem]:
+        """List the workspaces with their present sizes."""
+        items = []
+        for workspace_id in await self._threads.run(self._store.ids):
+            workspace = workspace_of(self._view, workspace_id)
+            is_used = workspace is not None and open_attempt(self._view, workspace)
+            item = DiskItem(
+                kind="workspace",
+                name=workspace_id,
+                size_bytes=await self._size(workspace_id),
+                used_ms=workspace.used_ms if workspace else 0,
+                kept_for=f"job {workspace.owner}" if workspace and is_used else "",
+            )
+            items.append(item)
+        return items
+
+    async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
+        """Refuse, because only its user deletes a workspace."""
+        raise Conflict("only `jobctl workspace delete` deletes a workspace")

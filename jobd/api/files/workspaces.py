@@ -1,0 +1,93 @@
+"""Handlers for /workspaces: list, create and delete the lasting folders of projects."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import msgspec
+
+from actors.core.cluster.node_names import name_of
+from actors.core.job.workspace import find_workspace, is_lost, unfinished_runs
+from actors.core.store.view import Entry, View
+from actors.errors import InvalidInput
+from actors.model import keys
+from actors.model.ids import is_id
+from actors.model.workspace import Workspace
+from jobd.api.base.stamp import stamp
+from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.cursor import page_of
+from jobd.api.routing.declaration import Routes
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
+from jobd.api.views.workspace_views import WorkspacePage, WorkspaceView
+
+ROUTES: Final = Routes()
+
+
+class WorkspaceBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The local folder for which the workspace is created. It only appears in lists."""
+
+    folder: Annotated[str, msgspec.Meta(max_length=4096)] = ""
+
+
+def _id_in_path(call: Call[Any, Any]) -> str:
+    if not is_id(workspace_id := call.path("id")):
+        raise InvalidInput(
+            f"{workspace_id[:100]!r} is not the id of a workspace",
+            remedy="An id is a ULID in lower case. `jobctl workspace list` shows the ids.",
+        )
+    return workspace_id
+
+
+def _shown(view: View, workspace_id: str, workspace: Workspace) -> WorkspaceView:
+    return WorkspaceView(
+        id=workspace_id,
+        folder=workspace.folder,
+        node=name_of(view, workspace.node) if workspace.node else None,
+        lost=is_lost(view, workspace),
+        size_bytes=workspace.size_bytes,
+        isolated=workspace.is_isolated,
+        last_job=workspace.owner or None,
+        runs=list(unfinished_runs(view, workspace)),
+        used_at=stamp(workspace.used_ms),
+    )
+
+
+@ROUTES.add("GET", "/workspaces", "read", "List workspaces", returns=WorkspacePage)
+async def list_workspaces(call: Call[ListQuery, None]) -> Reply:
+    """List the workspaces, with their nodes and sizes."""
+
+    def shown(workspace_id: str, entry: Entry[Workspace]) -> WorkspaceView | None:
+        is_deleted = entry.record.deleting is not None
+        return None if is_deleted else _shown(call.gateway.view, workspace_id, entry.record)
+
+    items, cursor = page_of(call, keys.WORKSPACES, shown)
+    return Reply(WorkspacePage([item for item in items if item], cursor))
+
+
+@ROUTES.add("GET", "/workspaces/{id}", "read", "Get a workspace", returns=WorkspaceView)
+async def get_workspace(call: Call[ReadQuery, None]) -> Reply:
+    """Get a workspace's node, its size and its unfinished runs."""
+    view, workspace_id = call.gateway.view, _id_in_path(call)
+    return Reply(_shown(view, workspace_id, find_workspace(view, workspace_id).record))
+
+
+@ROUTES.add(
+    "PUT", "/workspaces/{id}", "run", "Create a workspace", status=204, errors=("conflict",)
+)
+async def put_workspace(call: Call[ChangeQuery, WorkspaceBody]) -> Reply:
+    """Create an empty workspace under a new ULID of your choice, unless it exists.
+
+    A command runs in it if its spec has `workspace: {id: ID}`. The first run chooses its node.
+    """
+    return Reply(revision=await call.gateway.workspaces.create(_id_in_path(call), call.body.folder))
+
+
+@ROUTES.add(
+    "DELETE", "/workspaces/{id}", "write", "Delete a workspace", status=204, errors=("conflict",)
+)
+async def delete_workspace(call: Call[ChangeQuery, None]) -> Reply:
+    """Delete a workspace that has no unfinished runs. Its jobs keep their artifacts.
+
+    If its node is away, that node deletes the files when it returns.
+    """
+    return Reply(revision=await call.gateway.workspaces.delete(_id_in_path(call)))

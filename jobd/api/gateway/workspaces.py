@@ -1,0 +1,51 @@
+"""Create and delete workspaces for the API."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+
+from actors.core.job import workspace_life
+from actors.core.store.txn import Txn
+from actors.errors import JobdError
+from actors.execution.folder_service.keeper import SweepWorkspaces
+from actors.execution.folder_service.remote import JobFolders
+from actors.model import keys
+from actors.model.workspace import WORKSPACE_SCHEMA
+from jobd.api.gateway.repeats import Repeats
+
+
+class Workspaces:
+    """Writes `workspace/`."""
+
+    def __init__(self, repeats: Repeats, folders: JobFolders) -> None:
+        self._state = repeats.state
+        self._writer = repeats.writer
+        self._clock = repeats.clock
+        self._folders = folders
+
+    async def create(self, workspace_id: str, folder: str) -> int:
+        """Create a workspace unless it exists, and return the revision. Raises Conflict."""
+
+        def decide() -> Txn | int:
+            txn = workspace_life.create(self._state, workspace_id, folder, self._clock.now_ms())
+            return txn or self._state.revision
+
+        return await self._writer.write(decide)
+
+    async def delete(self, workspace_id: str) -> int:
+        """Delete a workspace, and return the revision. Raises NotFound, Conflict."""
+
+        def decide() -> Txn:
+            return workspace_life.delete(self._state, workspace_id, self._clock.now_ms())
+
+        async def sweep(node: str) -> None:
+            with suppress(JobdError):  # a node that is away or slow catches up by itself
+                await self._folders.ask(node, SweepWorkspaces(revision))
+
+        revision = await self._writer.write(decide, frees=True)
+        nodes = (keys.last(key) for key, _ in self._state.scan(keys.NODES))
+        await asyncio.gather(
+            *(sweep(node) for node in nodes if self._folders.may_keep(node, WORKSPACE_SCHEMA))
+        )
+        return revision

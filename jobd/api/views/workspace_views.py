@@ -1,0 +1,29 @@
+"""Workspaces as the API returns them."""
+
+from __future__ import annotations
+
+import msgspec
+
+from jobd.api.views.page import Page
+
+
+class WorkspaceView(msgspec.Struct, frozen=True):
+    """A project's lasting folder. `folder` is the local folder for which it was created.
+
+    `node` is null until a first run has started. It is `lost` if that node has left the cluster.
+    `size_bytes` was measured after the last run. `runs` are the unfinished runs, in their order.
+    """
+
+    id: str
+    folder: str
+    node: str | None
+    lost: bool
+    size_bytes: int
+    isolated: bool
+    last_job: str | None
+    runs: list[str]
+    used_at: str
+
+
+class WorkspacePage(Page[WorkspaceView], frozen=True):
+    """A page of workspaces."""

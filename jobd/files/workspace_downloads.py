@@ -1,0 +1,96 @@
+"""Bring only the changes when a job's files go into the local folder of the job's workspace."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterable, Mapping
+from contextlib import suppress
+from pathlib import Path, PurePosixPath
+from typing import Any
+
+from actors.core.files.listing import FileEntry
+from actors.core.files.patterns import Patterns
+from actors.folders.resuming import status_of, version_of
+from jobd.files.local_paths import artifact_paths
+from jobd.files.local_workspace import LocalWorkspace, Receipt, contents_of
+from jobd.files.received import Received
+from jobd.files.sent_sets import Sent
+from jobd.files.set_aside import set_aside_deleted
+
+
+class WorkspaceDownload:
+    """One download. If the job's set `is_complete`, it has all of the job's artifacts."""
+
+    def __init__(
+        self, local: LocalWorkspace, job: Mapping[str, Any], sent: Sent, *, is_complete: bool
+    ) -> None:
+        self._local = local
+        self._sent = sent
+        self._job_id, self._started_at = job["id"], job["started_at"] or ""
+        self._artifacts = Patterns(artifact_paths(job["spec"]) if is_complete else ())
+
+    @classmethod
+    def of(
+        cls, folder: Path, job: Mapping[str, Any], sent: Sent, *, is_complete: bool
+    ) -> WorkspaceDownload | None:
+        """Return None unless the job has run in this folder's workspace."""
+        local, workspace = LocalWorkspace(folder), job["spec"].get("workspace")
+        is_own = workspace and local.is_for(workspace["id"])
+        return cls(local, job, sent, is_complete=is_complete) if is_own else None
+
+    def is_known(self, entry: FileEntry, *, overwrite: bool) -> bool:
+        """Return whether a file has been downloaded before, so that the local file can stay."""
+        receipt = self._local.receipts.get(entry.path)
+        if receipt is None or entry.kind != "file" or receipt.contents != contents_of(entry):
+            return False
+        state = self._local.state_of(entry.path)
+        if state == "edited":  # if the job got that edit, it has written the old version again
+            return not overwrite and entry.path not in self._sent.originals.entries
+        return state == "unchanged"
+
+    def finish(
+        self,
+        entries: Iterable[FileEntry],
+        listed: Container[str],
+        wanted: Patterns,
+        received: Received,
+    ) -> None:
+        """Note the files that are now as in the job, and set aside those that it has deleted."""
+        local = self._local
+        for entry in entries:
+            if self._is_download(entry, listed, received) and (
+                status := status_of(local.folder / entry.path)
+            ):
+                local.receipts.pop(entry.path, None)
+                local.receipts[entry.path] = Receipt(
+                    version_of(status), contents_of(entry), self._job_id, self._started_at
+                )
+        try:
+            if deleted := [
+                path for path in local.receipts if self._is_deleted(path, listed, wanted)
+            ]:
+                set_aside_deleted(received, {path: local.receipts[path].job_id for path in deleted})
+            for path in deleted:
+                del local.receipts[path]
+                self._remove_emptied(path, listed)
+        finally:
+            local.save_receipts()
+
+    def _is_download(self, entry: FileEntry, listed: Container[str], received: Received) -> bool:
+        """A file that has merely come back as it was sent is still the user's own."""
+        if entry.kind == "directory" or entry.path not in listed:
+            return False
+        is_written = received.job_of(entry.path) is not None
+        return is_written or entry.path not in self._sent.originals.entries
+
+    def _is_deleted(self, path: str, listed: Container[str], wanted: Patterns) -> bool:
+        if path in listed or self._local.receipts[path].started_at > self._started_at:
+            return False
+        is_covered = self._artifacts.covers(path) and wanted.covers(path)
+        return is_covered and self._local.state_of(path) == "unchanged"
+
+    def _remove_emptied(self, path: str, listed: Container[str]) -> None:
+        for folder in map(str, PurePosixPath(path).parents[:-1]):
+            if folder in listed or not self._artifacts.covers(folder):
+                return
+            with suppress(OSError):  # it has other files
+                (self._local.folder / folder).rmdir()

@@ -1,0 +1,92 @@
+"""Send a folder to its workspace: its files without the downloads, and a list of its changes."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import tempfile
+from collections.abc import Callable, Collection
+from pathlib import Path, PurePosixPath
+from typing import Any
+
+import msgspec
+
+from actors.core.files.workspace_update import CHANGES_FILE, LOCAL_STATE, LocalChanges
+from actors.model.notice import Notice
+from jobd.files.earlier_downloads import earlier_downloads
+from jobd.files.local_workspace import LocalWorkspace
+from jobd.files.outputs import EarlierJobs
+from jobd.files.sent_sets import Sent
+from jobd.files.sizes import some_of
+from jobd.files.sources import Source, with_sets
+from jobd.notices import report
+
+
+def with_workspace_sets(
+    job: dict[str, Any],
+    start: Path,
+    send: Callable[[Source], str],
+    earlier: EarlierJobs,
+    local: LocalWorkspace,
+    *,
+    is_dry_run: bool,
+) -> dict[str, Any]:
+    """Like `with_sets`, for a job whose `project` is the local folder of its workspace."""
+    states = {path: local.state_of(path) for path in local.receipts}
+    unchanged = [path for path, state in states.items() if state == "unchanged"]
+    sent: dict[str, Any] = with_sets(
+        job, start, lambda source: send(_without(source, local.folder, unchanged)), earlier
+    )
+    if is_dry_run:
+        return sent
+    paths = Sent(sent, local.folder).originals.entries
+    downloads = {*unchanged, *earlier_downloads(local.folder, ["."])}
+    edited = (path for path, state in states.items() if state == "edited" and path in paths)
+    changes = LocalChanges(
+        gone=frozenset(local.note_sent(paths)),
+        downloads=frozenset(downloads.intersection(paths)),
+        edited_downloads={path: local.receipts[path].job_id for path in edited},
+    )
+    if deleted := [path for path, state in states.items() if state == "deleted"]:
+        _report_once(local, deleted)
+    files = [entry for entry in sent["files"] if not _has_changes(entry)]  # of a resumed job
+    return sent | {"files": files + _entries_for(changes, send)}
+
+
+def _without(source: Source, top: Path, downloads: Collection[str]) -> Source:
+    """Leave the downloads out of a folder. A file that the user has named is always sent."""
+    if source.name or source.is_temporary or not source.path.is_relative_to(top):
+        return source
+    prefix = "".join(f"{name}/" for name in source.path.relative_to(top).parts)
+    inside = tuple(path.removeprefix(prefix) for path in downloads if path.startswith(prefix))
+    return source._replace(outputs=source.outputs._replace(downloads=(), in_workspace=inside))
+
+
+def _has_changes(entry: object) -> bool:
+    return isinstance(entry, dict) and entry.get("target") == LOCAL_STATE
+
+
+def _entries_for(changes: LocalChanges, send: Callable[[Source], str]) -> list[dict[str, str]]:
+    if changes == LocalChanges():
+        return []
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, CHANGES_FILE).write_bytes(msgspec.json.encode(changes, order="sorted"))
+        digest = send(Source("the list of your changes", Path(folder), "", is_temporary=True))
+    return [{"set": digest, "target": LOCAL_STATE}]
+
+
+def _report_once(local: LocalWorkspace, deleted: list[str]) -> None:
+    """Say that the workspace still has some deleted downloads, and forget those."""
+    tops = sorted({_outermost_missing(local.folder, path) for path in deleted})
+    folder = "." if local.folder == Path.cwd() else str(local.folder)
+    line = shlex.join(["jobctl", "run", "--workspace", folder, "--", "rm", "-rf", "--", *tops[:20]])
+    text = f"you have deleted your download of {some_of(tops)}, but the workspace still has it"
+    report(Notice("workspace_keeps_download", text, f"to delete it there too, run `{line}`"))
+    for path in deleted:
+        del local.receipts[path]
+    local.save_receipts()
+
+
+def _outermost_missing(top: Path, path: str) -> str:
+    above = map(str, reversed(PurePosixPath(path).parents[:-1]))
+    return next((folder for folder in above if not os.path.lexists(top / folder)), path)

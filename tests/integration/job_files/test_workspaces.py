@@ -1,0 +1,231 @@
+"""A workspace on a real node behaves like the project's folder in a shell."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from jobd.client import Client
+from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import InProcess
+from tests.support.parts import need
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    home = tmp_path_factory.mktemp("pc")
+    node = NodeProcess(home / "data")
+    node.environment["HOME"] = str(home)
+    try:
+        yield node.start()
+    finally:
+        node.end()
+
+
+class Project:
+    def __init__(self, node, folder, jobctl):
+        self.node, self.folder, self.jobctl = node, folder, jobctl
+
+    def write(self, **files):
+        for name, text in files.items():
+            (path := self.folder / name.replace("__", "/")).parent.mkdir(exist_ok=True)
+            path.write_text(text)
+
+    def run(self, script, *flags, code=0):
+        return self.jobctl("run", "--workspace", ".", *flags, "--", "sh", "-c", script, code=code)
+
+    def submit(self, script, *flags):
+        return self.run(script, "-d", *flags).text.strip()
+
+    def start(self, script, *flags):
+        """Submit a job that runs a script, and then waits to be stopped."""
+        job_id = self.submit(f"{script}; touch begun; exec sleep 600", *flags)
+        until((self.remote / "begun").exists)
+        return job_id
+
+    def codes(self, job_id):
+        return [notice["code"] for notice in self.node.ended(job_id)["notices"]]
+
+    @property
+    def id(self):
+        return json.loads((self.folder / ".jobd-workspace/workspace.json").read_text())["id"]
+
+    @property
+    def remote(self):
+        return self.node.data / f"work/workspace-{self.id}/files"
+
+
+@pytest.fixture
+def project(node, tmp_path, monkeypatch, capfdbinary):
+    (folder := tmp_path / "birds").mkdir()
+    monkeypatch.setenv("JOBD_DATA", str(node.data))
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.chdir(folder)
+    project = Project(node, folder, InProcess(capfdbinary))
+    project.write(code="v1")
+    return project
+
+
+def test_numbered_runs_share_one_path_and_keep_their_own_artifacts(project, tmp_path):
+    script = "n=1; while test -e runs/$n; do n=$((n+1)); done; mkdir -p runs/$n; pwd >runs/$n/at"
+    first = project.run(script, "--get", "runs/", "--name", "first")
+    second = project.run(f"{script}; ls -A", "--get", "runs/")
+    assert "the workspace is new" in first.err and "continuing in the workspace" in second.err
+    assert "warning" not in first.err + second.err
+    assert second.text.split() == ["code", "runs"]
+    assert {path.read_text() for path in Path().glob("runs/*/at")} == {f"{project.remote}\n"}
+    assert sorted(path.name for path in Path("runs").iterdir()) == ["1", "2"]
+    project.jobctl("job", "download", "first", "--to", tmp_path / "old", code=0)
+    assert [path.name for path in (tmp_path / "old/runs").iterdir()] == ["1"]
+
+
+def test_your_edits_win_and_only_your_deletions_delete(project):
+    project.write(config="mine", old="x", hidden="x", both="x", pkg__a="x")
+    project.run("echo job >config; echo job >both")
+    assert project.run("cat config").text == "job\n"
+    project.write(**{"config": "edited", ".jobdignore": "hidden"})
+    for name in ("old", "both"):
+        Path(name).unlink()
+    shutil.rmtree("pkg")
+    ran = project.run("cat config .jobd-replaced/*/config; ls")
+    assert ran.text.split() == ["editedjob", "both", "code", "config", "hidden"]
+    assert "workspace_files_replaced" in ran.err
+    assert "warning" not in project.run("true").err
+
+
+def test_downloads_are_not_sent_back_but_an_undone_change_is(project, tmp_path):
+    project.write(table="original")
+    project.run("echo 1 >model; echo job >table", "--get", "model", "--get", "table")
+    project.run("echo 2 >model")
+    shutil.rmtree(tmp_path / "cache")
+    project.write(table="original")
+    assert project.run("cat model table").text == "2\noriginal"
+    Path("model").unlink()
+    assert "jobctl run --workspace . -- rm -rf -- model" in project.run("test -e model").err
+    assert "warning" not in project.run("test -e model").err
+
+
+def test_a_download_brings_the_changes_and_the_deletions(project):
+    project.write(**{".jobdignore": "out"})
+    project.run("mkdir -p out/old; echo 9 >out/old/best; echo 1 >out/notes", "--get", "out")
+    project.write(out__notes="mine")
+    project.run("rm -r out/old; echo 12 >out/best", "--get", "out")
+    assert sorted(path.name for path in Path("out").iterdir()) == ["best", "notes"]
+    assert Path("out/notes").read_text() == "mine"
+    assert [path.read_text() for path in Path().glob(".jobd-replaced/*/out/old/best")] == ["9\n"]
+
+
+def test_queued_runs_get_their_own_files_and_wait_through_a_hold_and_a_crash(project, node):
+    first = project.start("cat code >>seen", "--name", "train", "--get", "seen")
+    project.write(code="v2")
+    second = project.submit("cat code >>seen", "--priority", "99")
+    project.write(code="v3")
+    third = project.submit("cat code >>seen")
+    assert node.job(second)["sentence"].startswith("waiting for job train")
+    assert "has not finished" in project.jobctl("workspace", "delete", ".").err
+    project.jobctl("job", "hold", first, code=0)
+    until(lambda: node.job(first)["state"] == "pending")
+    node.kill()
+    node.start()
+    assert "job train" in project.jobctl("job", "why", second).text
+    project.jobctl("cancel", first, code=0)
+    assert (project.codes(second), project.codes(third)) == (["earlier_run_failed"], [])
+    assert (project.remote / "seen").read_text() == "v1v2v3"
+    project.jobctl("job", "download", first, code=0)  # they were stored before the second run
+    assert Path("seen").read_text() == "v1"
+
+
+def test_only_the_newest_job_is_resumed_and_other_artifacts_are_copied_once(project):
+    project.jobctl("run", "--name", "base", "--get", "w", "--", "sh", "-c", "echo base >w", code=0)
+    Path("w").unlink()
+    project.run("true", "--name", "older")
+    project.run("cat code >>w; test -e fixed", "--from-job", "base", "--name", "tune", code=1)
+    assert "only the newest job" in project.jobctl("run", "--resume", "older").err
+    project.write(fixed="", code="v2")
+    project.jobctl("run", "--resume", "tune", "--project", ".", code=0)
+    assert project.run("cat w").text == "base\nv1v2"
+    assert project.jobctl("run", "--resume", "base", "--workspace", ".").code
+
+
+def test_a_retry_a_printed_spec_and_the_library_use_the_same_workspace(project, node):
+    job_id = project.submit("cat code >>seen")
+    node.ended(job_id)
+    project.write(code="v2")
+    node.ended(project.jobctl("job", "retry", job_id, code=0).text.strip())
+    (printed := project.folder.with_name("job.yaml")).write_text(
+        project.jobctl("get", job_id, "--spec", code=0).text
+    )
+    project.jobctl("run", "-f", printed, "--workspace", project.folder, code=0)
+    with Client(node.url, token=node.token) as client:
+        spec = {"name": "j", "type": "command", "shell": "echo . >>seen", "workspace": "."}
+        client.wait(client.submit(spec))
+        assert project.id in [workspace.id for workspace in client.workspaces.list()]
+    assert (project.remote / "seen").read_text() == "v1v1v2.\n"
+
+
+def test_a_volume_lasts_only_for_its_own_run(project):
+    project.run("echo 1 >data/x", "-v", "birds:data")
+    assert project.run("ls").text == "code\n"
+    assert project.run("cat data/x", "-v", "birds:data").text == "1\n"
+
+
+def test_only_its_own_command_deletes_a_workspace(project, node):
+    job_id = project.submit("head -c 3000000 /dev/zero >big")
+    node.ended(job_id)
+    until(lambda: node.call("GET", f"/workspaces/{project.id}")["size_bytes"] >= 3_000_000)
+    assert "big" in project.jobctl("job", "files", job_id, "--folder", code=0).text
+    name = node.call("GET", f"/workspaces/{project.id}")["node"]
+    for flag in ("--checkpoint", "--folder"):
+        project.jobctl("node", "prune", name, flag, job_id, code=1)
+    project.jobctl("job", "delete", job_id, code=0)
+    project.jobctl("node", "prune", name, code=0)
+    assert project.id in project.jobctl("node", "disk", name, code=0).text
+    assert str(project.folder) in project.jobctl("workspace", "list", code=0).text
+    project.run("test -e big")
+    remote = project.remote
+    project.jobctl("workspace", "delete", ".", code=0)
+    assert not remote.parent.exists()
+    assert "the workspace is new" in project.run("! test -e big").err
+
+
+def test_an_isolated_run_sees_the_workspace_and_closes_it_to_other_runs(project):
+    need("bubblewrap", shutil.which("bwrap") is not None, "bwrap is not installed")
+    project.run("echo plain >seen")
+    assert project.run("cat seen", "--isolated").text == "plain\n"
+    assert "only isolated runs" in project.run("true", code=None).err
+
+
+def test_a_missing_folder_is_never_replaced_by_an_empty_one(project):
+    project.run("true")
+    shutil.rmtree(project.remote.parent)
+    ran = project.run("true", code=None)
+    assert ran.code and "jobctl workspace delete" in ran.err
+    assert not project.remote.exists()
+
+
+def test_a_copied_folder_is_refused_without_a_terminal(project, monkeypatch):
+    project.run("true")
+    monkeypatch.chdir(shutil.copytree(project.folder, project.folder.with_name("copy")))
+    ran = project.run("true", code=None)
+    assert ran.code and "moved or copied" in ran.err
+    assert project.jobctl("workspace", "delete", ".").code and project.remote.exists()
+
+
+def test_a_workspace_outlasts_a_restore_that_has_never_heard_of_it(project, node, tmp_path):
+    older = project.jobctl("backup", "create", tmp_path / "backups", code=0).text.strip()
+    project.run("echo night >model")
+    assert "lacks the files" in project.jobctl("backup", "create", tmp_path / "b", code=0).err
+    restored = NodeProcess(tmp_path / "restored")
+    project.jobctl("backup", "restore", older, "--data", restored.data, "--no-hold", code=0)
+    shutil.copytree(project.remote.parent, restored.data / "work" / project.remote.parent.name)
+    try:
+        restored.start()
+        until(lambda: project.id in str(restored.call("GET", "/workspaces")))
+        flags = "--data", restored.data, "run", "--workspace", "."
+        ran = project.jobctl(*flags, "--", "cat", "model", code=0)
+        assert ran.text == "night\n" and "workspace_path_changed" in ran.err
+    finally:
+        restored.end()

@@ -1,0 +1,245 @@
+"""A workspace is one lasting folder on one node, whatever else happens to its jobs and nodes.
+
+`tests/sim/jobs/workspace.py` has the races, and `tests/integration/job_files` the real folders.
+"""
+
+from __future__ import annotations
+
+import pytest
+from msgspec.structs import replace
+
+from actors.core import job
+from actors.core.cluster import node_state, session
+from actors.core.cluster.disk_conditions import disk_conditions
+from actors.core.job import moves, steering, workspace_life
+from actors.core.job.checkpoint_wait import bound_to
+from actors.core.job.isolated_children import as_isolated_child
+from actors.core.job.workspace import workspace_bytes, workspace_of
+from actors.core.retention.sole_copies import of_task, of_workspace
+from actors.core.storage.disk_users import Disks
+from actors.core.storage.ports import DiskUsage
+from actors.core.store.level import not_yet
+from actors.core.store.txn import Txn
+from actors.errors import Conflict, Forbidden, NotFound
+from actors.model import keys
+from actors.model.gpu import GpuRequest
+from actors.model.node import NodeProfile, NodeRecord
+from actors.model.resources import Resources
+from actors.model.spec import JobSpec, Placement, Retry, Trigger
+from tests.sim.jobs.workspace import ID, IN_WORKSPACE
+from tests.unit.jobs.given import NODE, Given
+from tests.unit.jobs.resuming import NEWEST, resume, try_resume
+
+OTHER = "n1"
+JOB = {"name": "j", "type": "command", "cmd": "true", "workspace": {"id": ID}}
+
+
+class Project(Given):
+    """Two nodes. A first run has succeeded on `NODE`."""
+
+    def __init__(self):
+        super().__init__()
+        self.commit(NEWEST)
+        self.commit(session.open_session(self.state, OTHER, 1, OTHER, self.now))
+        self.elsewhere = {"node": OTHER, "session_revision": self.state.revision}
+        profile = NodeProfile(4, Resources(), ("command", "isolated"))
+        for node in (NODE, OTHER):
+            said = NodeRecord(node, profile=profile)
+            self.commit(node_state.describe(self.state, node, said, now_ms=self.now))
+        self.commit(workspace_life.create(self.state, ID, "/birds", self.now))
+        self.first = self.run()
+        attempt = self.claim(self.first)
+        self.commit(workspace_life.settle(self.state, ID, attempt, NODE, self.now))
+        self.finish(attempt)
+
+    def run(self, **spec):
+        return self.accept(**IN_WORKSPACE, **spec)
+
+    def waits_for(self, job_id, **who):
+        claim = self.try_claim(job_id, **who)
+        return claim.reason if isinstance(claim, job.Wait) else ""
+
+    @property
+    def workspace(self):
+        return workspace_of(self.state, ID)
+
+
+@pytest.fixture
+def it():
+    return Project()
+
+
+def _hold(it, job_id, attempt):
+    it.commit(it.try_steer(job_id, steering.hold))
+    it.finish(attempt, "preempted")
+
+
+def _lose_node(it, job_id, attempt):
+    it.lose_node()
+    it.due(attempt)
+    it.commit(session.open_session(it.state, NODE, 2, "first", it.now))
+    it.session = it.state.revision
+
+
+@pytest.mark.parametrize(
+    "interrupt",
+    [
+        _hold,
+        _lose_node,
+        lambda it, _, attempt: it.finish(attempt, "preempted"),
+        lambda it, _, attempt: it.finish(attempt, "failed"),
+    ],
+    ids=["hold", "lost node", "preemption", "retry"],
+)
+def test_an_interrupted_run_keeps_its_turn_until_it_is_cancelled(it, interrupt):
+    training, evaluation = it.run(retry=Retry(max_attempts=2)), it.run(priority=100, preempt=True)
+    interrupt(it, training, it.claim(training))
+    assert it.waits_for(evaluation) == "workspace"
+    it.commit(job.cancel(it.state, training, "", it.now))
+    it.claim(evaluation)
+    assert it.job(evaluation).after_failure == training
+
+
+def test_runs_start_in_the_order_in_which_they_become_due(it):
+    tonight, soon = (it.run(trigger=Trigger(delay_ms=delay_ms)) for delay_ms in (9000, 5000))
+    now = it.run()
+    it.due(keys.job(tonight))
+    late = it.run()
+    assert it.workspace.line == (now, soon, tonight, late)
+
+
+def test_a_failure_that_a_run_never_waited_for_gives_no_notice(it):
+    it.finish(it.claim(it.run()), "failed")
+    it.claim(later := it.run())
+    assert not it.job(later).after_failure
+
+
+def test_only_the_newest_job_is_resumed_and_only_in_its_workspace(it):
+    with pytest.raises(Conflict, match="only be resumed there"):
+        try_resume(it, it.first, priority=1)
+    resumed = resume(it, it.first)
+    with pytest.raises(Conflict, match=f"that is job {resumed}"):
+        try_resume(it, it.first)
+
+
+def test_a_run_waits_through_a_drain_until_an_evacuation_moves_the_workspace(it):
+    it.commit(node_state.drain(it.state, NODE, "requeue", by_ms=0, now_ms=it.now))
+    waiting = it.run()
+    record, spec = it.job(waiting), it.state.get(keys.spec(waiting)).record
+    assert bound_to(it.state, waiting, record, 0, record, spec) == (NODE, None)
+    assert it.waits_for(waiting, **it.elsewhere) == "checkpoint"
+    it.commit(moves.arrive(it.state, moves.workspace_move(it.state, ID), OTHER, it.now))
+    assert (it.waits_for(waiting), it.waits_for(waiting, **it.elsewhere)) == ("checkpoint", "")
+
+
+def test_a_run_for_another_node_waits_until_the_workspace_can_follow(it):
+    moving = it.run(placement=Placement(node=OTHER))
+    assert not it.waits_for(moving, **it.elsewhere)
+    it.lose_node()
+    assert it.waits_for(moving, **it.elsewhere) == "checkpoint"
+
+
+def test_a_run_that_can_never_fit_is_refused_unless_it_moves_the_workspace(it):
+    with pytest.raises(Conflict, match="can never run this job") as refused:
+        it.run(gpu=GpuRequest(1))
+    assert "--node" in refused.value.remedy
+    it.run(gpu=GpuRequest(1), placement=Placement(node=OTHER))
+
+
+def test_a_workspace_outlasts_its_jobs_and_is_a_sole_copy_without_them(it):
+    assert not list(of_task(it.state, NODE, it.first, 0, it.now))
+    it.now += 3_600_000
+    while txn := job.evict(it.state, [it.first], now_ms=it.now):
+        it.commit(txn)
+    assert it.state.get(keys.job(it.first)) is None
+    assert [item.name for item in of_workspace(it.state, NODE, ID)] == [ID]
+    assert it.waits_for(it.run(), **it.elsewhere) == "checkpoint"
+
+
+def test_a_removed_node_ends_the_wait_and_the_error_says_how_to_start_anew(it):
+    waiting = it.run()
+    it.commit(Txn((), ((keys.node(NODE), None), (keys.session(NODE), None))))
+    assert moves.awaited_by(it.state, it.claim(waiting, **it.elsewhere)) is None
+    assert it.workspace.node == NODE
+    with pytest.raises(Conflict, match="removed") as refused:
+        it.run()
+    assert "jobctl workspace delete" in refused.value.remedy
+
+
+def test_a_deletion_lasts_until_every_node_has_confirmed_it(it):
+    it.commit(workspace_life.delete(it.state, ID, it.now))
+    with pytest.raises(NotFound):
+        job.retry_job(it.state, it.first, ID, now_ms=it.now, principal="", body_hash="")
+    for node in (OTHER, NODE):
+        assert workspace_life.fate_of_copy(it.state, ID, node, 1) == "delete"
+        it.commit(workspace_life.sign_off(it.state, ID, node, it.now))
+    assert it.state.get(keys.workspace(ID)) is None
+
+
+def test_a_move_leaves_an_old_copy_and_a_restore_that_undoes_it_leaves_the_newest(it):
+    backup = it.state.get(keys.workspace(ID)).record
+    it.commit(workspace_life.arrived(it.state, ID, OTHER, it.now))
+    assert workspace_life.fate_of_copy(it.state, ID, NODE, 1) == "delete"
+    assert workspace_life.fate_of_copy(it.state, ID, NODE, 0) == "leave"  # it may be moving back
+    it.commit(Txn((), (job.work.put(keys.workspace(ID), backup),)))
+    assert workspace_life.fate_of_copy(it.state, ID, OTHER, 2) == "unrecorded"
+    it.commit(workspace_life.recover(it.state, ID, OTHER, 2, it.now))
+    assert it.workspace.node == OTHER
+
+
+def test_no_plain_run_follows_an_isolated_run(it):
+    tonight = it.run(trigger=Trigger(delay_ms=9000))
+    with pytest.raises(Conflict, match="would run later"):
+        it.run(isolated=True)
+    it.commit(job.cancel(it.state, tonight, "", it.now))
+    isolated = it.run(isolated=True)
+    with pytest.raises(Forbidden, match="only isolated runs"):
+        it.run()
+    child = JobSpec(name="child", type="command", **IN_WORKSPACE)
+    with pytest.raises(Forbidden, match="workspace"):
+        as_isolated_child(it.state, replace(child, isolated=True), isolated)
+
+
+def test_a_low_disk_names_the_size_of_its_workspaces(it):
+    it.commit(workspace_life.record_size(it.state, ID, 3 * 2**30, it.now))
+    low = Disks(DiskUsage(used=100 * 2**30, total=100 * 2**30))
+    alerts = disk_conditions(low, NODE, workspace_bytes(it.state, NODE))
+    assert alerts and all("workspaces take 3.0 GiB" in text for text in alerts.values())
+
+
+def test_a_workspace_needs_every_node_to_be_upgraded():
+    (old := Given()).set_level(10)
+    assert not_yet(old.state, workspace_life.create(old.state, ID, "", old.now))
+
+
+@pytest.mark.parametrize(
+    "flags",
+    [
+        "--sweep lr=1,2",
+        "--tasks 2",
+        "--cache 1d",
+        "--set checkpoint.copy_every=1h",
+        "--image alpine",
+        "--pool ray",
+        "-d --name nightly --every 1d",
+    ],
+)
+def test_work_that_needs_fresh_folders_is_refused_before_a_workspace_exists(
+    jobctl, served, tmp_path, monkeypatch, flags
+):
+    monkeypatch.chdir(tmp_path)
+    ran = jobctl("run", "--workspace", ".", *flags.split(), "--", "echo", "{lr}")
+    assert ran.code and "workspace" in ran.err and "--project" in ran.err
+    assert not any(tmp_path.iterdir()) and not served.api("GET", "/workspaces").json["items"]
+
+
+def test_a_node_refuses_a_workspace_in_any_definition(served):
+    step = {key: value for key, value in JOB.items() if key != "name"}
+    for method, path, spec in (
+        ("POST", "/jobs", JOB | {"trigger": "manual"}),
+        ("POST", "/jobs", JOB | {"tasks": 2}),
+        ("POST", "/broadcast", JOB),
+        ("PUT", "/pipelines/p", {"name": "p", "jobs": {"a": step}}),
+        ("PUT", "/hooks/h", {"name": "h", "on": "order:made", "job": step}),
+    ):
+        assert "--project" in str(served.api(method, path, spec).json), path
