@@ -73,7 +73,8 @@ def artifact_notices(view: View, job_id: str) -> list[Notice]:
     if job is None:
         return []
     tasks = (entry.record for _, entry in view.scan(keys.tasks_of(job_id)))
-    stored = (each for task in (job.record, *tasks) if task.left for each in task.left.warnings)
+    records: tuple[Job | Task, ...] = (job.record, *tasks)
+    stored = (each for task in records if task.left for each in task.left.warnings)
     by_its_code = {notice.code: notice for notice in map(stored_notice, stored)}
     return [with_remedy(by_its_code[code]) for code in _ABOUT_ARTIFACTS if code in by_its_code]
 
