@@ -34,7 +34,8 @@ def test_a_kept_folder_is_measured_beside_the_other_data_of_the_engine(node, job
 
 def test_the_build_cache_is_deleted_only_by_name(engine, node, jobctl, tmp_path):
     def cached_bytes():
-        return sum(e["size_bytes"] for e in run(node, jobctl, "disk") if e["kind"] == "cache")
+        items = run(node, jobctl, "disk")
+        return sum(e["size_bytes"] for e in items if (e["kind"], e["name"]) == ("cache", "build"))
 
     (tmp_path / "data").write_bytes(bytes(2_000_000))
     (tmp_path / "Dockerfile").write_text("FROM scratch\nCOPY data /\n")
