@@ -27,6 +27,8 @@ def node(subject: Subject) -> Iterator[Finding]:
     if obstacles:
         remedy = f"Read its log with `jobctl node logs {view.name}`."
         yield problem("node", f"{view.name} is not ready: it {obstacles[0]}", remedy)
+    elif view.cordoned and not view.drain:  # that is how you keep jobs off a small machine
+        yield ok("node", f"{view.name} is a cordoned {view.role}, so it starts no jobs")
     elif view.cordoned:
         remedy = f"If you want it to run jobs, run `jobctl node uncordon {view.name}`."
         yield warning("node", f"{view.name} is cordoned, so it starts no new jobs", remedy)

@@ -147,8 +147,9 @@ def add(session: Session, reference: str, form: str) -> None:
 
 @cluster.command()
 @click.argument("references", metavar="NODE…", type=NODE, nargs=-1, required=True)
+@click.option("--yes", is_flag=True, help="Don't ask for confirmation.")
 @pass_session
-def remove(session: Session, references: tuple[str, ...]) -> None:
+def remove(session: Session, references: tuple[str, ...], yes: bool) -> None:
     """Demote voters to workers, or remove dead nodes.
 
     A voter that is up loses its vote and continues as a worker. A node that is permanently gone is
@@ -159,7 +160,7 @@ def remove(session: Session, references: tuple[str, ...]) -> None:
     """
     for reference in references:
         member = node_id(session, reference, of_any=True)
-        remove_node(session, member)
+        remove_node(session, member, asks=not yes)
         node = session.client.find(Ops.get_node(member))
         if node is None or node["state"] != "up":
             say_changed(f"node/{reference}", "removed")

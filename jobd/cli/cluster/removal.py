@@ -16,13 +16,13 @@ from jobd.client.endpoints import Ops
 _DRAIN_S: Final = 150.0  # outlasts the default of `node_lost.wait`
 
 
-def remove_node(session: Session, node_id: str) -> None:
+def remove_node(session: Session, node_id: str, *, asks: bool = True) -> None:
     """Remove a node that is down, or demote a voter that is up. Raises JobdError."""
     node = session.client.find(Ops.get_node(node_id))
     is_down = False
     if node is not None and (is_down := node["state"] != "up"):
         found = session.client.find(Ops.get_sole_copies(node_id))
-        if note_sole_copies(node["name"], found) and is_attended():
+        if note_sole_copies(node["name"], found) and asks and is_attended():
             click.confirm("Remove the node and lose this data?", abort=True, err=True)
     try:
         session.client.call(Ops.remove_member(node_id))

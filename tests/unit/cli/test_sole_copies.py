@@ -41,5 +41,6 @@ def test_a_removal_lists_the_data_and_asks_only_at_a_terminal(monkeypatch, capfd
     removal.remove_node(Worker(0), "w1")
     assert "Only node rented has:\n  the model" in capfd.readouterr().err
     monkeypatch.setattr(removal, "is_attended", lambda: True)
+    removal.remove_node(Worker(0), "w1", asks=False)
     with pytest.raises(click.Abort):
         removal.remove_node(Worker(0), "w1")

@@ -48,9 +48,11 @@ def subject(tmp_path):
     return make
 
 
-def node_with(conditions=(), members=(), reachable=True, cgroups="v2", cordoned=False):
+def node_with(conditions=(), members=(), reachable=True, cgroups="v2", cordoned=False, drain=None):
     conditions = [Condition(name, "waits for a quorum") for name in conditions]
-    node = SimpleNamespace(name="pc", conditions=conditions, cordoned=cordoned)
+    node = SimpleNamespace(
+        name="pc", conditions=conditions, cordoned=cordoned, drain=drain, role="voter"
+    )
     return Running(node, SimpleNamespace(node="pc", members=members, reachable=reachable), cgroups)
 
 
@@ -157,7 +159,7 @@ def test_a_voter_that_has_not_answered_since_the_start_is_not_in_contact(subject
         (host.disk, {"conditions": ["disk_short"]}, "warning: the disk"),
         (host.cgroups, {"cgroups": "none"}, "systemd 254 or later"),
         (network.node, {"conditions": ["not_ready"]}, "not ready: it waits for a quorum"),
-        (network.node, {"cordoned": True}, "jobctl node uncordon pc"),
+        (network.node, {"cordoned": True, "drain": "finish"}, "jobctl node uncordon pc"),
     ],
 )
 def test_a_running_node_contributes_its_own_observations(subject, check, running, expected):
@@ -391,3 +393,7 @@ def test_variables_that_jobs_lack_or_cannot_use(subject, tmp_path):
     for entry in ("NCCL_*", "=1", "A=\0", "JOBD_TOKEN", "CUDA_VISIBLE_DEVICES=0"):
         with pytest.raises(ConfigError, match="inherit_env"):
             found(entry)
+
+
+def test_a_cordon_without_a_drain_is_no_warning(subject):
+    assert only(network.node(subject(cordoned=True))).startswith("ok: pc is a cordoned voter")
