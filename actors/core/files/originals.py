@@ -7,7 +7,7 @@ so two nodes never rely on each other. An evacuation makes another node's copy t
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final
 
@@ -37,6 +37,14 @@ def is_cache(view: View, digest: str, node: str) -> bool:
         return False
     sessions = (view.get(keys.session(keeper)) for keeper in keepers_of(view, digest))
     return any(session is not None and session.record.state == "up" for session in sessions)
+
+
+def lasting_holders(view: View, digest: str) -> Sequence[str]:
+    """Return the holders of a set whose copy isn't a cache, even while all of them are up."""
+    holders = holders_of(view, digest)
+    if not keepers_of(view, digest):
+        return holders
+    return sorted(makers_of(view, digest).intersection(holders))
 
 
 def keepers_of(view: View, digest: str) -> list[str]:

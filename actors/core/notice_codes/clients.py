@@ -8,6 +8,10 @@ CODES: Final[dict[str, str]] = {
     "autocommit_off": (
         "Django's autocommit is off, so a task is submitted before its transaction has committed."
     ),
+    "backup_lacks_results": (
+        "A backup lacks costly or kept results. It has only the artifacts and outputs that its "
+        "node stores, and no folders or checkpoints."
+    ),
     "bytes_as_base64": (
         "A function that you called by name returned bytes, and you didn't give the result's type."
     ),

@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple, get_args
+from typing import get_args
 
 from msgspec.structs import replace
 
 from actors.core.dag.reuses import Reuses
 from actors.core.job.artifact_records import name_and_cost, runs_of
 from actors.core.job.artifacts import recorded_work
-from actors.core.job.checkpoint import awaits_resume
-from actors.core.job.leftovers import left_files
-from actors.core.job.saves import has_only_sent_files
-from actors.core.job.work import Work, load, load_job, put
+from actors.core.job.work import Work, load_job, put
 from actors.core.records.retention_policy import (
     Age,
     default_policy,
@@ -21,6 +18,7 @@ from actors.core.records.retention_policy import (
     stays_when_overdue,
 )
 from actors.core.retention.artifacts import expiry_of
+from actors.core.retention.costly import CostlyResult, of_record, on_nodes, tasks_of
 from actors.core.retention.keep import kept_records
 from actors.core.store.extension import ViewAfter
 from actors.core.store.level import level_of
@@ -28,18 +26,8 @@ from actors.core.store.txn import Txn
 from actors.core.store.view import View, walk
 from actors.model import keys
 from actors.model.job import TERMINAL
-from actors.model.keeping import ResultKind
 from actors.model.retention import RAISED_SCHEMA, RetentionPolicy
 from actors.model.run import RUN_TERMINAL
-
-
-class Doomed(NamedTuple):
-    """A costly result that a new policy deletes at once. `size_bytes` is 0 if it isn't known."""
-
-    job_id: str
-    name: str
-    kind: ResultKind
-    size_bytes: int = 0
 
 
 def changed_policy(view: View, fields: Mapping[str, int], now_ms: int) -> RetentionPolicy:
@@ -64,7 +52,7 @@ def _needs_note(view: View) -> bool:
     return any(_has_costly_log(view, work) for work in jobs if work is not None)
 
 
-def doomed_by(view: View, policy: RetentionPolicy, now_ms: int) -> Iterator[Doomed | None]:
+def doomed_by(view: View, policy: RetentionPolicy, now_ms: int) -> Iterator[CostlyResult | None]:
     """Yield the costly results that a policy would delete at once, and None for other records.
 
     The state may change at each yield.
@@ -72,11 +60,10 @@ def doomed_by(view: View, policy: RetentionPolicy, now_ms: int) -> Iterator[Doom
     old, reuses, kept = policy_of(view), Reuses.of(view), kept_records(view)
     after = ViewAfter(view, Txn((), (put(keys.RETENTION, policy),)))
     for key, entry in walk(view, keys.ARTIFACTS):
-        name, is_costly = name_and_cost(view, key, entry.record)
+        _, is_costly = name_and_cost(view, key, entry.record)
         due_ms = expiry_of(after, key, reuses) if is_costly else None
         if due_ms is not None and due_ms <= now_ms:
-            kind: ResultKind = "output" if entry.record.is_output else "artifacts"
-            yield Doomed(keys.task_parts(key)[0], name, kind, entry.record.size_bytes)
+            yield of_record(view, key, entry.record)
         yield None
 
     def ends(age: Age, ended_ms: int) -> bool:
@@ -88,9 +75,9 @@ def doomed_by(view: View, policy: RetentionPolicy, now_ms: int) -> Iterator[Doom
         work = load_job(view, keys.last(job_key))
         if work is not None and job.record.state in TERMINAL and job_key not in kept:
             if ends("logs_ms", job.record.since_ms) and _has_costly_log(view, work):
-                yield Doomed(work.job_id, job.record.name, "logs")
+                yield CostlyResult(work.job_id, job.record.name, "logs")
             if (ended_ms := _unit_ended_ms(view, work)) and ends("finished_ms", ended_ms):
-                yield from _on_nodes(view, work)
+                yield from on_nodes(view, work)
         yield None
 
 
@@ -98,7 +85,7 @@ def _has_costly_log(view: View, work: Work) -> bool:
     if view.get(keys.deletion(work.job_id, "logs")) is not None:
         return False
     attempts = (
-        keys.attempt(task.job_id, task.task_index, task.record.n) for task in _tasks(view, work)
+        keys.attempt(task.job_id, task.task_index, task.record.n) for task in tasks_of(view, work)
     )
     return any(recorded_work(view, attempt) for attempt in attempts)
 
@@ -109,18 +96,3 @@ def _unit_ended_ms(view: View, work: Work) -> int:
         return work.job.since_ms
     *_, outermost = runs.values()
     return outermost.record.since_ms if outermost.record.state in RUN_TERMINAL else 0
-
-
-def _on_nodes(view: View, work: Work) -> Iterator[Doomed]:
-    """Yield the costly files that go with a job's record."""
-    if awaits_resume(view, work.job_id) and not has_only_sent_files(view, work):
-        yield Doomed(work.job_id, work.job.name, "checkpoint")
-        return
-    left = [e for task in _tasks(view, work) for e, _ in left_files(view, task) if e.stays_longer]
-    if left:
-        size_bytes = sum(files.size_bytes for files in left)
-        yield Doomed(work.job_id, work.job.name, left[0].place, size_bytes)
-
-
-def _tasks(view: View, work: Work) -> Iterator[Work]:
-    return filter(None, (load(view, work.job_id, index) for index in range(work.job.tasks)))

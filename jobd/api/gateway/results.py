@@ -64,8 +64,10 @@ class StagedBackup(msgspec.Struct, frozen=True):
     """A copy of the node's data at one revision, in a directory on the node's machine.
 
     Copy the directory elsewhere and then remove it, or download it by its `id`.
+    `lacks` is a sentence about the costly or kept results that the copy doesn't have, or is empty.
     """
 
     path: str
     revision: int
     id: str = ""
+    lacks: str = ""

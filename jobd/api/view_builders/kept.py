@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, islice
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
 from actors.core.cluster.lacked_sets import is_member
 from actors.core.dag.reuses import Reuses
+from actors.core.files.originals import lasting_holders
 from actors.core.files.references import holders_of, is_lost
 from actors.core.job.artifact_records import records_of
 from actors.core.job.checkpoint import awaits_resume
@@ -36,7 +37,14 @@ _EXPLAINED: Final[dict[ResultKind, Callable[..., Gone | None]]] = {
     "artifacts": artifacts_gone,
     "output": output_gone,
 }
-_Kept = tuple[KeptKind, Iterable[str], int, bool]  # nodes, the date, and whether it stays longer
+
+
+class _Kept(NamedTuple):
+    kind: KeptKind
+    nodes: Iterable[str]
+    until_ms: int
+    stays_longer: bool
+    caches: Iterable[str] = ()
 
 
 def with_kept(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
@@ -55,8 +63,8 @@ def with_kept(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
         job = replace(job, output_kept=_kept_view(output, keep_ms))
     if work is not None and work.job.state in TERMINAL:
         on_nodes = _on_nodes(view, work, job, now_ms) if job.left_files or job.checkpoints else ()
-        parts += (part for part in on_nodes if any(is_member(view, node) for node in part[1]))
-        is_costly = any(part[-1] for part in (*parts, output) if part)
+        parts += (part for part in on_nodes if any(is_member(view, node) for node in part.nodes))
+        is_costly = any(part.stays_longer for part in (*parts, output) if part)
         if parts or keep_ms or is_costly:
             parts += _own(view, work, now_ms, is_costly=is_costly)
     if not (parts or keep_ms):
@@ -67,10 +75,10 @@ def with_kept(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
 
 
 def _kept_view(part: _Kept, keep_ms: int) -> KeptView:
-    kind, nodes, aged_ms, stays_longer = part
-    until_ms = max(aged_ms, keep_ms)
+    until_ms = max(part.until_ms, keep_ms)
     until = stamp(until_ms) if until_ms < FOREVER_MS else None
-    return KeptView(kind, sorted(set(nodes)), until, stays_longer)
+    nodes = sorted(set(part.nodes))
+    return KeptView(part.kind, nodes, until, part.stays_longer, sorted(part.caches))
 
 
 def _with_deleted(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
@@ -101,8 +109,10 @@ def _sets(view: View, prefix: Key[ArtifactRecord], now_ms: int) -> Iterator[_Kep
     if records := [(key, e) for key, e in first_records if not is_lost(view, e.record.set)]:
         results = (result_of(view, key, entry.record, Reuses(), now_ms) for key, entry in records)
         first = min(results, key=lambda each: each.until_ms)
-        nodes = [node for _, entry in records for node in holders_of(view, entry.record.set)]
-        yield "artifacts", nodes, first.until_ms, first.stays_longer
+        sets = {entry.record.set for _, entry in records}
+        nodes = {node for digest in sets for node in holders_of(view, digest)}
+        lasting = {node for digest in sets for node in lasting_holders(view, digest)}
+        yield _Kept("artifacts", nodes, first.until_ms, first.stays_longer, nodes - lasting)
 
 
 def _plain_outputs(view: View, jobs: View, job_id: str, now_ms: int) -> Iterator[_Kept]:
@@ -114,9 +124,9 @@ def _plain_outputs(view: View, jobs: View, job_id: str, now_ms: int) -> Iterator
             continue
         nodes = [work.record.last[-1].node]
         if pending := pending_result(view, job_id, task, now_ms):
-            yield "artifacts", nodes, pending.until_ms, pending.stays_longer
+            yield _Kept("artifacts", nodes, pending.until_ms, pending.stays_longer)
         else:
-            yield "artifacts", nodes, until_ms, False
+            yield _Kept("artifacts", nodes, until_ms, False)
 
 
 def _on_nodes(view: View, work: Work, job: JobDetail, now_ms: int) -> Iterator[_Kept]:
@@ -128,18 +138,18 @@ def _on_nodes(view: View, work: Work, job: JobDetail, now_ms: int) -> Iterator[_
         nodes = [each.node for each in job.checkpoints]
         is_costly = not has_only_sent_files(view, work)
         kind: KeptKind = "checkpoint" if job.has_saved else "folder"
-        yield kind, nodes, *_aged(view, work, "finished_ms", now_ms, is_costly=is_costly)
+        yield _Kept(kind, nodes, *_aged(view, work, "finished_ms", now_ms, is_costly=is_costly))
     for place in ("checkpoint", "folder"):
         if dated := [files for files in expiring if files.place == place]:
             first = min(dated, key=lambda each: each.until_ms)
-            yield place, [each.node for each in dated], first.until_ms, first.stays_longer
+            yield _Kept(place, [each.node for each in dated], first.until_ms, first.stays_longer)
 
 
 def _own(view: View, work: Work, now_ms: int, *, is_costly: bool) -> Iterator[_Kept]:
     if work.job.started_ms and view.get(keys.deletion(work.job_id, "logs")) is None:
         nodes = [each.node for each in work.job.last]
-        yield "logs", nodes, *_aged(view, work, "logs_ms", now_ms, is_costly=is_costly)
-    yield "record", (), *_aged(view, work, "finished_ms", now_ms, is_costly=is_costly)
+        yield _Kept("logs", nodes, *_aged(view, work, "logs_ms", now_ms, is_costly=is_costly))
+    yield _Kept("record", (), *_aged(view, work, "finished_ms", now_ms, is_costly=is_costly))
 
 
 def _aged(view: View, work: Work, age: Age, now_ms: int, *, is_costly: bool) -> tuple[int, bool]:

@@ -175,12 +175,14 @@ class KeptView(msgspec.Struct, frozen=True):
     """A part of a job that these `nodes` keep `until` a time, or else until you delete the job.
 
     A part that `stays_longer` is the result of costly work, and remains while there is room.
+    The `caches` are those of the `nodes` that may delete their copy earlier, even of a kept job.
     """
 
     kind: KeptKind
     nodes: list[str]
     until: Stamp | None
     stays_longer: bool
+    caches: list[str] = []
 
 
 class DeletedView(msgspec.Struct, frozen=True):

@@ -230,6 +230,7 @@ def _of_running(client: Client, directory: Path, without_files: bool) -> Path:
         note(f"resuming the download of the backup of {moment(listing.origin['made_ms'])}")
     else:
         staged = client.call(Ops.stage_backup(without_files=without_files or None))
+        _warn_of_lacks(staged.get("lacks", ""))
         if (path := _own(staged)) is not None:
             return _copy(path, directory, without_files)
         listing = client.persist(Ops.get_backup(staged["id"]).into(BackupListing))
@@ -246,11 +247,19 @@ def _of_running(client: Client, directory: Path, without_files: bool) -> Path:
 
 def _of_stopped(session: Session, directory: Path, without_files: bool) -> Path:
     require_linux("jobctl backup")
-    from jobd.node.wiring.backup import stage_stopped
+    from jobd.node.wiring.backup import lacks_of_stopped, stage_stopped
 
     with stopped(session) as data:
-        staged = stage_stopped(data, time.time_ns() // 1_000_000, without_files=without_files)
+        now_ms = time.time_ns() // 1_000_000
+        _warn_of_lacks("" if without_files else lacks_of_stopped(data, now_ms))
+        staged = stage_stopped(data, now_ms, without_files=without_files)
         return _copy(staged, directory, without_files)
+
+
+def _warn_of_lacks(lacks: str) -> None:
+    if lacks:
+        remedy = "save those that you need with `jobctl job download` or `jobctl job output`"
+        warn(Notice("backup_lacks_results", lacks, remedy))
 
 
 def _copy(staged: Path, directory: Path, without_files: bool) -> Path:

@@ -30,7 +30,8 @@ def keep(session: Session, reference: str, duration: str | None, undo: bool) -> 
     """Keep a job with its artifacts, output, folders, checkpoints and logs.
 
     They stay for DURATION from now, or else until you delete the job, even if a disk runs short.
-    A name selects the newest job with that name. You need the write scope.
+    A cache of them on another node can still go. A name selects the newest job with that name. You
+    need the write scope.
 
     \b
     Example:
@@ -86,9 +87,12 @@ def _parts(job: dict[str, Any], field: str) -> list[dict[str, Any]]:
 
 
 def _terms(session: Session, part: dict[str, Any], time_text: Callable[[str], str]) -> str:
-    nodes = ", ".join(map(session.node_name, part["nodes"]))
+    caches = part.get("caches", ())
+    nodes = ", ".join(session.node_name(node) for node in part["nodes"] if node not in caches)
     where = f"on {nodes} " if nodes else ""
+    cached = ", ".join(map(session.node_name, caches))
+    also = f"; the cache on {cached} may go earlier" if cached else ""
     if not part["until"]:
-        return f"{where}until you delete the job"
+        return f"{where}until you delete the job{also}"
     longer = ", and then while there is room" if part["stays_longer"] else ""
-    return f"{where}until {time_text(part['until'])}{longer}"
+    return f"{where}until {time_text(part['until'])}{longer}{also}"

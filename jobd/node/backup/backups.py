@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import secrets
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Final
@@ -46,6 +46,7 @@ class Backups:
 
     `state_name` is what the image is called; `image_bytes` its size now; `copy_files` copies what
     is beside the state, in any thread. A backup without files gives it the `essential_sets`.
+    `lacks` describes the results that a backup with files doesn't have.
     """
 
     def __init__(
@@ -59,6 +60,7 @@ class Backups:
         image_bytes: Callable[[], int],
         copy_files: Callable[[Path, set[str] | None], None],
         essential_sets: Callable[[], set[str]],
+        lacks: Callable[[], Awaitable[str]],
     ) -> None:
         self._host = host
         self._directory = directory
@@ -68,6 +70,7 @@ class Backups:
         self._image_bytes = image_bytes
         self._copy_files = copy_files
         self._essential_sets = essential_sets
+        self._lacks = lacks
         self._staging = asyncio.Lock()
         self._staged: StagedBackup | None = None
         self._download: StagedDownload | None = None
@@ -143,7 +146,8 @@ class Backups:
             sets |= self._essential_sets()
         await asyncio.to_thread(self._copy_files, into, sets)
         path = name_staged(into, self._directory, self._engine, copied, made_ms)
-        return StagedBackup(str(path), copied.revision, secrets.token_hex(16))
+        lacks = "" if without_files else await self._lacks()
+        return StagedBackup(str(path), copied.revision, secrets.token_hex(16), lacks)
 
     async def _copy_history(self, into: Path) -> None:
         """Have history copied, if there is any: a node of which nothing has ended has none."""
@@ -167,7 +171,8 @@ class Backups:
             raise ReadOnly(
                 f"a backup temporarily needs {needed >> 20} MiB, but the disk has only "
                 f"{free >> 20} MiB free",
-                remedy="free some space",
+                remedy="`jobctl node disk` lists what takes the space, and `jobctl node prune` "
+                "deletes what can be recreated",
             )
 
 

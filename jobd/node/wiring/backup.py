@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import shutil
 import tempfile
 from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from actors.backends.audit_log import copy_trail
 from actors.backends.chunk_store import DiskChunks
@@ -19,6 +20,7 @@ from actors.backends.output_files import OutputFiles
 from actors.backends.segment_log import SegmentLog
 from actors.core.cluster.restore import leaped, starting_txns, succession
 from actors.core.files.restore import only_holder
+from actors.core.retention.backed_up import lacked_by, lacked_text
 from actors.core.retention.future_work import essential_sets
 from actors.core.retention.recoverability import lacking_sets, lacking_workspaces
 from actors.core.storage.ports import Row, StateStore
@@ -49,6 +51,8 @@ from jobd.node.wiring.files import FILES, marked_sets, open_chunks
 from jobd.node.wiring.stopped_disk import StoppedDisk, apply_all
 from jobd.node.wiring.stores import open_store, store_name
 from jobd.node.wiring.topics import open_topic_log
+
+_PER_TURN: Final = 100  # records, between which the loop serves others
 
 
 class Restored(NamedTuple):
@@ -81,7 +85,25 @@ def backups_of(
         image_bytes=lambda: store.stats()["bytes"],
         copy_files=partial(_copy_files, directory.path, topics, chunks),
         essential_sets=partial(essential_sets, view, directory.node_id),
+        lacks=lambda: _lacks(view, directory.node_id, host.clock.now_ms()),
     )
+
+
+async def _lacks(view: View, node: str, now_ms: int) -> str:
+    lacked = []
+    for count, result in enumerate(lacked_by(view, node, now_ms)):
+        if result is not None:
+            lacked.append(result)
+        if count % _PER_TURN == 0:
+            await asyncio.sleep(0)
+    return lacked_text(view, lacked)
+
+
+def lacks_of_stopped(directory: NodeDirectory, now_ms: int) -> str:
+    """Describe the results that a stopped node's backup lacks. Raises as `stage_stopped` does."""
+    with closing(StoppedDisk(directory)) as disk:
+        state = disk.recovered.state
+        return lacked_text(state, [*filter(None, lacked_by(state, directory.node_id, now_ms))])
 
 
 @refusing("the copy of logs and artifacts")

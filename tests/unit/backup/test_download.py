@@ -107,5 +107,5 @@ def test_an_abandoned_download_is_deleted_from_the_node(tmp_path: Path) -> None:
 
     with closing(NodeDirectory.open(tmp_path, new_id="n")) as data:
         parts = {"state_name": str, "image_bytes": int, "copy_files": Mock(), "essential_sets": set}
-        backups = Backups(host, data, Mock(), engine="sqlite", **parts)
+        backups = Backups(host, data, Mock(), engine="sqlite", lacks=AsyncMock(), **parts)
         asyncio.run(asyncio.wait_for(abandon(backups), 30))

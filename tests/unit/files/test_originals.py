@@ -12,6 +12,7 @@ from actors.core.health.losses import assess_losses
 from actors.core.job.keeping import why_deleted
 from actors.core.job.work import put
 from actors.core.retention.artifacts import expire, trimming
+from actors.core.retention.backed_up import lacked_by
 from actors.core.retention.room import Room
 from actors.core.retention.sole_copies import by_room, of_set, to_evacuate
 from actors.core.retention.uptime import HOUR_MS, add_hours
@@ -166,3 +167,14 @@ def test_the_node_that_is_left_with_the_most_room_takes_an_original():
 def test_caches_leave_a_quarter_of_the_share_that_the_disk_really_offers():
     assert ChunkUsage(used_bytes=10, budget_bytes=100, spare_bytes=500).cache_room_bytes == 65
     assert ChunkUsage(used_bytes=10, budget_bytes=100, spare_bytes=10).cache_room_bytes == 5
+
+
+def test_a_backup_lacks_a_costly_result_that_its_node_does_not_hold():
+    given = Copied()
+
+    def lacked(node):
+        return [(e.job_id, e.kind) for e in lacked_by(given.state, node, given.now) if e]
+
+    assert lacked(VOTER) == []
+    given.commit(given.release(VOTER))
+    assert (lacked(VOTER), lacked(NODE)) == ([(given.job_id, "artifacts")], [])

@@ -24,7 +24,9 @@ export function deletedFacts(job: JobDetail) {
 export function Retention({ job }: { job: JobDetail }) {
   const nodeName = useNodeName();
   const facts: Record<string, ReactNode> = {};
-  for (const { kind, nodes, until, stays_longer } of withOutput(job.kept, job.output_kept))
+  for (const part of withOutput(job.kept, job.output_kept)) {
+    const { kind, until, stays_longer, caches = [] } = part;
+    const nodes = part.nodes.filter((node) => !caches.includes(node));
     facts[`${capitalized(kind)} kept`] = (
       <>
         {nodes.length > 0 && `on ${nodes.map(nodeName).join(", ")}, `}
@@ -36,8 +38,10 @@ export function Retention({ job }: { job: JobDetail }) {
         ) : (
           "until you delete the job"
         )}
+        {caches.length > 0 && `; the cache on ${caches.map(nodeName).join(", ")} may go earlier`}
       </>
     );
+  }
   return <Facts facts={facts} />;
 }
 
