@@ -12,12 +12,13 @@ from actors.core.job.artifact_records import was_costly
 from actors.core.job.keeping import kept_until_ms, utc_text, why_deleted
 from actors.core.job.output import is_only_a_file
 from actors.core.job.work import Work, load
+from actors.core.python.tags import FILE
 from actors.core.records.retention_policy import policy_of
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import TERMINAL
-from actors.model.job_files import KEEP_MS
+from actors.model.job_files import KEEP_MS, Artifacts
 from actors.model.keeping import OUTPUTS_SCHEMA, Reason, ResultKind
 
 _CHEAP: Final = "because only the results of costly work stay longer"
@@ -49,12 +50,16 @@ def artifacts_gone(store: View, jobs: View, job_id: str, task: int, now_ms: int)
     if deletion := recorded(store, job_id, "artifacts"):
         return deletion
     work = _ended(jobs, job_id, task)
-    if work is None or (wanted := work.spec.artifacts) is None:
+    has_result = _names_files(jobs, job_id, task)
+    if work is None or not (work.spec.artifacts or has_result):
         return None
+    wanted = work.spec.artifacts or Artifacts(())
     if work.record.last[-1].reason not in _COLLECTED:
         return None
     has_own_keep = wanted.keeps_a_week or wanted.keep_ms != KEEP_MS
     age_ms = wanted.keep_ms if has_own_keep else policy_of(store).artifacts_ms
+    if has_result:
+        age_ms = max(age_ms, policy_of(store).finished_ms)
     due_ms = work.record.since_ms + age_ms
     if now_ms < due_ms:
         cause = "to make room, or at a limit on the number of results, or under an earlier age"
@@ -90,6 +95,14 @@ def _ended(jobs: View, job_id: str, task: int) -> Work | None:
     work = load(jobs, job_id, task)
     has_ended = work is not None and work.record.state in TERMINAL and work.record.last
     return work if has_ended else None
+
+
+def _names_files(jobs: View, job_id: str, task: int) -> bool:
+    """Return whether a function's result has large values, which are among its artifacts."""
+    output, spec = jobs.get(keys.output(job_id, task)), jobs.get(keys.spec(job_id))
+    if output is None or spec is None or "function" not in spec.record.backend:
+        return False
+    return f'"{FILE}":'.encode() in (output.record.json or b"")
 
 
 def _default_cause(work: Work) -> str:

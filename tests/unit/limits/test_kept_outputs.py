@@ -7,12 +7,16 @@ import json
 import os
 
 import pytest
+from msgspec.structs import replace
 
 from actors import limits
 from actors.backends.job_logs import JobLogs
 from actors.backends.output_files import OutputFiles
 from actors.core.job import Ending
+from actors.core.job.work import put
+from actors.core.retention.gone import artifacts_gone
 from actors.core.retention.sole_copies import of_set
+from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Txn
 from actors.execution.folder_service.kept import Membership
 from actors.execution.kept_outputs import KeptOutputs
@@ -179,3 +183,20 @@ def test_cheap_artifacts_are_explained_from_the_end_of_their_job(node, age, why)
     assert (part["kind"], part["detail"]) == ("artifacts", f"deleted by {why}")
     with pytest.raises(Refused, match=f"the artifacts of job {job_id} were deleted by {why}"):
         node.call("GET", f"/jobs/{job_id}/files")
+
+
+def test_the_files_of_a_quick_functions_result_are_explained_too(node):
+    job_id = node.submit()
+    text = b'{"jobd.value":"array","jobd.file":"%s/value.npy"}' % (b"0" * 64)
+    ending = Ending("succeeded", "exit", output=Output(text, len(text)))
+    node.do(lambda: node.node.end(node.node.start(job_id), ending))
+
+    def explain():
+        state = node.node.state
+        spec = replace(state.get(keys.spec(job_id)).record, backend={"function": "embed"})
+        jobs = ViewAfter(state, Txn((), (put(keys.spec(job_id), spec),)))
+        later_ms = node.node.clock.now_ms() + 20 * DAY_S * 1000
+        return [artifacts_gone(state, view, job_id, 0, later_ms) for view in (state, jobs)]
+
+    of_command, of_function = node.do(explain)
+    assert of_command is None and "deleted by 2027-01-29" in of_function.detail
