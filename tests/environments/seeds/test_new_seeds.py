@@ -19,7 +19,7 @@ CAMPAIGNS = [
     f"python -m tests.sim.jobs.calling 300 {FIRST}",
     f"python -m tests.sim.pools.model --first {FIRST} --seeds 1000",
     f"python -m tests.sim.pipelines.search {FIRST} {FIRST + 500}",
-    f"python -m tests.sim.retention.year 20 {FIRST}",
+    f"python -m tests.sim.retention.year 50 {FIRST}",
     f"env JOBD_TEST_SEEDS={FIRST}+100 scripts/test tests/integration/calling_apps",
     f"env JOBD_TEST_SEEDS={FIRST}+20 scripts/test tests/integration/week",
     f"env JOBD_TEST_SEEDS={FIRST}+100 scripts/test tests/unit/cli/test_apply_converges.py",

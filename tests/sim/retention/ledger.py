@@ -1,20 +1,18 @@
-"""The oracle of the simulated year: the numbered rules of `docs/operations/retention.md`.
+"""The second oracle of the simulated year: the details in `docs/operations/retention.md`.
 
-It sees what a user could see: which files are on which disk, the free space, and `jobctl status`.
-It takes only the values of limits from the product, and never the reason for a deletion.
+`rules.py` decides whether a last copy may go at all. This oracle checks the promises, the order of
+deletion and the caches. It takes only the values of limits from the product.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
 from enum import IntEnum
 
 from actors import limits
+from tests.sim.retention.facts import DAY_MS, DEFAULT_DAYS, HOUR_MS, Facts, Files, Job, Step
 from tests.sim.violation import need
 
-GB, HOUR_MS, DAY_MS = 10**9, 3_600_000, 86_400_000
-_AGE_DAYS = {"checkpoint": 14, "artifacts": 7, "logs": 7, "folder": 1}
 _ROUNDING_MS = 3 * HOUR_MS  # a node counts its uptime in whole hours
 
 
@@ -31,170 +29,103 @@ class Class(IntEnum):
     NEEDED = 7
 
 
-@dataclass(eq=False)
-class Job:
-    id: str
-    name: str
-    node: str
-    is_costly: bool
-    is_scheduled: bool
-    has_checkpoint: bool
-    has_copy_every: bool
-    has_succeeded: bool = False
-    ended_ms: int = 0
-    is_kept: bool = False
-    has_record: bool = True
-
-
-@dataclass(eq=False)
-class Files:
-    """`key` is their name on a disk. `up_ms` has each node's uptime at their creation."""
-
-    kind: str
-    key: str
-    job: Job
-    size: int
-    keep_days: int = 0
-    nodes: set[str] = field(default_factory=set)
-    born_ms: int = 0
-    fetchable_ms: int = 0
-    up_ms: dict[str, int] = field(default_factory=dict, repr=False)
-
-
-@dataclass
-class Space:
-    """A disk, with the thresholds of `disk.md`."""
-
-    total: int
-    free: int
-    files: int
-
-    @property
-    def marks(self) -> tuple[int, int, int]:
-        """The free space at which a node takes no work, takes no files, and is low."""
-        floor = min(self.total // 20, 10 * 2**30)
-        return floor, floor * 6 // 5, 3 * floor
-
-    @property
-    def room(self) -> int:
-        return min(self.total // 2 - self.files, self.free - self.marks[1])
-
-    @property
-    def cache_room(self) -> int:
-        return self.room - (self.files + self.room) // 4
-
-
-@dataclass
-class Step:
-    """A node has done one of these: `trim`, `clean`, `prune`, `receive` and `cache`."""
-
-    action: str
-    node: str
-    before: Space
-    after: Space | None = None
-    arriving: int = 0
-    is_admitted: bool = False
-
-
 class Ledger:
-    def __init__(self, now_ms: int, voter: str) -> None:
-        self.now_ms, self._voter = now_ms, voter
-        self.up: set[str] = set()
-        self._up_ms = Counter()
-        self.files: list[Files] = []
-        self.latest_costly_run: dict[str, Job] = {}
+    def __init__(self, facts: Facts) -> None:
+        self._facts = facts
         self.seen = Counter()
-
-    def add(self, files: Files, node: str) -> None:
-        if not files.nodes:
-            files.born_ms, files.up_ms = self.now_ms, self._up_ms.copy()
-            self.files.append(files)
-        files.nodes.add(node)
-
-    def pass_time(self, ms: int) -> None:
-        self.now_ms += ms
-        self._up_ms.update(dict.fromkeys(self.up, ms))
-        for files in self.files:
-            if not self.up.isdisjoint(files.nodes):
-                files.fetchable_ms += ms
-
-    def on(self, node: str) -> list[Files]:
-        return [files for files in self.files if node in files.nodes]
 
     # -- classes
 
     def _class(self, files: Files, node: str, *, surely: bool = False) -> Class:
         """A promise may last longer than it must. With `surely`, it has certainly ended."""
-        job = files.job
+        facts, job = self._facts, files.job
         if files.kind == "input":
             return self._input_class(job, node)
-        has_original = job.node in self.up and job.node in files.nodes
-        if node != job.node and has_original and not (job.has_copy_every and job.has_record):
+        if self.is_cache(files, node):
             return Class.CACHE
         if job.is_kept:
             return Class.NEEDED
-        age_ms = (files.keep_days or _AGE_DAYS[files.kind]) * DAY_MS
-        passed_ms = files.fetchable_ms
-        if surely:
-            passed_ms = self._up_ms[node] - files.up_ms[node] - _ROUNDING_MS
-        if files.keep_days:
-            return Class.PROMISED if self.now_ms - files.born_ms < age_ms else Class.EXPIRED
-        if not job.is_costly:
-            passed_ms = passed_ms if surely else self.now_ms - files.born_ms
-            return Class.CHEAP if passed_ms < age_ms else Class.EXPIRED
-        if passed_ms >= age_ms:
-            return Class.OVERDUE if job.has_record or files.kind == "artifacts" else Class.EXPIRED
-        has_successor = job.is_scheduled and self.latest_costly_run[job.name] is not job
+        age = _age_of(files)
+        age_ms = (files.keep_days or facts.days.get(age, 1)) * DAY_MS
+        has_date_passed = facts.now_ms - files.born_ms >= age_ms
+        if files.keep_days or (job.is_costly and age in job.asked_ages):
+            return Class.EXPIRED if has_date_passed else self._promised_class(files, node)
+        is_forgotten = files.kind == "logs" and not job.has_record  # which alone knows its cost
+        if not job.is_costly or is_forgotten:
+            is_over = self._is_over(files, node, age_ms) if surely else has_date_passed
+            return Class.EXPIRED if is_over else Class.CHEAP
+        default_ms = DEFAULT_DAYS.get(age, 1) * DAY_MS
+        is_over = self._is_over(files, node, age_ms) if surely else files.fetchable_ms >= default_ms
+        if is_over and has_date_passed:
+            return Class.OVERDUE if job.has_record or files.is_set else Class.EXPIRED
+        return self._promised_class(files, node)
+
+    def _promised_class(self, files: Files, node: str) -> Class:
+        job = files.job
+        latest = self._facts.latest_costly_run.get((job.name, node), job)
+        has_successor = job.name == "night" and latest is not job
         if has_successor and files.kind in ("folder", "checkpoint"):
             return Class.SUPERSEDED
         return Class.PROMISED
 
+    def is_cache(self, files: Files, node: str) -> bool:
+        facts, origin = self._facts, files.origin
+        if (
+            not files.is_set
+            or node == origin
+            or (files.job.has_copy_every and files.job.has_record)
+        ):
+            return False
+        return origin in files.nodes and origin in facts.up and origin not in facts.drained
+
+    def _is_over(self, files: Files, node: str, age_ms: int) -> bool:
+        return self._facts.up_ms[node] - files.up_ms[node] - _ROUNDING_MS >= age_ms
+
     def _input_class(self, job: Job, node: str) -> Class:
-        if not job.has_record or node != self._voter:
+        facts = self._facts
+        if not job.has_record or node != facts.voter:
             return Class.EXPIRED
         if job.is_kept or not job.ended_ms or (job.has_checkpoint and not job.has_succeeded):
             return Class.NEEDED
-        wait_ms = HOUR_MS if job.has_succeeded else 14 * DAY_MS
-        return Class.OLD_INPUT if self.now_ms - job.ended_ms >= wait_ms else Class.NEEDED
+        wait_ms = HOUR_MS if job.has_succeeded else facts.days["finished"] * DAY_MS
+        return Class.OLD_INPUT if facts.now_ms - job.ended_ms >= wait_ms else Class.NEEDED
 
     def _having(self, node: str, *classes: Class) -> list[Files]:
         return [
-            files for files in self.on(node) if self._class(files, node, surely=True) in classes
+            files
+            for files in self._facts.on(node)
+            if self._class(files, node, surely=True) in classes
         ]
 
     # -- deletions
 
-    def judge(self, step: Step, gone: list[tuple[Files, str]]) -> list[Files]:
-        """Check the copies that a step has deleted. Return those that `status` must report."""
+    def judge(self, step: Step, gone: list[tuple[Files, str]]) -> None:
+        """Check the copies that a step has deleted, and drop them from the facts."""
         classes = [self._class(files, node) for files, node in gone]
-        before = list(self.files)
+        before = [(files, node) for files in self._facts.files for node in files.nodes]
         is_crowded = bool(gone) and step.action == "trim" and self._is_crowded(step, surely=False)
-        for files, node in gone:
-            files.nodes.remove(node)
-            if files.kind == "checkpoint":
-                files.job.has_checkpoint = False
-        self.files = [files for files in self.files if files.nodes]
-        broken = []
+        self._facts.drop(gone)
         for (files, node), class_ in zip(gone, classes, strict=True):
-            self.seen[node, files.kind, class_.name, step.action] += 1
+            self.seen[files.kind, class_.name, step.action] += 1
+            if files.kind == "checkpoint" and not files.copies:
+                files.job.has_checkpoint = False
             what = f"{node} deleted {class_.name} {files} in {step}"
             need(class_ != Class.NEEDED, "rule 6" if files.kind == "input" else "job keep", what)
             if class_ == Class.CACHE:
                 self._check_cache(step, files, what)
             elif class_ == Class.OLD_INPUT and step.action == "cache":
                 need(step.is_admitted and step.arriving > step.before.cache_room, "rule 6", what)
+            elif class_ == Class.OLD_INPUT and step.action == "take":
+                need(step.is_admitted and step.arriving > step.before.room, "rule 6", what)
             elif class_ == Class.OLD_INPUT:
                 need(self._admits(step) and not self._having(node, Class.CACHE), "rule 6", what)
             elif class_ == Class.EXPIRED or (class_ == Class.OVERDUE and is_crowded):
                 continue
             elif step.action == "trim":
-                self._check_limit(files, class_, before, what)
+                self._check_limit(step, files, node, class_, before, what)
             else:
                 self._check_room(step, class_, what)
-            if class_ > Class.OVERDUE:
-                broken.append(files)
         self._check_outcome(step)
-        return broken
 
     def _check_cache(self, step: Step, files: Files, what: str) -> None:
         if step.action == "prune" or not files.nodes:  # then its original is judged
@@ -204,14 +135,23 @@ class Ledger:
         others = self._having(step.node, Class.CACHE)
         need(all(other.born_ms >= files.born_ms for other in others), "rule 4", what)
 
-    def _check_limit(self, files: Files, class_: Class, before: list[Files], what: str) -> None:
+    def _check_limit(
+        self, step: Step, files: Files, node: str, class_: Class, before: list, what: str
+    ) -> None:
         need(files.kind != "logs" or class_ <= Class.OVERDUE, "rule 1", what)
-        counted = [other for other in before if _limit_of(other) == _limit_of(files)]
+        limit = _limit_of(files, node)
+        counted = {
+            other
+            for other, holder in before
+            if _limit_of(other, holder) == limit and (other.is_set or holder == node)
+        }
         amount = sum(other.size for other in counted) if files.kind == "logs" else len(counted)
-        need(amount > vars(limits).get(_limit_of(files), amount), "rule 1", what)
+        if limit == "KEPT_FOLDERS":  # a failure may have written nothing
+            amount += step.before.empty_folders
+        need(amount > vars(limits).get(limit, amount), "rule 1", what)
         for other in counted:
-            if other.nodes:
-                its = max(self._class(other, node, surely=True) for node in other.nodes)
+            if holders := other.nodes if other.is_set else other.nodes & {node}:
+                its = max(self._class(other, holder, surely=True) for holder in holders)
                 need(its >= min(class_, Class.SUPERSEDED), "rule 1", f"{what} before {other}")
 
     def _check_room(self, step: Step, class_: Class, what: str) -> None:
@@ -235,7 +175,7 @@ class Ledger:
     def _is_crowded(self, step: Step, *, surely: bool) -> bool:
         sizes = [
             files.size
-            for files in self.on(step.node)
+            for files in self._facts.on(step.node)
             if self._class(files, step.node, surely=surely) == Class.OVERDUE
         ]
         return len(sizes) > limits.OVERDUE_RESULTS
@@ -273,13 +213,23 @@ class Ledger:
     def evicted(self, job: Job) -> None:
         """Check a job whose record has left the store."""
         need(not job.is_kept, "job keep", f"{job} lost its record")
-        is_old = self.now_ms - job.ended_ms >= 14 * DAY_MS
+        is_old = self._facts.now_ms - job.ended_ms >= self._facts.days["finished"] * DAY_MS
         need(is_old or not job.is_costly, "rule 1", f"{job} lost its record")
-        job.has_record = False
 
 
-def _limit_of(files: Files) -> str:
+def _age_of(files: Files) -> str:
+    """Return the name of the cluster's age for some files, if it has one."""
+    if files.kind == "checkpoint" and not files.job.has_succeeded:
+        return "finished"
+    return "artifacts" if files.kind == "output" else files.kind
+
+
+def _limit_of(files: Files, node: str) -> str:
     """Return the name of the limit that counts some files, if there is one."""
-    if files.kind == "folder":
+    if files.kind == "folder" and (files.has_artifacts or node != files.maker):
+        return ""
+    if files.kind == "folder" or (files.kind == "checkpoint" and files.job.has_succeeded):
         return "LEFT_FOLDERS" if files.job.is_costly else "KEPT_FOLDERS"
-    return {"artifacts": "RESULTS", "logs": "LOG_KEEP_BYTES"}.get(files.kind, "")
+    return {"artifacts": "RESULTS", "output": "RESULTS", "logs": "LOG_KEEP_BYTES"}.get(
+        files.kind, ""
+    )
