@@ -329,6 +329,7 @@ def test_one_task_may_write_the_artifacts_of_a_fan_out(served):
     assert listed(served, work) == []
 
 
+@pytest.mark.limits("NOTICES", "NOTICE_PLACES")
 def test_the_list_is_bounded(served, jobctl):
     codes = sorted(CODES)[: limits.NOTICES + 1]
     many = tuple(Notice(code, "text", "remedy") for code in codes)
