@@ -11,16 +11,19 @@ from typing import Any
 from actors import limits
 from actors.core.files.patterns import Patterns
 from actors.errors import Conflict, Forbidden, InvalidInput, NotFound
+from actors.model.notice import Notice
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import Call
 from jobd.client.ignored_lock import warn_of_ignored_lock
 from jobd.client.operation import body_of
 from jobd.client.workspace_runs import Sender, with_all_sets
 from jobd.files.env_files import with_env_files
+from jobd.files.ignore import CREDENTIALS
 from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Pushed
 from jobd.files.outputs import EarlierJobs
 from jobd.files.sent_scripts import warn_of_scripts
+from jobd.files.sizes import some_of
 from jobd.files.sources import Source, prepare
 from jobd.files.transfer import Progress
 from jobd.files.upload import upload
@@ -103,6 +106,10 @@ def _send(call: Call, uploads: bool, source: Source) -> str:
     prepared = prepare(source)
     for omission in prepared.omissions():
         mention(f"{source.written}: {omission}")
+    if private := prepared.left_out.get(CREDENTIALS):  # a program has no start line that names them
+        text = f"files that may contain credentials are not sent: {some_of(private)}"
+        remedy = "list them in .jobdignore, and use `env_file` or secrets if the job needs them"
+        report_once(Notice("private_files_left_out", text, remedy))
     if uploads:
         upload(SetUploads(call), prepared)
     for notice in prepared.notices:

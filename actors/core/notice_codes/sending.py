@@ -98,4 +98,8 @@ CODES: Final[dict[str, str]] = {
     "windows_line_endings": (
         "A script has the line endings of Windows, with which Linux can't execute it."
     ),
+    "private_files_left_out": (
+        "The Python client left files such as `.env` out of a folder, so the job lacks their "
+        "settings."
+    ),
 }

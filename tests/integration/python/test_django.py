@@ -65,4 +65,4 @@ def test_tasks_run_and_never_write_to_a_copy_of_the_database_or_media(node, tmp_
     framework = "django.tasks" if find_spec("django.tasks") else "django_tasks"
     said = run_site(tmp_path, node, sys.executable, _STORY, database=_SQLITE, framework=framework)
     assert said.count("a copy of the database shop/db.sqlite3") == said.count("shop/.env") == 1
-    assert said.count("[autocommit_off]") == 1
+    assert said.count("[autocommit_off]") == said.count("[private_files_left_out]") == 1
