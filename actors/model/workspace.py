@@ -18,7 +18,7 @@ class WorkspaceId(msgspec.Struct, frozen=True, array_like=True, gc=False):
 class Workspace(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """workspace/<id>: a project's lasting folder. It outlives the jobs that it names."""
 
-    folder: str  # on the machine that created it; only for people
+    folder: str  # on the machine that last used it; only for people
     used_ms: int
     node: str = ""  # has the folder; "" until a first attempt has created it
     generation: int = 0  # counts the nodes that have had the folder, so an old copy is recognized

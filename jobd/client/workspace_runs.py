@@ -46,7 +46,7 @@ def with_all_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) 
         )
     workspace_id = mark.id if mark else make_id(time.time_ns() // 10**6, secrets.randbits(80))
     if mark is not None:
-        _mention_known(sender.call, workspace_id)
+        _greet(sender, mark)
     elif not sender.is_dry_run:
         _create(sender.call, local, workspace_id)
     job = spec | {
@@ -116,10 +116,12 @@ def _create(call: Call, local: LocalWorkspace, workspace_id: str) -> None:
     mention("the workspace is new")
 
 
-def _mention_known(call: Call, workspace_id: str) -> None:
-    """Raise NotFound before any file is sent."""
+def _greet(sender: Sender, mark: Mark) -> None:
+    """Say where a known workspace is, or raise NotFound before any file is sent."""
     with suppress(Forbidden):  # the submission decides what the token may do
-        found = call(Ops.get_workspace(workspace_id, consistency="linearizable"))
+        found = sender.call(Ops.get_workspace(mark.id, consistency="linearizable"))
+        if found["folder"] != mark.folder and not sender.is_dry_run:  # or it would look abandoned
+            sender.call(Ops.put_workspace(mark.id, body={"folder": mark.folder}))
         if found["node"]:
             mention(f"continuing in the workspace on node {found['node']}")
         else:

@@ -1,4 +1,8 @@
-"""Send a folder to its workspace: its files without the downloads, and a list of its changes."""
+"""Send a folder to its workspace: its files without the downloads, and a list of its changes.
+
+The files alone can't show whether a missing file was deleted or merely left out. So the list names
+every path that was ever sent and is now gone, and a cancelled run loses no deletion.
+"""
 
 from __future__ import annotations
 

@@ -7,6 +7,10 @@ Rules:
   commit nor the claimant's clock can shorten the window.
 - The controller deletes the permit when it expires. Both steps check `at(permit)`, because the next
   claim reuses the key.
+
+Each start costs two more commits, which lengthen each window a little, so very short windows don't
+reach their full rate. A token bucket needs only one record, but all claims would conflict on it,
+and a burst followed by its refill exceeds the limit within one window.
 """
 
 from __future__ import annotations

@@ -29,9 +29,10 @@ Fate = Literal["current", "unrecorded", "delete", "leave"]
 
 
 def create(view: View, workspace_id: str, folder: str, now_ms: int) -> Txn | None:
-    """Return the transaction that creates a workspace, or None if it exists. Raises Conflict."""
-    if view.get(keys.workspace(workspace_id)) is not None:
-        return None
+    """Return the transaction that creates a workspace or renames it, if any. Raises Conflict."""
+    if (entry := view.get(keys.workspace(workspace_id))) is not None:
+        renamed = replace(entry.record, folder=folder)
+        return None if renamed == entry.record else _written(workspace_id, entry, renamed, now_ms)
     # As many deleted workspaces may wait for nodes that are away.
     live = [key for key, entry in view.scan(keys.WORKSPACES) if entry.record.deleting is None]
     if max(len(live), view.count(keys.WORKSPACES) // 2) >= limits.WORKSPACES:

@@ -8,7 +8,7 @@ Rules:
 - Accepts, claims, moves and the deletion all check `at(workspace)` and rewrite it, so only one of
   any two commits. A terminal state is final, so a stale view can only make a run wait longer.
 - An attempt that was given up may still be alive on its node. That node starts no other run until
-  the old attempt has exited (`docs/internals/workspaces.md`).
+  the old attempt has exited (`actors/execution/folder_service/workspaces.py`).
 """
 
 from __future__ import annotations

@@ -9,7 +9,12 @@ Rules:
   arbitrates; having none would be worse.
 - Related records share an owner: a job with its tasks and attempts, a run with its steps, the jobs
   that wait for one concurrency key, and the jobs of one bucket.
-- A node without a vote owns nothing.
+- A node without a vote owns nothing, or all workers would respond to a slow owner at once.
+
+Failure detectors can disagree for seconds, so with them a job could wait for a node that doesn't
+know that it is responsible. Leases would need a write for every move, and a comparison of times.
+The actor of a fan-out runs on every voter, because an actor that first had to count 10,000 tasks
+would take over too late.
 """
 
 from __future__ import annotations

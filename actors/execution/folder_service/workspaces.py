@@ -2,6 +2,16 @@
 
 `actors/core/job/workspace_life.py` has the rules. Each change of a workspace holds its folder's
 lock, and reads the view under that lock.
+
+Between its claim and its start, an attempt takes these steps. Each can be repeated after a crash,
+and none walks the workspace, so the files of earlier runs don't delay a start.
+1. If the workspace is on another node, it moves (`actors/core/job/moves.py`).
+2. The attempt waits while a slot holds an earlier attempt, which may have been given up and still
+   be saving. After a restart no slot does, but then the agent allows no claim of a command until
+   that attempt has exited. This is why all runs are commands.
+3. A first attempt creates the folder, and then commits its node.
+4. The node stores the artifacts of the run before, if that run lacks them.
+5. The node updates the files, but only while the attempt is open (`backends/workspace_files.py`).
 """
 
 from __future__ import annotations

@@ -24,7 +24,7 @@ ROUTES: Final = Routes()
 
 
 class WorkspaceBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The local folder for which the workspace is created. It only appears in lists."""
+    """The local folder from which the workspace is used. It only appears in lists."""
 
     folder: Annotated[str, msgspec.Meta(max_length=4096)] = ""
 
@@ -75,7 +75,7 @@ async def get_workspace(call: Call[ReadQuery, None]) -> Reply:
     "PUT", "/workspaces/{id}", "run", "Create a workspace", status=204, errors=("conflict",)
 )
 async def put_workspace(call: Call[ChangeQuery, WorkspaceBody]) -> Reply:
-    """Create an empty workspace under a new ULID of your choice, unless it exists.
+    """Create an empty workspace under a new ULID of your choice, or change its `folder`.
 
     A command runs in it if its spec has `workspace: {id: ID}`. The first run chooses its node.
     """

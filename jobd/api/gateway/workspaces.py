@@ -25,7 +25,7 @@ class Workspaces:
         self._folders = folders
 
     async def create(self, workspace_id: str, folder: str) -> int:
-        """Create a workspace unless it exists, and return the revision. Raises Conflict."""
+        """Create a workspace or change its `folder`, and return the revision. Raises Conflict."""
 
         def decide() -> Txn | int:
             txn = workspace_life.create(self._state, workspace_id, folder, self._clock.now_ms())

@@ -8,7 +8,7 @@ from jobd.api.views.page import Page
 
 
 class WorkspaceView(msgspec.Struct, frozen=True):
-    """A project's lasting folder. `folder` is the local folder for which it was created.
+    """A project's lasting folder. `folder` is the local folder from which it was last used.
 
     `node` is null until a first run has started. It is `lost` if that node has left the cluster.
     `size_bytes` was measured after the last run. `runs` are the unfinished runs, in their order.

@@ -23,8 +23,7 @@ from jobd.cli.specs.spec_command import ARGV
 
 SECTIONS: Final = {
     "Common options": (
-        "--name --detach --workspace --project --send --get --gpu --resumable --env --image "
-        "--timeout"
+        "--name --detach --workspace --project --send --get --gpu --env --image --timeout"
     ),
     "What to run": (
         "--file --build --type --module --extra --group --input --env-file --secret --set"
@@ -33,7 +32,7 @@ SECTIONS: Final = {
     "Resources and placement": (
         "--cpu --memory --gpu-memory --node --pool --priority --preempt --concurrency"
     ),
-    "Failures and interruptions": "--retry --checkpoint --resume",
+    "Failures and interruptions": "--retry --resumable --checkpoint --resume",
     "When to run": "--at --delay --cron --every --timezone --on-event",
     "Many runs and cached results": (
         "--sweep --tasks --parallelism --cache --cache-version --no-cache"

@@ -227,5 +227,6 @@ def test_a_workspace_outlasts_a_restore_that_has_never_heard_of_it(project, node
         flags = "--data", restored.data, "run", "--workspace", "."
         ran = project.jobctl(*flags, "--", "cat", "model", code=0)
         assert ran.text == "night\n" and "workspace_path_changed" in ran.err
+        assert restored.call("GET", f"/workspaces/{project.id}")["folder"] == str(project.folder)
     finally:
         restored.end()

@@ -64,8 +64,8 @@ def test_run_lists_the_ten_usual_options_first(jobctl: InProcess) -> None:
     text = jobctl("run", "--help").out.decode()
     first = text.partition("\nCommon options:\n")[2].partition("\n\n")[0]
     assert re.findall(r"^  (?:-\w, )?--([\w-]+)", first, re.MULTILINE) == [
-        *("name", "detach", "project", "send", "get"),
-        *("gpu", "resumable", "env", "image", "timeout"),
+        *("name", "detach", "workspace", "project", "send"),
+        *("get", "gpu", "env", "image", "timeout"),
     ]
 
 

@@ -525,7 +525,7 @@ async def put_workspace(a: Node, b: Node) -> None:
     a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
     await a.ask("put_workspace", {"folder": "first"}, id=WORKSPACE)
     await b.ask("put_workspace", {"folder": "second"}, id=WORKSPACE)
-    assert seen(a, keys.workspace(WORKSPACE)).folder == "first"
+    assert seen(a, keys.workspace(WORKSPACE)).folder == "second"
 
 
 @case
