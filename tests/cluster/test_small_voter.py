@@ -1,67 +1,29 @@
 """A small cloud machine and a PC, with real disks and clocks that jump: who keeps which files."""
 
-import os
-from contextlib import ExitStack
+import shutil
 
 import pytest
 
 from tests.cluster.files import download
+from tests.cluster.home import MIB, home_with
 from tests.integration.faults.full_disk import fill_to
 from tests.integration.node_process import until
-from tests.integration.year.machines import LIBFAKETIME, Calendar, Machine
-from tests.support.jobctl import Jobctl
-from tests.support.parts import need
-from tests.support.small_disk import mounted_disk
 
-MIB = 1 << 20
 SHARE_BYTES = 20 * MIB
 MODEL_BYTES = SHARE_BYTES * 8 // 100
 
 
-class Home:
-    def __init__(self, folder, cloud, pc):
-        self.folder, self.cloud, self.pc = folder, cloud, pc
-        self.calendar = Calendar([cloud, pc], days=10)
-        self.jobctl = Jobctl(cloud.folder / "cloud", folder)
-
-    def train(self):
-        shell = f"head -c {MODEL_BYTES} /dev/urandom > model"
-        spec = {"artifacts": ["model"], "checkpoint": {}, "placement": {"node": "pc"}}
-        job_id = self.cloud.node.submit(shell=shell, **spec)
-        until(lambda: self.holders(job_id) == {"cloud", "pc"})
-        return job_id
-
-    def holders(self, job_id):
-        node = self.cloud.node
-        names = {member["id"]: member["name"] for member in node.call("GET", "/cluster")["members"]}
-        kept = [part for part in node.job(job_id).get("kept", ()) if part["kind"] == "artifacts"]
-        return {names[holder] for part in kept for holder in part["nodes"]}
-
-    def send(self, size_bytes, *options):
-        (self.folder / "data.bin").write_bytes(os.urandom(size_bytes))
-        return self.jobctl("run", "--send", "data.bin", *options, "--", "echo", "heard")
-
-    def needs_attention(self, text):
-        return text in str(self.cloud.node.call("GET", "/attention")["items"])
-
-
 @pytest.fixture
 def home(tmp_path, monkeypatch):
-    need("faketime", LIBFAKETIME is not None, "install the package faketime")
-    with ExitStack() as stack:
-        cloud = Machine(stack.enter_context(mounted_disk(tmp_path / "cloud", 200)))
-        pc = Machine(stack.enter_context(mounted_disk(tmp_path / "pc", 400)))
-        for machine in (cloud, pc):
-            stack.callback(lambda machine=machine: machine.node and machine.node.end())
-        made = Home(tmp_path, cloud, pc)
-        monkeypatch.setenv("JOBD_CFG_STORAGE__FILES__MAX_PERCENT", "10")
-        cloud.install()
+    monkeypatch.setenv("JOBD_CFG_STORAGE__FILES__MAX_PERCENT", "10")
+    with home_with(tmp_path, cloud=200, pc=400) as made:
+        made.install("cloud")
         yield made
 
 
 def test_the_pc_keeps_its_models_and_their_copies_block_no_upload(home):
-    home.pc.install(home.jobctl("invite", "--node", code=0).text.strip())
-    models = [home.train() for _ in range(14)]
+    home.install("pc")
+    models = [home.train(MODEL_BYTES) for _ in range(14)]
     cached = [model for model in models if "cloud" in home.holders(model)]
     assert cached == models[-9:], "the newest copies fill three quarters of the share"
 
@@ -69,18 +31,26 @@ def test_the_pc_keeps_its_models_and_their_copies_block_no_upload(home):
     assert [model for model in models if "cloud" in home.holders(model)] == models[-6:]
 
     home.calendar.jump(0, 14)
-    game = fill_to(home.pc.folder, 94.5)
-    until(lambda: home.needs_attention("leaves no room for files"))
-    game.unlink()
+    disk, games = home.machines["pc"].folder, []
+
+    def is_short_after_cleaning():
+        usage = shutil.disk_usage(disk)
+        if usage.free > 0.059 * usage.total:  # the folders that only duplicate the models may go
+            games.append(fill_to(disk, 94.5 + len(games) / 1000))
+        return home.needs_attention("leaves no room for files")
+
+    until(is_short_after_cleaning)
+    for game in games:
+        game.unlink()
     home.jobctl("node", "prune", "pc", code=0)
     assert all("pc" in home.holders(model) for model in models)
 
     home.calendar.jump(8, 14)
-    models.append(home.train())
+    models.append(home.train(MODEL_BYTES))
     home.jobctl("node", "prune", "cloud", code=0)
     for model in models:
         assert home.holders(model) == {"pc"}
-        assert len(download(home.cloud.node, model)) > MODEL_BYTES
+        assert len(download(home.cloud, model)) > MODEL_BYTES
 
 
 def test_old_recordings_make_room_for_new_ones_and_a_refusal_needs_attention(home):

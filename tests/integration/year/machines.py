@@ -8,6 +8,7 @@ import json
 import os
 import signal
 import struct
+import sys
 import sysconfig
 import time
 import venv
@@ -37,20 +38,27 @@ class Machine:
         self._awake_s = 0
         self._supervisors = {}
         venv.create(folder / "venv", symlinks=True)
-        (packages,) = folder.glob("venv/lib/*/site-packages")
-        (packages / "clock.py").symlink_to(Path(__file__).with_name("interpreter.py"))
-        (packages / "clock.pth").write_text(
-            f"import clock; clock.follow({str(folder)!r}, {str(LIBFAKETIME)!r})\n"
-            f"import site; site.addsitedir({sysconfig.get_path('purelib')!r})\n"
-        )
+        (self._packages,) = folder.glob("venv/lib/*/site-packages")
+        (self._packages / "clock.py").symlink_to(Path(__file__).with_name("interpreter.py"))
+        self.use_jobd_of(sys.prefix)
         (folder / "monotonic").write_bytes(bytes(8))
 
-    def install(self, invite=None):
+    def use_jobd_of(self, environment):
+        """Let new processes import the packages of a virtual environment."""
+        packages = sysconfig.get_path("purelib", "venv", {"base": str(environment)})
+        (self._packages / "clock.pth").write_text(
+            f"import clock; clock.follow({str(self.folder)!r}, {str(LIBFAKETIME)!r})\n"
+            f"import site; site.addsitedir({packages!r})\n"
+        )
+
+    def install(self, invite=None, patch=""):
         """Start a node that serves TLS. With an invite, it joins as a worker."""
         joining = [f"--join={invite}"] if invite else []
         self.node = public_node(self.folder / self.name, *joining, has_keys=not invite)
         self.node.use_python(self.python)
         self.node.program = (str(Path(__file__).with_name("census.py")),)
+        if patch:
+            self.node.patch(patch)
         self.node.environment |= {
             "JOBD_CFG_CLUSTER__HEARTBEAT_INTERVAL_MS": "200",
             "JOBD_CFG_NODE__WAIT_WHEN_AWAY": "24h",
