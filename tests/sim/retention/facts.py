@@ -15,6 +15,7 @@ class Job:
 
     id: str
     name: str
+    submitted_ms: int
     is_costly: bool
     has_checkpoint: bool
     has_copy_every: bool
@@ -24,7 +25,7 @@ class Job:
     is_kept: bool = False
     has_record: bool = True
     records_at_eviction: int = 0  # the overdue jobs in the store when this one left it
-    asked_eviction_days: int = 0  # the age that ended its record, if the owner had set that
+    is_evicted_on_request: bool = False  # by an age that the owner had set
     asked_ages: set[str] = field(default_factory=set)
 
 
@@ -110,6 +111,7 @@ class Facts:
         self.drained: set[str] = set()
         self.up_ms = Counter()
         self.days = dict(DEFAULT_DAYS)
+        self.changed_ms = dict.fromkeys(DEFAULT_DAYS, 0)
         self.jobs: dict[str, Job] = {}  # those in the store
         self.files: list[Files] = []
         self.latest_costly_run: dict[tuple[str, str], Job] = {}  # by name and node
@@ -125,16 +127,14 @@ class Facts:
                 job.asked_ages.discard(age)
             elif days < self.days[age]:
                 job.asked_ages.add(age)
-        self.days[age] = days
+        self.days[age], self.changed_ms[age] = days, self.now_ms
 
     def evict(self, job_ids: list[str]) -> None:
-        days = self.days["finished"]
-        aged_ms = self.now_ms - days * DAY_MS
+        aged_ms = self.now_ms - self.days["finished"] * DAY_MS
         overdue = sum(job.is_costly and job.ended_ms <= aged_ms for job in self.jobs.values())
         for job in map(self.jobs.pop, job_ids):
             job.has_record, job.records_at_eviction = False, overdue
-            if "finished" in job.asked_ages and job.ended_ms <= aged_ms:
-                job.asked_eviction_days = days
+            job.is_evicted_on_request = "finished" in job.asked_ages and job.ended_ms <= aged_ms
 
     def add(self, files: Files, node: str) -> None:
         if not files.nodes:

@@ -61,6 +61,7 @@ class Run:
         self.job = Job(
             id=make_id(cluster.now, cluster.minted),
             name=program.name,
+            submitted_ms=cluster.now,
             is_costly=program.hours > 0,
             has_checkpoint=program.checkpoint > 0,
             has_copy_every=program.has_copy_every,

@@ -59,13 +59,17 @@ class Rules:
         if not is_asked:
             need(self._screens.status_reports(files), "status", f"it omits that {files} went")
             self._untold.add((files.job.id, files.kind))
-        elif constraint or files.job.asked_eviction_days not in (0, self._facts.days["finished"]):
+        elif constraint or self._is_older_than_its_age(files):
             self._may_be_told = True
+
+    def _is_older_than_its_age(self, files: Files) -> bool:
+        """Once a job's record is gone, JobD can't tell which of two ages has ended it."""
+        return not files.is_set and files.job.submitted_ms <= self._facts.changed_ms["finished"]
 
     def _is_asked(self, files: Files) -> bool:
         facts, job = self._facts, files.job
         if not files.is_set:  # they go with their job's record
-            return job.asked_eviction_days > 0
+            return job.is_evicted_on_request
         days = files.keep_days or (
             facts.days["artifacts"] if "artifacts" in job.asked_ages else inf
         )
