@@ -133,8 +133,8 @@ def takers(
 def _next_spec(view: View, workspace_id: str) -> JobSpec:
     """Return the spec of a workspace's next run, or else of its last one, for any node."""
     workspace = workspace_of(view, workspace_id)
-    work = workspace and load_job(view, next(unfinished_runs(view, workspace), workspace.owner))
-    if work is None:
+    job_id = next(unfinished_runs(view, workspace), workspace.owner) if workspace else ""
+    if (work := load_job(view, job_id)) is None:
         return JobSpec(name="", type="command")
     return replace(work.spec, placement=replace(work.spec.placement, node=None))
 
