@@ -172,7 +172,10 @@ class Run:
         files = self._new_set("artifacts", self._program.artifacts)
         copies = "one" if self._is_copied(files) else "none"
         if not await self._cluster.receive(self._machine, files, copies):
-            await self._write("folder", attempt, ARTIFACT, files.size)
+            if self._program.checkpoint and not self._program.fails:  # the node carries them over
+                await self._write("checkpoint", job_folder(self.job.id, 0), ARTIFACT, files.size)
+            else:
+                await self._write("folder", attempt, ARTIFACT, files.size)
             return Collected(problem="its artifacts could not be kept")
         self._written[files.key] = files
         return Collected(ArtifactRecord(set=files.key, files=1, size_bytes=files.size))

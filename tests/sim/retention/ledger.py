@@ -48,6 +48,8 @@ class Ledger:
         age = _age_of(files)
         age_ms = (files.keep_days or facts.days.get(age, 1)) * DAY_MS
         has_date_passed = facts.now_ms - files.born_ms >= age_ms
+        if surely and files.kind == "checkpoint":  # on each node, it gets a folder's day too
+            has_date_passed = has_date_passed and self._is_over(files, node, DAY_MS)
         if files.keep_days or (job.is_costly and age in job.asked_ages):
             return Class.EXPIRED if has_date_passed else self._promised_class(files, node)
         is_forgotten = files.kind == "logs" and not job.has_record  # which alone knows its cost
