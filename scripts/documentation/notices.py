@@ -12,10 +12,13 @@ stable, so a program can test for it, but the wording may change.
 
 | client | where you find warnings |
 |---|---|
-| `jobctl` | on standard error, with the code in brackets, and again in `jobctl get` |
+| `jobctl` | on standard error, with the code in brackets |
 | Python | in the logger `jobd.client`, whose records have the attribute `notice` |
 | HTTP | in `notices`; a spec's `warnings` have the same fields, and also a position |
 | the UI | at the top of the work's page |
+
+You get the warnings about a spec and its files when you check, submit or save it. Those about a
+job stay with that job, so `jobctl get` and the UI show them later too.
 
 A run or a broadcast has the warnings of its jobs. It lists each code once, with the text of the
 first job, and names the steps or nodes that had it. A fan-out does the same for its tasks.

@@ -323,7 +323,8 @@ class Attempt:
         if self.crash or notice in self.notices:
             return
         alike = [earlier for earlier in self.notices if earlier.code == notice.code]
-        if len(self.notices) < ATTEMPT_NOTICES and len(alike) < ATTEMPT_NOTICES_PER_CODE:
+        most_alike = 1 if notice.code in self.launch.ignore else ATTEMPT_NOTICES_PER_CODE
+        if len(self.notices) < ATTEMPT_NOTICES and len(alike) < most_alike:
             self.notices += (notice,)
             self._listener.warned(self)
         if notice.code not in self.launch.ignore:

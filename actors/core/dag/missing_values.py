@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from itertools import islice
 from typing import Final
 
 from msgspec.structs import replace
@@ -50,9 +49,16 @@ def with_warnings(view: View, run: Run, warnings: Iterable[Notice]) -> Run:
 
 
 def bounded(view: View, warnings: Iterable[StoredNotice]) -> tuple[StoredNotice, ...]:
-    """Return the first few different warnings, as a record can hold them."""
-    different = {message_of(warning): warning for warning in storable(view, warnings)}
-    return tuple(islice(different.values(), _LISTED))
+    """Return the first few different warnings, as a record can hold them.
+
+    The first warning of each code stays, because the spec may ignore the other codes.
+    """
+    different = list({message_of(each): each for each in storable(view, warnings)}.values())
+    if len(different) <= _LISTED:
+        return tuple(different)
+    firsts = {stored_notice(each).code: each for each in reversed(different)}.values()
+    kept = sorted(different, key=lambda each: each not in firsts)[:_LISTED]
+    return tuple(each for each in different if each in kept)
 
 
 def prefixed(prefix: str, warning: StoredNotice) -> Notice:

@@ -392,6 +392,8 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
     spec = _read(mapping, now_ms)
     if is_group_input(spec.type, spec.backend, spec.input):  # its labels may come from an input too
         raise _Unstartable("spec", NO_GROUP)
+    if ignored := draft.plan.spec.ignore:
+        spec = msgspec.structs.replace(spec, ignore=tuple(dict.fromkeys((*spec.ignore, *ignored))))
     if run.no_cache or _is_repeated(run, name):
         spec = refreshing(spec)
     if resumes:

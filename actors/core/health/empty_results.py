@@ -42,6 +42,9 @@ def _empty_upload_of(view: View, job_id: str) -> str:
 
 
 def _empty_artifacts_of(view: View, job_id: str) -> str:
+    spec = view.get(keys.spec(job_id))
+    if spec is not None and "unmatched_artifacts" in spec.record.ignore:
+        return ""
     unmatched: tuple[str, ...] = ()
     for _, entry in view.scan(keys.artifacts_of(job_id)):
         if entry.record.files:  # the other patterns may be for optional files

@@ -5,17 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from actors.core.job.cache import lookup_of
 from actors.core.job.checkpoint_wait import checkpoint_notices
 from actors.core.job.copies import copy_notice
 from actors.core.job.moves import where_earlier
 from actors.core.job.notice_groups import by_code, ignoring, listed, within
-from actors.core.job.output import output_notice
+from actors.core.job.output import output_notice, truncation_notice
 from actors.core.job.unused_gpu import unused_gpu_notice
 from actors.core.job.workspace_turns import failure_notice
 from actors.core.store.view import View
 from actors.core.text.stored_notices import notices_in_detail, stored_notice
 from actors.core.text.unmatched import unmatched_note
 from actors.model import keys
+from actors.model.cache import CACHED
 from actors.model.job import TERMINAL, Job, Task
 from actors.model.notice import Notice, NoticeGroup
 
@@ -44,7 +46,7 @@ def job_notices(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> list
     """Return a job's notices. `reads_tasks` adds those of a fan-out, which is slow for a list."""
     own = list(_of_job(view, job_id, job, reads_tasks=reads_tasks))
     if job.tasks == 1:
-        own = _with_others(own, _of_attempts(job))
+        own = _with_others(own, _of_attempts(_producer(view, job_id, job)))
     groups = [NoticeGroup(with_remedy(notice)) for notice in own]
     if job.tasks > 1 and reads_tasks:
         groups += by_code(_of_tasks(view, job_id))
@@ -85,7 +87,7 @@ def with_remedy(notice: Notice) -> Notice:
 
 
 def _of_job(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> Iterator[Notice]:
-    for notice in record_notices(view, job_id, job, reads_tasks=reads_tasks):
+    for notice in record_notices(view, job_id, job, reads_tasks=False):
         if notice.code == "fresh_start" and (earlier := where_earlier(view, job_id, job)):
             yield notice._replace(text=f"{notice.text}; {earlier}")
         else:
@@ -112,14 +114,24 @@ def _unmatched(view: View, job_id: str, job: Job) -> list[str]:
 
 def _of_tasks(view: View, job_id: str) -> Iterator[NoticeGroup]:
     for key, entry in view.scan(keys.tasks_of(job_id)):
-        notices = filter(None, (_image_notice(entry.record), *_of_attempts(entry.record)))
+        index, task = int(keys.last(key)), entry.record
+        truncation = truncation_notice(view, job_id, index)
+        notices = filter(None, (truncation, _image_notice(task), *_of_attempts(task)))
         # The fan-out as a whole has this notice, if no task has matched a pattern.
         if groups := [
             NoticeGroup(with_remedy(notice))
             for notice in notices
             if notice.code != "unmatched_artifacts"
         ]:
-            yield from within(f"task {int(keys.last(key))}", groups)
+            yield from within(f"task {index}", groups)
+
+
+def _producer(view: View, job_id: str, job: Job) -> Job:
+    """Return the job itself or, after a hit in the cache, the job that has made its result."""
+    spec = view.get(keys.spec(job_id)) if job.reason == CACHED else None
+    lookup = lookup_of(spec.record, job) if spec else None
+    origin = view.get(keys.job(lookup.origin)) if lookup else None
+    return origin.record if origin else job
 
 
 def _of_attempts(record: Job | Task) -> list[Notice]:

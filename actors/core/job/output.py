@@ -43,16 +43,23 @@ def storable_output(view: View, output: Output | None) -> Output | None:
 def output_notice(view: View, job_id: str, job: Job) -> Notice | None:
     """Return a notice if a job or one of its tasks wrote more JSON than its output has."""
     for task in range(job.tasks):
-        entry = view.get(keys.output(job_id, task))
-        if entry is not None and entry.record.ignores_json:
-            whose = f"in task {task}, " if job.tasks > 1 else ""
-            return Notice(
-                "truncated_output",
-                f"{whose}the output is only the last line of $JOBD_OUTPUT, although earlier lines "
-                "are JSON too",
-                "to keep them all, write one list, for example with `jq -s`",
+        if notice := truncation_notice(view, job_id, task):
+            return (
+                notice._replace(text=f"in task {task}, {notice.text}") if job.tasks > 1 else notice
             )
     return None
+
+
+def truncation_notice(view: View, job_id: str, task: int) -> Notice | None:
+    """Do the same as `output_notice` for one task."""
+    entry = view.get(keys.output(job_id, task))
+    if entry is None or not entry.record.ignores_json:
+        return None
+    return Notice(
+        "truncated_output",
+        "the output is only the last line of $JOBD_OUTPUT, although earlier lines are JSON too",
+        "to keep them all, write one list, for example with `jq -s`",
+    )
 
 
 def let_output_go(view: View, key: str, output: Output, going: Container[str]) -> content.Change:

@@ -78,4 +78,6 @@ def _parts(detail: str) -> list[str]:
 
 
 def _code_of(sentence: str) -> str:
-    return next((code for words, code in _CODES_BY_WORDS.items() if words in sentence), "")
+    """Return the code of the earliest known words. Later words may belong to a file's name."""
+    found = [words for words in _CODES_BY_WORDS if words in sentence]
+    return _CODES_BY_WORDS[min(found, key=sentence.index)] if found else ""

@@ -10,6 +10,7 @@ import pytest
 from actors import limits
 from actors.core.dag.wait import skip_lost_events
 from actors.core.files.kept import WrittenFile
+from actors.core.health.empty_results import empty_artifacts
 from actors.core.job import Ending, leftovers
 from actors.core.job.artifacts import Collected, with_artifacts
 from actors.core.job.copies import record_copy
@@ -31,6 +32,7 @@ from tests.unit.pipelines.over_http import evict_keys, evicted
 from tests.unit.rules.work import (
     JOB,
     KINDS,
+    Work,
     change,
     in_python,
     on_terminal,
@@ -153,6 +155,7 @@ OF_STEPS = {
     ),
     "missing_value": ({"args": ["-${inputs.n}"]}, {"inputs": {"properties": {"n": {}}}}),
 }
+OF_WHOLE_FAN_OUT = ("fresh_start", "left_usual_node", "unmatched_artifacts", "unused_gpu")
 OWN_TESTS = ("failed_download", "missed_event")
 
 
@@ -234,9 +237,9 @@ def test_a_notice_reaches_every_client(served, jobctl, code, kind):
     finish(served, FINISHED[code])
     notice = check_shown(served, jobctl, work, code)
     assert len(listed(served, work)) == 1
-    if kind != "task":  # some notices concern a fan-out as a whole
+    if kind != "task" or code not in OF_WHOLE_FAN_OUT:
         assert notice["where"][:1] == ([work.where] if work.where else [])
-        assert notice["count"] == (2 if kind == "item" else 1)
+        assert notice["count"] == (2 if kind in ("item", "task") else 1)
 
 
 @pytest.mark.parametrize(("code", "kind"), cases(FINISHED, list(reversed(KINDS))))
@@ -307,6 +310,48 @@ def test_a_download_that_fails_after_a_failed_job(served, jobctl, tmp_path, monk
     monkeypatch.chdir(tmp_path)
     with worker(served, lambda job_id: served.do(served.node.run, job_id, code=3)):
         assert "[failed_download]" in jobctl("run", "--get", "out", "--", "false", code=3).err
+
+
+def test_a_steps_job_ignores_what_its_pipeline_ignores(served):
+    work = start_pipeline(served, {"a": JOB}, ignore=["unused_gpu"])
+    finish(served, idles_on_its_gpu)
+    job_id = served.api("GET", work.path).json["graph"][0]["job"]
+    assert [notice["ignored"] for notice in listed(served, Work("job", job_id))] == [True]
+
+
+def test_ignored_notices_about_values_displace_no_other(served):
+    outputs = {name: f"{name}${{inputs.n}}" for name in "abcd"} | {"e": "-${steps.a.output}"}
+    more = {"inputs": {"properties": {"n": {}}}, "outputs": outputs, "ignore": ["missing_value"]}
+    work = start_pipeline(served, {"a": JOB}, **more)
+    finish(served)
+    assert listed(served, work)[0]["code"] == "empty_output"
+
+
+@pytest.mark.parametrize("kind", ["job", "step"])
+def test_a_cached_result_has_the_notices_of_the_job_that_made_it(served, kind):
+    made = KINDS[kind](served, JOB | {"cache": "1h"})
+    finish(served, ends(notices=(Notice("lossy_json", "NaN became null", "return text"),)))
+    reused = KINDS[kind](served, JOB | {"cache": "1h"})
+    assert served.do(open_tasks, served.node) == []
+    assert listed(served, reused) == listed(served, made) != []
+
+
+def test_the_name_of_a_file_does_not_choose_a_code(served):
+    work = KINDS["job"](served, JOB)
+    record = ArtifactRecord(set=SET, files=0, size_bytes=0, unmatched=("it skipped x",))
+    finish(served, collects(artifacts=record))
+    assert [notice["code"] for notice in listed(served, work)] == ["unmatched_artifacts"]
+
+
+def test_ignore_clears_the_attention_list_and_outdates_no_job(served, jobctl):
+    saved = JOB | {"name": "saved", "trigger": "manual"}
+    keys_of_jobs = []
+    for spec in (saved, saved | {"ignore": ["unmatched_artifacts"]}):
+        served.api("POST", "/jobs", spec)
+        keys_of_jobs.append(keys.job(jobctl("start", "saved", code=0).text.strip()))
+        finish(served, FINISHED["unmatched_artifacts"])
+    assert [bool(empty_artifacts(served.node.state, key)) for key in keys_of_jobs] == [True, False]
+    assert not served.api("GET", f"/jobs/{keys.last(keys_of_jobs[0])}").json["outdated"]
 
 
 def test_a_failure_does_not_warn_that_it_wrote_no_artifacts(served):
