@@ -39,6 +39,7 @@ SPECS = [
     parallelism: 2, min_success: 50%, fail_fast: true, idempotency: {key: k, ttl: 1h},
     poll: {every: 1m}, description: Lists files,
     checkpoint: {}, preempt: true, warn_after: 2h, notify: true, ignore: [unused_gpu]}""",
+    "{name: w, type: command, cmd: ls, workspace: {id: 01m8jg5x3d6yh9hz1k6n77ea3t}}",
     "{name: i, type: command, cmd: ls, isolated: true}",
     """{name: b, type: container, image: alpine, command: echo hi, volumes: ["/a:/b:ro"],
     devices: [/dev/dri],

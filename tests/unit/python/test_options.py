@@ -10,7 +10,8 @@ from jobd.functions import definition, deployment
 from jobd.functions.options import JobOptions, ServerOptions
 
 _FIELDS = COMMON | PYTHON.form
-_SCHEMAS = {key: each.kind.schema for key, each in _FIELDS.items() if key not in definition._FIXED}
+_CLOSED = (*definition._FIXED, "workspace")  # a Python job has that key only to refuse it
+_SCHEMAS = {key: each.kind.schema for key, each in _FIELDS.items() if key not in _CLOSED}
 _TYPES = {"string": str, "integer": int, "boolean": bool}
 
 

@@ -79,6 +79,7 @@ def restores_from_a_script(served):
 # A text names the module of the test that provokes a costly case, and asserts its code.
 ROWS = {
     "all_files_ignored": Sent({"d/.gitignore": "*", "d/a": ""}, COMMAND | {"files": ["d"]}),
+    "backup_lacks_results": "integration/job_files/test_worker_results.py",
     "builds_not_locked": "unit/python/test_project.py",
     "bundler_warning": Sent(
         {"a.js": "import 'zod'", "node_modules/.bin/esbuild": program(ESBUILD)},
