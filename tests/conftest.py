@@ -25,6 +25,8 @@ pytest_plugins = [
 ]
 
 os.environ["DOCKER_HOST"] = "unix:///none"  # a test that wants an engine starts its own
+for _name in ("CONDA_PREFIX", "VIRTUAL_ENV"):  # they would choose the Python of each project
+    os.environ.pop(_name, None)
 # These folders keep large installations in your cache from one run to the next.
 _INSTALLING = {"bench", "environments"}
 _FORKING = {"pools", "ui", "upgrade"}  # among the environments; an `Installation` is never forked

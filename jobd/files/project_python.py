@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from contextlib import suppress
 from pathlib import Path
@@ -30,7 +31,7 @@ def python_of(folder: Path, resumed: str | None) -> ProjectPython:
     root = workspace_root(folder)
     above = [parent for parent in folder.parents if parent.is_relative_to(root)]
     pinned = next(filter(None, map(_pinned, above)), "")
-    local = pinned or _installed(folder) or _installed(root)
+    local = pinned or _installed(folder) or _installed(root) or _activated()
     supported = table_of(folder, "project").get("requires-python")
     if resumed is not None and resumed != local:
         if local:
@@ -66,9 +67,24 @@ def _pinned(folder: Path) -> str:
 
 def _installed(folder: Path) -> str:
     """Return the version of a folder's virtual environment, or ""."""
-    for name in _ENVIRONMENTS:
-        with suppress(OSError):
-            config = (folder / name / "pyvenv.cfg").read_text("utf-8", "replace")
-            if found := re.search(r"(?m)^version(?:_info)? *= *(3\.\d+)", config):
-                return found[1]
+    return next(filter(None, (_version_of(folder / name) for name in _ENVIRONMENTS)), "")
+
+
+def _activated() -> str:
+    """Return the version of the environment that the shell has activated, or ""."""
+    if environment := os.environ.get("VIRTUAL_ENV"):
+        return _version_of(Path(environment))
+    prefix = os.environ.get("CONDA_PREFIX")
+    if not prefix or os.environ.get("CONDA_DEFAULT_ENV") == "base":  # every shell may have `base`
+        return ""
+    for package in Path(prefix, "conda-meta").glob("python-3.*.json"):
+        return _minor(package.name.removeprefix("python-"))
+    return ""
+
+
+def _version_of(environment: Path) -> str:
+    with suppress(OSError):
+        config = (environment / "pyvenv.cfg").read_text("utf-8", "replace")
+        if found := re.search(r"(?m)^version(?:_info)? *= *(3\.\d+)", config):
+            return found[1]
     return ""

@@ -99,6 +99,31 @@ def test_python_comes_from_a_pin_or_an_environment(job_of, caplog, files, requir
     assert "JOBD_PROJECT_PYTHON" not in job_of(files, python="3.9")["environment"]
 
 
+@pytest.mark.parametrize(
+    ("variables", "files", "local"),
+    [
+        ({"CONDA_PREFIX": "conda", "CONDA_DEFAULT_ENV": "birds"}, {}, "3.10"),
+        ({"CONDA_PREFIX": "conda", "CONDA_DEFAULT_ENV": "base"}, {}, None),
+        ({"CONDA_PREFIX": "conda", "VIRTUAL_ENV": "active"}, {}, "3.13"),
+        ({"VIRTUAL_ENV": "active"}, {".venv/pyvenv.cfg": "version = 3.12.1"}, "3.12"),
+        ({"VIRTUAL_ENV": "deleted"}, {}, None),
+    ],
+)
+def test_an_activated_environment_chooses_the_python_of_a_project_without_one(
+    job_of, monkeypatch, tmp_path_factory, variables, files, local
+):
+    place = tmp_path_factory.mktemp("environments")
+    (place / "conda/conda-meta").mkdir(parents=True)
+    for package in ("python-dateutil-2.9.0-py_0", "python-3.10.14-hd12c33a_0_cpython"):
+        (place / f"conda/conda-meta/{package}.json").touch()
+    (place / "active").mkdir()
+    (place / "active/pyvenv.cfg").write_text("version = 3.13.1")
+    for name, value in variables.items():
+        monkeypatch.setenv(name, value if name == "CONDA_DEFAULT_ENV" else str(place / value))
+    job = job_of(files)
+    assert (job.get("python"), job["environment"].get("JOBD_PROJECT_PYTHON")) == (None, local)
+
+
 def test_settings_arrive_unchanged():
     table = {"a.b": [{"c": 'é"\\\n😀', "d": True}, {}], "e": {"f": [1]}}
     assert tomllib.loads(toml_text(table)) == table
