@@ -825,9 +825,11 @@ PARTIAL_COPY_KEEP_S: Final = 24 * 3600
 FILE_SOURCES: Final = 100
 # Entries in a job's `artifacts`. More are rejected with InvalidSpec.
 ARTIFACT_PATTERNS: Final = 64
-# Earlier downloads of one path that a client keeps in `.jobd-replaced`. Older downloads are
-# deleted, unless you have changed them.
+# Earlier downloads of one path that a client keeps in `.jobd-replaced`. Further downloads are
+# deleted after `REPLACED_KEEP_S`, or once the disk is low, unless you have changed them.
 REPLACED_DOWNLOADS: Final = 3
+# How long those further downloads stay in `.jobd-replaced`. A later download then deletes them.
+REPLACED_KEEP_S: Final = 14 * 24 * 3600
 # Jobs and tasks whose artifacts are kept. Beyond that, those of cheap work are deleted first, and
 # the job name with the most loses its oldest.
 RESULTS: Final = 20_000

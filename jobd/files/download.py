@@ -18,6 +18,7 @@ from actors.folders.resuming import Present
 from actors.folders.unpacking import ChangedMeanwhile, check_windows_names, unpack
 from actors.model.notice import Notice
 from jobd.files.merge import Before, Merge
+from jobd.files.mixed_downloads import mixture_notice
 from jobd.files.outcomes import Downloaded
 from jobd.files.received import Received
 from jobd.files.sent_sets import Sent
@@ -88,6 +89,15 @@ class Download:
             text = f"these links lead to artifacts that you didn't ask for: {some_of(cut_off)}"
             self.notices.append(Notice("link_target_not_downloaded", text, "download those too"))
 
+    def _mixture(self) -> Notice | None:
+        if self._workspace is not None:  # the files that its job has deleted are set aside
+            return None
+
+        def is_left_over(path: str) -> bool:
+            return path not in self._present.taken and self._patterns.covers(path)
+
+        return mixture_notice(self._received, self._unseen, is_left_over)
+
     def write(self, progress: Progress | None = None) -> Downloaded:
         """Write the files, which may add to `notices`. Raises as `unpack` does."""
         entries, present = self._entries, self._present
@@ -95,6 +105,7 @@ class Download:
         total = sum(size_bytes for _, size_bytes in missing)
         chunks = fetch_chunks(self._read_chunks, missing)
         skipped: list[str] = []
+        mixture = self._mixture()
         with setting_aside(self._received, self._unseen, self.notices.append):
             unpack(
                 entries,
@@ -107,6 +118,8 @@ class Download:
             )
         if self._workspace is not None:
             self._workspace.finish(entries, present.taken, self._patterns, self._received)
+        if mixture:
+            self.notices.append(mixture)
         if skipped:
             text = f"left out symbolic links that can't be created here: {some_of(skipped)}"
             remedy = "They need a file system that has links, and Developer Mode on Windows"

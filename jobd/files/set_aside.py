@@ -9,15 +9,19 @@ import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path, PurePosixPath
+from typing import Final
 
 from actors import limits
 from actors.core.files.workspace_update import REPLACED
+from actors.core.storage.ports import DiskUsage
 from actors.errors import Conflict
 from actors.folders.resuming import Version, status_of, version_of
 from actors.model.notice import Notice
-from jobd.files.received import Received
+from jobd.files.received import Received, with_jobs
 from jobd.files.sizes import some_of
 from jobd.notices import mention
+
+_TIME: Final = "%Y-%m-%d-%H%M%S-"  # begins the name of each folder with replaced files
 
 
 @contextmanager
@@ -44,8 +48,8 @@ def setting_aside(
             text = f"the job's files replace {some_of(own)}; your version is now in {place}"
             warn(Notice("own_file_replaced", text, "copy it back if you need it"))
         if earlier:  # only downloads are rotated, because the user's own work has no other copy
-            _rotate(received, place, earlier)
             mention(f"the previous download of {some_of(earlier)} is now in {place}")
+            _rotate(received, place, earlier)
 
 
 def set_aside_deleted(received: Received, jobs: Mapping[str, str]) -> None:
@@ -55,8 +59,8 @@ def set_aside_deleted(received: Received, jobs: Mapping[str, str]) -> None:
         with suppress(OSError):  # the file then merely stays
             (received.folder / path).unlink()
         received.forget(path)
-    _rotate(received, place, jobs)
     mention(f"the job has deleted {some_of(jobs)}, so your download is now in {place}")
+    _rotate(received, place, jobs)
 
 
 def _copy(folder: Path, paths: Collection[str]) -> str:
@@ -66,7 +70,7 @@ def _copy(folder: Path, paths: Collection[str]) -> str:
         top.mkdir(exist_ok=True)
         if not os.path.lexists(ignore := top / ".gitignore"):
             ignore.write_text("*\n", "utf-8")
-        kept = Path(tempfile.mkdtemp(prefix=time.strftime("%Y-%m-%d-%H%M%S-"), dir=top))
+        kept = Path(tempfile.mkdtemp(prefix=time.strftime(_TIME), dir=top))
         for path in paths:
             (kept / path).parent.mkdir(parents=True, exist_ok=True)
             _link_or_copy(folder / path, kept / path)
@@ -88,23 +92,44 @@ def _link_or_copy(source: Path, copy: Path) -> None:
 
 
 def _rotate(received: Received, place: str, jobs: Mapping[str, str]) -> None:
-    """Record the downloads that are now in `place`, and delete the oldest at the same paths.
+    """Record the downloads that are now in `place`, and delete those whose time is over.
 
     Only a file that is on record and unchanged is deleted, so the user's own files stay.
     """
     for path, job_id in jobs.items():
         received.add(f"{place}/{path}", job_id)
-    copies: dict[str, list[str]] = {}
-    for copy in received:
-        if not copy.startswith(f"{REPLACED}/"):
-            continue
-        path = copy.split("/", 2)[-1]
-        if path in jobs and received.job_of(copy) is not None:
-            copies.setdefault(path, []).append(copy)
-    for oldest_first in copies.values():
-        for copy in oldest_first[: -limits.REPLACED_DOWNLOADS]:
+    cutoff = time.strftime(_TIME, time.localtime(time.time() - limits.REPLACED_KEEP_S))
+    deleted = []
+    for copy, job_id in _beyond_the_last(received):
+        if copy < f"{REPLACED}/{cutoff}" or _is_low(received.folder):
             _delete(received.folder, copy)
             received.forget(copy)
+            deleted.append(with_jobs({_original(copy): job_id}))
+    if deleted:
+        mention(f"deleted the older copies of {some_of(deleted)} from {REPLACED}")
+
+
+def _beyond_the_last(received: Received) -> list[tuple[str, str]]:
+    """Return the unchanged copies that aren't among the last of their paths, with their jobs."""
+    copies: dict[str, list[tuple[str, str]]] = {}
+    for copy in received:
+        if copy.startswith(f"{REPLACED}/") and (job_id := received.job_of(copy)) is not None:
+            copies.setdefault(_original(copy), []).append((copy, job_id))
+    return sorted(
+        copy
+        for oldest_first in copies.values()
+        for copy in oldest_first[: -limits.REPLACED_DOWNLOADS]
+    )
+
+
+def _original(copy: str) -> str:
+    return copy.split("/", 2)[-1]
+
+
+def _is_low(folder: Path) -> bool:
+    usage = shutil.disk_usage(folder)
+    disk = DiskUsage(usage.used, usage.used + usage.free)
+    return disk.free_bytes <= disk.low_bytes
 
 
 def _undo_unreplaced(folder: Path, place: str, versions: Mapping[str, Version]) -> None:

@@ -28,6 +28,9 @@ CODES: Final[dict[str, str]] = {
         "You downloaded by name, and the newest job of that name didn't succeed, although an "
         "earlier job did."
     ),
+    "mixed_downloads": (
+        "A download replaced some files of an earlier job, whose other files stay in that folder."
+    ),
     "own_file_replaced": (
         "A download replaced a file that you had made, and that the job never saw. Your version "
         "is in `.jobd-replaced/`."

@@ -5,7 +5,9 @@ from __future__ import annotations
 import os
 import re
 import shutil
+import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -313,17 +315,50 @@ def train(tmp_path, job_id, path="w.pt", progress=None, **history):
     return run, said
 
 
-@pytest.mark.limits("REPLACED_DOWNLOADS")
-def test_the_last_three_downloads_and_all_of_my_files_stay(tmp_path):
+def pass_time(monkeypatch, seconds):
+    later = time.time() + seconds
+    monkeypatch.setattr(time, "time", lambda: later)
+
+
+def fill_disk(monkeypatch, _):
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(used=90, free=10))
+
+
+@pytest.mark.limits("REPLACED_DOWNLOADS", "REPLACED_KEEP_S")
+@pytest.mark.parametrize("end_the_stay", [pass_time, fill_disk])
+def test_the_last_three_downloads_and_all_of_my_files_stay(tmp_path, monkeypatch, end_the_stay):
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(used=10, free=90))
     change(tmp_path, {"mine/w.pt": "mine"})
     train(tmp_path, "A")
-    run, (warning,) = train(tmp_path, "B")
-    place = re.search(r"previous download of w.pt is now in (\S+)", warning)[1]
+    run, (fact,) = train(tmp_path, "B")
+    place = re.search(r"previous download of w.pt is now in (\S+)", fact)[1]
     (run.mine / place / "w.pt").write_text("edited")
-    for job_id in "CDEFG":
+    for job_id in "CDEF":
         train(tmp_path, job_id)
+    assert set_aside(run, "w.pt") == ["B", "C", "D", "E", "edited", "mine"]
+    end_the_stay(monkeypatch, limits.REPLACED_KEEP_S + 60)
+    _, said = train(tmp_path, "G")
     assert set_aside(run, "w.pt") == ["D", "E", "F", "edited", "mine"]
     assert len(list(run.mine.glob(".jobd-replaced/2*"))) == 5
+    assert re.findall(r"w.pt \(from job (.)\)", said[-1]) in (["B", "C"], ["C", "B"])
+
+
+def test_a_download_names_the_files_of_the_run_that_it_has_partly_replaced(tmp_path):
+    def download(job_id, *paths):
+        change(tmp_path, {"job": None})
+        run = Run(tmp_path, {})
+        change(run.job, dict.fromkeys(paths, job_id))
+        with Received(run.mine) as received:
+            planned = run.download(before=run._before, received=received, job_id=job_id)
+            planned.write()
+        return planned.notices
+
+    assert not download("A", "run/best.pt", "run/epoch-90.pt", "other/a.pt")
+    assert not download("B", "more/b.pt")
+    (notice,) = download("C", "run/best.pt", "run/epoch-1.pt")
+    assert notice.code == "mixed_downloads" and "--workspace" in notice.remedy
+    assert "run/epoch-90.pt (from job A)" in notice.text and "a.pt" not in notice.text
+    assert not download("D", "run/best.pt", "run/epoch-1.pt")
 
 
 def test_the_place_of_a_replaced_file_begins_with_the_time(tmp_path):

@@ -136,6 +136,7 @@ ROWS = {
     "link_target_not_downloaded": "unit/files/test_merge.py",
     "make_may_skip_edits": "integration/python/test_command_projects.py",
     "newest_job_unsuccessful": "integration/job_files/test_using_models.py",
+    "mixed_downloads": "unit/files/test_merge.py",
     "own_file_replaced": "integration/job_files/test_repeated_runs.py",
     "task_files_deleted": "integration/job_files/test_keeping.py",
     # Clients and commands
