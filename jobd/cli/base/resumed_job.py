@@ -11,6 +11,7 @@ import click
 
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
+from jobd.cli.base.ending import shown_id
 from jobd.cli.base.output import is_attended, note, warn
 from jobd.client.endpoints import Ops
 
@@ -65,14 +66,31 @@ def _detail(client: Client, job: _Job) -> _Job:
 
 def _newest_with_save(client: Client, jobs: list[_Job]) -> _Job:
     with_logs = []
-    for job in jobs:
+    for index, job in enumerate(jobs):
         detail = _detail(client, job)
         if _has_saved(detail):
             if job is not jobs[0]:
                 note("jobctl: skipping the newer jobs of that name, which have saved nothing")
+            _name_earlier_save(client, detail, jobs[index + 1 :])
             return job
         if detail.get("checkpoints") and detail.get("left_files"):
             with_logs.append(job)
     if with_logs:  # a script may skip the items that its log lists
         return with_logs[0]
     return jobs[0]
+
+
+def _name_earlier_save(client: Client, chosen: _Job, earlier: list[_Job]) -> None:
+    """No list of file names tells a checkpoint from a file of settings, so let the user compare."""
+    if not (files := _saved_files(chosen)):
+        return
+    before = next(filter(_has_saved, (_detail(client, job) for job in earlier)), None)
+    if before and (earlier_files := _saved_files(before)):
+        note(
+            f"jobctl: job {shown_id(chosen['id'])} saved {files}; the job before it, "
+            f"{shown_id(before['id'])}, saved {earlier_files}"
+        )
+
+
+def _saved_files(detail: _Job) -> str:
+    return ", ".join(path for left in detail.get("left_files", ()) for path in left["paths"])

@@ -7,8 +7,12 @@ from pathlib import Path
 
 import pytest
 
+from actors.core.job import Ending
+from actors.model.codec import SCHEMA
+from actors.model.leftovers import LeftFiles, Leftovers
 from jobd.client.spec_changes import changed
 from tests.unit.cli.jobs import newest, spec_of
+from tests.unit.rules.work import set_level
 
 SCRIPT = '# /// script\n# dependencies = ["six==%s"]\n# ///\n'
 
@@ -193,6 +197,20 @@ def test_a_script_that_is_too_large_for_a_spec_is_sent_again(run):
 
 
 @pytest.mark.slow
+def test_a_resume_by_name_says_what_its_job_and_the_job_before_it_have_saved(served, jobctl, run):
+    def save(path):
+        job_id = jobctl("run", "-d", "--resumable", "--name=train", "false", code=0).text.strip()
+        left = Leftovers((LeftFiles("folder", 1, "n1", (path,), 1, 1, 0),), has_state=True)
+        attempt = served.do(served.node.start, job_id)
+        served.do(served.node.end, attempt, Ending("failed", "exit", 1, left=left))
+        return job_id
+
+    set_level(served, SCHEMA)
+    night, crash = save("epoch-50.pt"), save("args.yaml")
+    said = run("--resume train")[1]
+    assert f"job {crash} saved args.yaml; the job before it, {night}, saved epoch-50.pt" in said
+
+
 def test_a_resume_has_the_last_timeout(served, jobctl, run):
     jobctl("run", "-d", "--checkpoint", "--timeout", "1s", "ls")
     jobctl("job", "update", old := newest(served), "--timeout", "1m")
