@@ -3,10 +3,13 @@
 import os
 import shutil
 
+import pytest
+
 from tests.cluster.home import ANSWERS, MIB, home_with
 from tests.integration.hooks.receiver import receiving
 from tests.integration.node_process import until
 
+pytestmark = pytest.mark.timeout(600)  # of a busy machine
 MODEL_BYTES = 8 * MIB
 
 

@@ -93,7 +93,8 @@ def test_user_actors_are_forbidden():
 def test_an_administrator_creates_and_lists_narrow_tokens(cloud, jobctl, monkeypatch):
     monkeypatch.setenv("JOBD_TOKEN", cloud.token)
     made = jobctl("token", "create", "shop", "--only", "pipeline/embed", "--only", "trigger/llm")
-    assert (made.text[:5], made.err) == ("jobd_", "jobctl: warning: there is no trigger llm\n")
+    warning = "there is no trigger llm; create it, or correct the name [missing_reference]"
+    assert (made.text[:5], made.err) == ("jobd_", f"jobctl: warning: {warning}\n")
     assert "pipeline/embed,trigger/llm" in jobctl("token", "list").text
     jobctl("token", "create", "both", "--only", "trigger/llm", "--scope", "run", code=64)
     with Client() as client:
