@@ -71,12 +71,16 @@ def test_a_container_that_ended_while_nobody_watched_is_collected(
     assert node.call("GET", f"/jobs/{job_id}/output") == {"a": 1}
 
 
-def test_a_notice_outlives_the_job_supervisor_that_has_found_it(node: NodeProcess) -> None:
+def test_a_notice_outlives_the_job_supervisor_that_has_found_it(
+    engine: Engine, node: NodeProcess
+) -> None:
     job_id = running_job(node, COUNT, artifacts=["/dev/shm/model"])
     until(lambda: lines(node, {"id": job_id}))
     kill_supervisor(node)
     codes = [notice["code"] for notice in node.ended(job_id)["notices"]]
     assert "uncollectable_artifact" in codes
+    node.call("DELETE", f"/jobs/{job_id}")  # the other tests expect no kept container
+    until(lambda: not engine.containers(), 40)
 
 
 def test_limits_hold_for_a_container_that_goes_on(node: NodeProcess) -> None:
