@@ -103,7 +103,8 @@ class _Tidy(msgspec.Struct, frozen=True):
     pass
 
 
-_NEXT_SWEEP: Final = After(_SWEEP_EVERY_S, _Sweep(), key="sweep")
+def _next_sweep() -> After:
+    return After(_SWEEP_EVERY_S, _Sweep(), key="sweep")
 
 
 class FolderKeeper(LoopActor):
@@ -126,7 +127,7 @@ class FolderKeeper(LoopActor):
 
     def on_start(self) -> Effects:
         """Wait for the first sweep."""
-        return [_NEXT_SWEEP, After(_SESSION_S, _AwaitSession(), key="session")]
+        return [_next_sweep(), After(_SESSION_S, _AwaitSession(), key="session")]
 
     def on_stop(self) -> None:
         """Stop reading."""
@@ -202,10 +203,10 @@ class FolderKeeper(LoopActor):
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Effects:
         """Wait for the next sweep."""
-        return [_NEXT_SWEEP]
+        return [_next_sweep()]
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
         """Try again in the next sweep."""
         _log.warning("old working directories can't be deleted: %s", message.error)
-        return [_NEXT_SWEEP]
+        return [_next_sweep()]
