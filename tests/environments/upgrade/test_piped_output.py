@@ -24,6 +24,7 @@ FORMS = ("", " -o wide", " -o json", " -o yaml", " -o name")
 RELEASED = [line for line in (*SCREENS, "top") if line != "definitions"]
 NEW_COLUMNS = {"pipeline list": "STATE"}
 NEW_FIELDS = ("runs", "started_by", "paused", "next_at")  # of a definition
+NEW_OF_JOBS = ("has_saved", "notices ", "output_deleted ", "output_kept ", "result_limits ")
 # One process runs all commands, each with a file as its stdout, at a time that stands still.
 DRIVER = """
 import contextlib, json, shlex, sys, tempfile, time
@@ -103,8 +104,8 @@ def without_column(table, title):
 
 
 def rows_of(text):
-    """The old jobctl prints the new node's `has_saved`, which its own release didn't have."""
-    return [row for row in text.splitlines() if not row.startswith("has_saved")]
+    """The old jobctl prints the new node's fields, which its own release didn't have."""
+    return [row for row in text.splitlines() if not row.startswith(NEW_OF_JOBS)]
 
 
 def without_additions(line, old, new):
