@@ -183,6 +183,7 @@ class Site:
         self.at(self.cloud)("run", "--", "false", code=1)  # it is marked as seen
         old, new = (call("POST", "/tokens", {"name": n, "scopes": ["run"]})["id"] for n in "ab")
         self.at(self.cloud)("token", "revoke", old, "--replace-with", new, code=0)
+        call("PUT", f"/workspaces/{doubling}", {"folder": "/srv/birds"})  # any new ULID will do
         call("PUT", "/pipelines/paid", {"name": "paid", "jobs": {"a": {"trigger": {"event": "x"}}}})
         run = call("POST", "/pipelines/paid/trigger", {})["run_id"]
         until(lambda: "waiting" in call("GET", f"/runs/{run}")["steps"])

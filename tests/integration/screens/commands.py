@@ -90,7 +90,7 @@ SCREENS = (
     "actor list",
     "actor get /scheduler",
 )
-# Unlike the lines above, these need the project's folder, have no `-o`, or make a harmless change.
+# Unlike the lines above, these are new, need the project, have no `-o`, or make a harmless change.
 REPORTS = (
     "plan -f work.yaml",
     "apply -f work.yaml",
@@ -99,6 +99,7 @@ REPORTS = (
     "node prune gaming-pc --dry-run",
     "stream reset orders.created billing-service --to earliest",
     "job keep scrape",
+    "workspace list",
     "help",
     "version",
 )
