@@ -46,7 +46,7 @@ AFTER_AN_UPGRADE = {
 }
 AFTER_A_RECOVERY = {
     "the voter has a new id and admin token": "/jobs/*/explain:home /jobs/*/explain:*:cloud:node "
-    "/tokens:items:+* /jobs/*:kept:*:nodes:*",
+    "/tokens:items:+* /jobs/*:kept:*:nodes:* /jobs/*:kept:*:caches:*",
     "the PC lacks some events, which triggers and hooks pass over": "*events:gap /events:items:-* "
     "/triggers*:after /triggers*:revision /hooks*:after /hooks*:revision",
     "only voters have the records of topics": "/streams* /triggers*:last_at",
