@@ -97,7 +97,7 @@ def test_each_kind_runs_with_changes_and_is_retried_after_a_fix(jobctl, served, 
     ran = jobctl("retry", copy, "--latest", code=0)
     spec = spec_of(served, new := ran.text.strip())
     assert (spec["argv"], spec["input"]) == (["echo", "new"], {"a": 7} | added)
-    assert ("the input a is 7, not the definition's 1" in ran.err) == bool(added)
+    assert "warning" not in ran.err  # the user has chosen that input
     assert not served.api("GET", f"/jobs/{new}").json["outdated"]
     again = started(jobctl, "retry", old, "--latest", "--input", "a=8")
     assert spec_of(served, again)["input"] == {"a": 8} | added
