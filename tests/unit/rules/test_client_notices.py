@@ -291,8 +291,13 @@ def test_an_ordinary_sending_states_its_facts_without_a_warning(served, jobctl, 
     shown = on_terminal(jobctl, "job", "create", "-f", file)
     assert "warning" not in shown and "left out (ignored): data/" in shown
     caplog.set_level("INFO", "jobd.client")
-    assert submit_in_python(served, caplog, file) == []
-    assert ".: left out (may contain credentials): .env" in caplog.messages
+    # A program has no start line, and nobody has asked to leave `.env` out.
+    assert submit_in_python(served, caplog, file) == ["private_files_left_out"]
+    assert ".: left out (ignored): data/" in caplog.messages
+    Path(".jobdignore").write_text(".env")
+    caplog.clear()
+    with reporting_to(log_notice):  # which has shown nothing yet
+        assert submit_in_python(served, caplog, file) == []
 
 
 @pytest.mark.slow
