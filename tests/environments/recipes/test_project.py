@@ -47,13 +47,16 @@ def epochs(log):
 def test_a_model_is_fine_tuned_and_then_trained_for_more_epochs(reader):
     reader.copy_example("fine-tune")
     script = reader.folder / "train.py"
-    command = example(FINE_TUNE, "--name train")
-    assert command.replace("--name train ", "") == example("README.md", "--project .")
+    command = example(FINE_TUNE, "--gpu 1 --workspace")
+    assert command == example("README.md", "--workspace .")
 
     first = reader.run(command)
     assert "+ transformers==" in first and epochs(first) == ["1", "2", "3"]
     assert (reader.folder / "model" / "model.safetensors").stat().st_size > 300_000_000
 
     script.write_text(script.read_text().replace("epochs=3", "epochs=5"))
-    second = reader.run(example(FINE_TUNE, "--resume train"))
+    second = reader.run(command)
     assert "+ transformers==" not in second and epochs(second) == ["4", "5"]
+
+    reader.run(example(FINE_TUNE, "rm -r checkpoints"))
+    assert "checkpoints" not in reader.run("jobctl run --workspace . -- ls")

@@ -82,8 +82,7 @@ def test_a_model_is_fine_tuned_and_then_trained_for_more_epochs(reader):
 
     # An epoch has one step, and the first step after the resume still has a learning rate of 0.
     script.write_text(script.read_text().replace("epochs=3", "epochs=5"))
-    resume = example(FINE_TUNE, "--resume train").replace("--project", "--send")
-    assert epochs(reader.run(resume)) == ["4", "5"]
+    assert epochs(reader.run(example(FINE_TUNE, "--resume train"))) == ["4", "5"]
     assert reader.run("cksum model/model.safetensors") != before
 
 

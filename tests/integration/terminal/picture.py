@@ -60,7 +60,7 @@ def test_take_the_picture(terminal, tmp_path, monkeypatch):
     terminal.run(f"cd {project}")
     terminal.type("clear")
     terminal.until(lambda screen: screen.strip() == "$")
-    terminal.type("jobctl run --project . --get model/ -- python train.py")
+    terminal.type("jobctl run --workspace . --get model/ -- python train.py")
     screen = terminal.until(lambda screen: screen.rstrip().endswith("\n$"))
     assert (project / "model/weights.npy").exists(), screen
 

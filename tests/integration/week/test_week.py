@@ -61,8 +61,11 @@ def test_a_week_goes_as_in_a_shell(seed, node, jobctl, tmp_path, request):
         assert week.differences == set(Difference)
 
 
+def _differences(page, heading):
+    section = (ROOT / "docs" / page).read_text("utf-8").partition(heading)[2].partition("\n## ")[0]
+    return re.findall(r"^\| (.+?) \|", section, re.MULTILINE)[1:]
+
+
 def test_the_guide_lists_the_differences_that_a_week_allows():
-    guide = (ROOT / "docs/guides/projects.md").read_text("utf-8")
-    section = guide.partition("## Differences from a shell")[2].partition("\n## ")[0]
-    _, *rows = re.findall(r"^\| (.+?) \|", section, re.MULTILINE)
-    assert rows == [difference.value for difference in Difference]
+    in_fresh_folders = _differences("reference/job-runtime.md", "## Fresh folders")
+    assert in_fresh_folders == [difference.value for difference in Difference]
