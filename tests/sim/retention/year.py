@@ -26,7 +26,6 @@ from tests.sim.retention.disk import Disk
 from tests.sim.retention.facts import DAY_MS, DEFAULT_DAYS, GB, Job
 from tests.sim.retention.jobs import Program, Run
 from tests.sim.retention.machine import Machine, Threads
-from tests.sim.violation import ViolationError
 
 LIMITS = {
     "RESULTS": 24,
@@ -45,11 +44,11 @@ class Owner:
     def __init__(self, seed: int) -> None:
         self._rng, self.cluster, self.day = random.Random(seed), Cluster(), 0
         self._pc_bytes = (500, 4000)[seed % 2] * GB
-        self._pc = self._buy_pc()
+        self._pc = self._buy_pc("pc")
         self._uncordon_day = 0
 
-    def _buy_pc(self) -> Machine:
-        return self.cluster.join(f"pc{self.day}", Disk(self._pc_bytes, other_data=100 * GB))
+    def _buy_pc(self, name: str) -> Machine:
+        return self.cluster.join(name, Disk(self._pc_bytes, other_data=100 * GB))
 
     async def live(self) -> None:
         rng, cluster, began_ms = self._rng, self.cluster, self.cluster.now
@@ -108,7 +107,7 @@ class Owner:
 
     async def _replace_pc(self) -> None:
         cluster, old = self.cluster, self._pc
-        self._pc = self._buy_pc()
+        self._pc = self._buy_pc(f"pc{self.day}")
         if self._rng.random() < 0.75:  # otherwise it has broken
             cluster.drain(old)
             await cluster.evacuate(old)
@@ -179,7 +178,7 @@ def live(seed: int) -> Counter:
         owner = Owner(seed)
         try:
             await owner.live()
-        except ViolationError as error:
+        except Exception as error:
             error.add_note(f"seed {seed}, day {owner.day}")
             raise
         return owner.cluster.ledger.seen + owner.cluster.rules.seen
