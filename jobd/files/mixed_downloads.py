@@ -16,17 +16,11 @@ def mixture_notice(
 
     `is_left_over` says whether a path was asked for, but is missing from the new job's files.
     """
-    folders = {
-        (PurePosixPath(path).parent, job_id)
-        for path in replaced
-        if (job_id := received.job_of(path))
-    }
-    staying = {
-        path: job_id
-        for path in (received if folders else ())
-        if is_left_over(path) and (job_id := received.job_of(path))
-        if (PurePosixPath(path).parent, job_id) in folders
-    }
+    overwritten = set(map(_place, _jobs_of(received, replaced).items()))
+    if not overwritten:
+        return None
+    left_over = _jobs_of(received, filter(is_left_over, received))
+    staying = dict(download for download in left_over.items() if _place(download) in overwritten)
     if not staying:
         return None
     return Notice(
@@ -34,3 +28,13 @@ def mixture_notice(
         f"these files of another run stay beside the new files: {with_jobs(staying)}",
         "move them away, or use --workspace, where each run sees the files of the earlier runs",
     )
+
+
+def _jobs_of(received: Received, paths: Iterable[str]) -> dict[str, str]:
+    """Return the job of each path that is an unchanged download of a known job."""
+    return {path: job_id for path in paths if (job_id := received.job_of(path))}
+
+
+def _place(download: tuple[str, str]) -> tuple[PurePosixPath, str]:
+    path, job_id = download
+    return PurePosixPath(path).parent, job_id

@@ -15,7 +15,7 @@ from actors.core.job.unused_gpu import unused_gpu_notice
 from actors.core.job.workspace_turns import failure_notice
 from actors.core.store.view import View
 from actors.core.text.stored_notices import notices_in_detail, stored_notice
-from actors.core.text.unmatched import unmatched_note
+from actors.core.text.unmatched import CHECK_THE_PATH, unmatched_note
 from actors.model import keys
 from actors.model.cache import CACHED
 from actors.model.job import TERMINAL, Job, Task
@@ -34,10 +34,10 @@ _REMEDIES: Final = {
     "skipped_links": "copy the files instead of linking to them",
     "stranded_artifacts": "`jobctl job files ID --folder --attempt N` lists an attempt's files",
     "uncopied_checkpoint": "until that changes, losing its node would lose its latest saves",
-    "unmatched_artifacts": "check where the job writes, relative to its working directory",
+    "unmatched_artifacts": CHECK_THE_PATH,
     "unmoved_checkpoint": "`jobctl job why ID` shows what the job waits for",
     "unreplaced_files": "to use your version, start a new job instead",
-    "unwritten_artifacts": "check where the job writes, relative to its working directory",
+    "unwritten_artifacts": CHECK_THE_PATH,
 }
 _ABOUT_ARTIFACTS: Final = ("stranded_artifacts", "unwritten_artifacts")
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 UNMATCHED: Final = "no artifact matches "
+CHECK_THE_PATH: Final = "check where the job writes, relative to its working directory"
 
 
 def unmatched_note(patterns: Sequence[str]) -> str:

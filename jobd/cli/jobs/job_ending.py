@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from actors.core.text.unmatched import unmatched_note
+from actors.core.text.unmatched import CHECK_THE_PATH, unmatched_note
 from actors.errors import JobdError
 from actors.model.notice import Notice
 from jobd.cli.base import failure
@@ -133,8 +133,7 @@ def _download_notice(job: dict[str, Any], arrival: Arrival, listed: set[str]) ->
         return None
     if not (has_succeeded or arrival.fact):  # the failure explains that nothing has arrived
         return None
-    remedy = "check where the job writes, relative to its working directory"
-    return Notice("unmatched_artifacts", unmatched_note(arrival.unmatched), remedy)
+    return Notice("unmatched_artifacts", unmatched_note(arrival.unmatched), CHECK_THE_PATH)
 
 
 def _log_line(job: dict[str, Any], *, is_evident: bool) -> str:
