@@ -29,7 +29,7 @@ from actors.core.job.files import is_up
 from actors.core.job.input import whole, with_input
 from actors.core.job.work import Work, is_queued
 from actors.core.placement import NodeRoom, feasible
-from actors.core.python.tags import TAG
+from actors.core.python.own_keys import tagged_arguments
 from actors.core.python.variables import ARGUMENT_FILES
 from actors.core.records.content import text_of
 from actors.core.records.names import unknown
@@ -220,8 +220,7 @@ def filled_in(spec: JobSpec, deployed: Deployed) -> JobSpec:
 
 def _allowing_tags(template: JobSpec, given: dict[str, Any]) -> JobSpec:
     """Exempt the arguments that aren't plain JSON from the schema, which can't describe them."""
-    tag = TAG.encode()
-    if not (tagged := [name for name, each in given.items() if tag in msgspec.json.encode(each)]):
+    if not (tagged := tagged_arguments(given)):
         return template
     schema = template.input_schema
     if schema is not None and (named := schema.get("properties")):

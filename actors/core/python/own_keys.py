@@ -7,8 +7,10 @@ which also protects the workers and job supervisors of earlier releases.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
+
+import msgspec
 
 from actors.core.python.groups import ITEMS
 from actors.core.python.map_progress import MAP
@@ -17,6 +19,10 @@ from actors.model.ids import is_id
 
 NO_GROUP: Final = f"the key {ITEMS} is reserved for the jobs of a `map`"
 _OF_JSON: Final = ("dict", "json")  # the tags whose values a schema would have described
+_AS_KEY: Final = f'"{TAG}":'.encode()
+_LIMITS_ON_VALUES: Final = frozenset(
+    ("const", "enum", "exclusiveMaximum", "exclusiveMinimum", "maximum", "minimum", "pattern")
+)
 
 
 def is_group_input(job_type: str, own_keys: Mapping[str, Any], given: Any) -> bool:
@@ -41,14 +47,34 @@ def hidden_from_schema(given: Any, saved: Any) -> str:
     return ""
 
 
+def tagged_arguments(given: Mapping[str, Any]) -> list[str]:
+    """Return the names of the arguments that aren't plain JSON."""
+    return [name for name, each in given.items() if _AS_KEY in msgspec.json.encode(each)]
+
+
+def hidden_from_limits(schema: Mapping[str, Any], given: Any, *, converts: bool) -> str:
+    """Return why a call's tags could get around a schema's limits on values, or "".
+
+    A function that `converts` its arguments checks their classes, to which the schema only refers.
+    """
+    limits = _LIMITS_ON_VALUES if converts else _LIMITS_ON_VALUES | {"$ref"}
+    for name in tagged_arguments(given):
+        own = schema.get("properties", {}).get(name)
+        if any(limits & part.keys() for part in _objects_in(own)):
+            return f"the schema limits the argument {name}, so it must be plain JSON"
+    return ""
+
+
 def _has_encoded_json(value: Any) -> bool:
+    return any(part.get(TAG) in _OF_JSON for part in _objects_in(value))
+
+
+def _objects_in(value: Any) -> Iterator[dict[str, Any]]:
     unseen = [value]
     while unseen:
         part = unseen.pop()
         if type(part) is dict:
-            if part.get(TAG) in _OF_JSON:
-                return True
+            yield part
             unseen += part.values()
         elif type(part) is list:
             unseen += part
-    return False

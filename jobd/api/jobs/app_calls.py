@@ -15,6 +15,7 @@ from actors import limits
 from actors.core.files.listing import check_path
 from actors.core.job.deployed import Deployed, candidates_for, filled_in, first_fitting
 from actors.core.job.priority import URGENT
+from actors.core.python.own_keys import hidden_from_limits
 from actors.core.python.tags import FILE, TAG
 from actors.core.python.variables import ARGUMENT_FILES
 from actors.core.security.sign_ins import continues
@@ -233,7 +234,15 @@ def _spec_of(call: _Calling, key: str | None, now_ms: int, deployed: Deployed) -
         files=(FileSource(set=body.files, target=ARGUMENT_FILES),) if body.files else (),
         idempotency_key=key,
     )
+    if call.principal.is_narrow:
+        _check_tags(deployed.template, spec.input)
     return filled_in(spec, deployed)
+
+
+def _check_tags(template: JobSpec, given: dict[str, Any]) -> None:
+    schema, converts = template.input_schema or {}, bool(template.backend.get("convert"))
+    if hidden := hidden_from_limits(schema, given, converts=converts):
+        raise InvalidInput(hidden)
 
 
 async def _submit(call: _Calling) -> Submitted:

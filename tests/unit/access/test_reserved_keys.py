@@ -103,3 +103,27 @@ def test_binary_values_and_the_saved_tags_still_pass(shop):
     )
     given = {"customer": "acme", "logo": disguised("bytes")}
     assert fire(shop, "report", given, merge_input=True).status == 202
+
+
+def call_deployed(shop, schema, given, *, is_narrow=True):
+    base = {"name": "f", "type": "python", "code": REPORT["code"], "function": "report"}
+    functions = {"report": {"keys": {"input_schema": schema}}}
+    shop.call("PUT", "/apps/reports", {"bases": [base], "functions": functions})
+    token = shop.mint("app/reports") if is_narrow else ""
+    body = {"kwargs": given, "delay": "1h"}
+    return shop.api("POST", "/apps/reports/functions/report", body, token=token)
+
+
+ZED = {"jobd.value": "json", "base64": base64.b64encode(b'"zed"').decode()}
+
+
+@pytest.mark.parametrize("customer", ["zed jobd.value", ZED, disguised("bytes")])
+def test_a_call_by_name_cannot_hide_a_forbidden_argument(shop, customer):
+    assert call_deployed(shop, CUSTOMER, {"customer": customer}).status == 400
+
+
+def test_a_call_by_name_still_takes_values_that_json_lacks(shop):
+    schema = {"properties": CUSTOMER["properties"] | {"logo": {"type": "string"}}}
+    given = {"customer": "demo", "logo": {"jobd.value": "bytes", "base64": "emVk"}}
+    assert call_deployed(shop, schema, given).status == 202
+    assert call_deployed(shop, schema, {"customer": ZED}, is_narrow=False).status == 202
