@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Sequence
-from typing import NamedTuple
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Final, NamedTuple
 
 from actors.model.notice import Notice
 from jobd.cli.base.drawing.words import as_sentence, joined, mark, short
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import is_watched
+
+_SUBJECT: Final = ContextVar("subject", default="")
 
 
 class Advice(NamedTuple):
@@ -42,10 +46,21 @@ class Ending(NamedTuple):
     excerpt: Sequence[str] = ()  # lines from a log that the reader hasn't seen
 
 
+@contextmanager
+def naming_in_warnings(subject: str) -> Iterator[None]:
+    """Say which work an ending's warnings are about, because a pipe gets no headline."""
+    token = _SUBJECT.set(subject)
+    try:
+        yield
+    finally:
+        _SUBJECT.reset(token)
+
+
 def write_ending(ending: Ending) -> None:
     """Print an ending on stderr. The outcome comes after the warnings, so nothing buries it."""
+    subject = "" if is_watched() else _SUBJECT.get()
     for warning in dict.fromkeys(ending.warnings):
-        warn(warning)
+        warn(warning._replace(text=joined(subject, warning.text, by=": ")))
     step = ending.step or Advice("")
     if is_watched():
         outcome = _drawn(ending, step)

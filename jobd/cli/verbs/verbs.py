@@ -13,6 +13,7 @@ import click
 from click.core import ParameterSource
 
 from jobd.cli.base.complete import BY_KIND, TARGET
+from jobd.cli.base.ending import naming_in_warnings
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import follow_option, input_option, no_cache_option, wait_option
 from jobd.cli.base.output import UNIT_MS, output_option, print_one
@@ -281,10 +282,10 @@ def _wait(session: Session, targets: list[Target], fitting: dict[str, dict[str, 
     for options in fitting.values():
         form, timeout = options.pop("form"), options.pop("timeout")
     deadline = None if timeout is None else time.monotonic() + timeout
-    ends = [
-        doer("wait", each.kind)(session, each.name, deadline, **fitting[each.kind])
-        for each in targets
-    ]
+    ends = []
+    for each in targets:
+        with naming_in_warnings(f"{each.kind}/{each.name}" if len(targets) > 1 else ""):
+            ends.append(doer("wait", each.kind)(session, each.name, deadline, **fitting[each.kind]))
     if form in ("json", "yaml") and len(ends) > 1:
         print_one(form, {"items": [body for body, _ in ends]}, name="")
     elif form != "table":

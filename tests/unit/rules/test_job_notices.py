@@ -425,3 +425,12 @@ def test_the_page_explains_each_code_once():
     sources = [path for package in ("actors", "jobd") for path in (ROOT / package).rglob("*.py")]
     assert {code for path in sources for code in _literal_codes(path)} - CODES <= {""}
     assert len(CODES) == sum(map(len, SECTIONS.values()))
+
+
+@pytest.mark.slow
+def test_a_wait_for_several_says_whose_warning_it_shows(served, jobctl):
+    works = [KINDS[kind](served, JOB) for kind in ("job", "step")]
+    finish(served, FINISHED["unused_gpu"])
+    references = [f"{work.kind}/{work.id}" for work in works]
+    lines = jobctl("wait", *references, code=0).err.splitlines()
+    assert [line.split(": ")[1:3] for line in lines] == [["warning", each] for each in references]
