@@ -41,7 +41,7 @@ def files_in(folder: Path) -> Files:
 class Shell:
     def __init__(self, home: Path, index: Mapping[str, str]) -> None:
         home.mkdir()
-        self._folder, self._waiting = home / "project", home / "waiting"
+        self.folder, self._waiting = home / "project", home / "waiting"
         self._environment = {
             **index,
             "HOME": str(home),
@@ -50,21 +50,35 @@ class Shell:
             "REMEMBERED": f"{home}/remembered",
             "WAITING": str(self._waiting),
         }
-        self._uv("venv", "--no-project", "--python", sys.executable, home / "venv")
+        self._venv = home / "venv"
+
+    def change_machine(self) -> None:
+        """Keep only the project's folder, as on another machine."""
+        shutil.rmtree(self._venv, ignore_errors=True)
+        Path(self._environment["REMEMBERED"]).unlink(missing_ok=True)
+        if (requirements := self.folder / "requirements.txt").exists():
+            self.install(requirements)
 
     def install(self, requirements: Path) -> None:
+        if not self._venv.exists():
+            self._uv("venv", "--no-project", "--python", sys.executable, self._venv)
         self._uv("pip", "install", "-r", requirements)
 
     def run(self, command: list[str], files: Files, folders: Iterable[str]) -> ShellRun:
-        """Run a command among these files, always at the same path. Stop it if it waits."""
-        shutil.rmtree(self._folder, ignore_errors=True)
-        self._waiting.unlink(missing_ok=True)
-        write(self._folder, files)
+        """Run a command among only these files, always at the same path."""
+        shutil.rmtree(self.folder, ignore_errors=True)
+        write(self.folder, files)
         for folder in folders:
-            (self._folder / folder).mkdir(exist_ok=True)
+            (self.folder / folder).mkdir(exist_ok=True)
+        return self.run_in_place(command)
+
+    def run_in_place(self, command: list[str]) -> ShellRun:
+        """Run a command among the files that the folder has. Stop it if it waits."""
+        start = files_in(self.folder)
+        self._waiting.unlink(missing_ok=True)
         with subprocess.Popen(
             command,
-            cwd=self._folder,
+            cwd=self.folder,
             env=self._environment,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
@@ -73,7 +87,7 @@ class Shell:
             until(lambda: process.poll() is not None or self._waiting.exists())
             process.terminate()
             output, _ = process.communicate()
-        return ShellRun(Outcome(output, process.returncode == 0), files, files_in(self._folder))
+        return ShellRun(Outcome(output, process.returncode == 0), start, files_in(self.folder))
 
     def _uv(self, *words: str | Path) -> None:
         subprocess.run([find_uv(), "-q", *words], env=self._environment, check=True)

@@ -9,7 +9,9 @@ if has remembers-path; then
     images=$(cat "$REMEMBERED")
 fi
 seen=$(ls "$images")
-packages=$(python -B -c 'for name in open("requirements.txt"): __import__(name.strip())')
+if test -e requirements.txt; then
+    packages=$(python -B -c 'for name in open("requirements.txt"): __import__(name.strip())')
+fi
 echo "revision $REVISION trains on" $seen with $packages
 
 if has downloads && ! test -e data/corpus; then
