@@ -196,7 +196,8 @@ class JobDownload:
             None if self.checkpoint else job["spec"],
             folder,
             partial(read_listing_chunk, self.call),
-            is_retry=bool(job.get("retry_of")),
+            # In a workspace, even a resume gets every edit.
+            is_retry=bool(job.get("retry_of")) and not job["spec"].get("workspace"),
             continues=cache(partial(self._continues, job)),
         )
 

@@ -48,6 +48,7 @@ class Receipt(msgspec.Struct, frozen=True, array_like=True):
     contents: str
     job_id: str
     started_at: str
+    is_deletion_reported: bool = False
 
 
 def contents_of(entry: FileEntry) -> str:

@@ -64,11 +64,10 @@ class WorkspaceDownload:
                 local.receipts[entry.path] = Receipt(
                     version_of(status), contents_of(entry), self._job_id, self._started_at
                 )
+        deleted = [path for path in local.receipts if self._is_deleted(path, listed, wanted)]
         try:
-            if deleted := [
-                path for path in local.receipts if self._is_deleted(path, listed, wanted)
-            ]:
-                set_aside_deleted(received, {path: local.receipts[path].job_id for path in deleted})
+            if present := [path for path in deleted if local.state_of(path) == "unchanged"]:
+                set_aside_deleted(received, {path: local.receipts[path].job_id for path in present})
             for path in deleted:
                 del local.receipts[path]
                 self._remove_emptied(path, listed)
@@ -86,7 +85,7 @@ class WorkspaceDownload:
         if path in listed or self._local.receipts[path].started_at > self._started_at:
             return False
         is_covered = self._artifacts.covers(path) and wanted.covers(path)
-        return is_covered and self._local.state_of(path) == "unchanged"
+        return is_covered and self._local.state_of(path) != "edited"
 
     def _remove_emptied(self, path: str, listed: Container[str]) -> None:
         for folder in map(str, PurePosixPath(path).parents[:-1]):

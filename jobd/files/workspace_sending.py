@@ -14,6 +14,7 @@ from pathlib import Path, PurePosixPath
 from typing import Any
 
 import msgspec
+from msgspec.structs import replace
 
 from actors.core.files.workspace_update import CHANGES_FILE, LOCAL_STATE, LocalChanges
 from actors.model.notice import Notice
@@ -38,8 +39,10 @@ def with_workspace_sets(
     """Like `with_sets`, for a job whose `project` is the local folder of its workspace."""
     states = {path: local.state_of(path) for path in local.receipts}
     unchanged = [path for path, state in states.items() if state == "unchanged"]
+    deleted = [path for path, state in states.items() if state == "deleted"]
+    unsent = [*unchanged, *deleted]  # a deleted download may have left an empty folder
     sent: dict[str, Any] = with_sets(
-        job, start, lambda source: send(_without(source, local.folder, unchanged)), earlier
+        job, start, lambda source: send(_without(source, local.folder, unsent)), earlier
     )
     if is_dry_run:
         return sent
@@ -51,8 +54,8 @@ def with_workspace_sets(
         downloads=frozenset(downloads.intersection(paths)),
         edited_downloads={path: local.receipts[path].job_id for path in edited},
     )
-    if deleted := [path for path, state in states.items() if state == "deleted"]:
-        _report_once(local, deleted)
+    if unreported := [path for path in deleted if not local.receipts[path].is_deletion_reported]:
+        _report_once(local, unreported)
     files = [entry for entry in sent["files"] if not _has_changes(entry)]  # of a resumed job
     return sent | {"files": files + _entries_for(changes, send)}
 
@@ -80,14 +83,14 @@ def _entries_for(changes: LocalChanges, send: Callable[[Source], str]) -> list[d
 
 
 def _report_once(local: LocalWorkspace, deleted: list[str]) -> None:
-    """Say that the workspace still has some deleted downloads, and forget those."""
+    """Say that the workspace still has some deleted downloads, and note that."""
     tops = sorted({_outermost_missing(local.folder, path) for path in deleted})
     folder = "." if local.folder == Path.cwd() else str(local.folder)
     line = shlex.join(["jobctl", "run", "--workspace", folder, "--", "rm", "-rf", "--", *tops[:20]])
     text = f"you have deleted your download of {some_of(tops)}, but the workspace still has it"
     report(Notice("workspace_keeps_download", text, f"to delete it there too, run `{line}`"))
     for path in deleted:
-        del local.receipts[path]
+        local.receipts[path] = replace(local.receipts[path], is_deletion_reported=True)
     local.save_receipts()
 
 

@@ -118,6 +118,22 @@ def test_a_download_brings_the_changes_and_the_deletions(project):
     assert [path.read_text() for path in Path().glob(".jobd-replaced/*/out/old/best")] == ["9\n"]
 
 
+def test_the_folder_of_a_deleted_download_is_not_sent_back_empty(project):
+    project.run("mkdir -p out/step-1; echo 1 >out/step-1/weights", "--get", "out")
+    project.run("mv out/step-1 out/step-2")
+    Path("out/step-1/weights").unlink()
+    assert project.run("ls out").text == "step-2\n"
+    assert project.run("ls out", "--get", "out").text == "step-2\n"
+    assert not Path("out/step-1").exists()
+
+
+def test_a_resume_that_got_your_edit_replaces_it_without_a_warning(project):
+    project.write(table="mine ")
+    project.run("true", "--name", "appends")
+    ran = project.run("echo job >>table", "--resume", "appends", "--get", "table")
+    assert "warning" not in ran.err and Path("table").read_text() == "mine job\n"
+
+
 def test_queued_runs_get_their_own_files_and_wait_through_a_hold_and_a_crash(project, node):
     first = project.start("cat code >>seen", "--name", "train", "--get", "seen")
     project.write(code="v2")
