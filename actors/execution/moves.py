@@ -15,7 +15,7 @@ from actors import limits
 from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of, with_node_names
 from actors.core.files.bundle import Chunk
-from actors.core.files.kept import Selection, Source
+from actors.core.files.kept import Selection, Source, is_workspace
 from actors.core.files.listing import FileEntry, Read, read_listing, read_root
 from actors.core.files.saved_state import MANIFEST, Recipient
 from actors.core.files.work_port import Check
@@ -27,6 +27,7 @@ from actors.core.job.moves import Move, arrive, awaited_by, is_abandoned, is_cur
 from actors.core.job.work import load
 from actors.core.spec.job_types import JOB_TYPES
 from actors.errors import Busy, Conflict, JobdError, NodeUnreachable, NotFound
+from actors.execution.folder_service.keeper import SweepWorkspaces
 from actors.execution.folder_service.kept import KeptFolders, Membership
 from actors.execution.folder_service.remote import JobFolders
 from actors.files.node_files import NodeFiles
@@ -157,6 +158,7 @@ class Moves:
         arrival = self._arrival(folder, Recipient(is_container, spec.user))
         self.fetches.add(fetch := Fetch(move, Source(move.source, selection)))
         try:
+            await self._sweep_workspace(folder, self._node)
             async with self._turns:
                 await self._receive(fetch, arrival)
             await self._patiently(move, partial(self._install, move, attempt, arrival))
@@ -165,6 +167,14 @@ class Moves:
             with suppress(JobdError):  # the next start of the node deletes the rest
                 await self._threads.run_long("disk", lambda _: arrival.discard())
         _log.info("the saved state of job %s has arrived", move.job_id)
+        # A restore that undoes the move must find the new copy marked, and the old one gone.
+        await self._sweep_workspace(folder, self._node)
+        await self._sweep_workspace(folder, move.source)
+
+    async def _sweep_workspace(self, folder: str, node: str) -> None:
+        if is_workspace(folder):
+            with suppress(JobdError):  # that node's own sweep catches up
+                await self._others.ask(node, SweepWorkspaces(self._view.revision))
 
     def _check(self, move: Move) -> None:
         if not is_current(self._view, move):
@@ -238,7 +248,9 @@ class Moves:
         async def install(is_protected: bool) -> None:
             self._check(move)
             keeps_old = is_protected or is_abandoned(view, node, creator, move.task)
-            await self._threads.run(arrival.install, keeps_old or bool(move.copy))
+            # A workspace's copy that has outlasted the sweep may have work of its own.
+            keeps_old = keeps_old or bool(move.copy) or is_workspace(folder)
+            await self._threads.run(arrival.install, keeps_old)
 
         if move.earlier:
             await self._threads.run(arrival.set_aside)

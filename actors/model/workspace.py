@@ -21,7 +21,8 @@ class Workspace(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     folder: str  # on the machine that last used it; only for people
     used_ms: int
     node: str = ""  # has the folder; "" until a first attempt has created it
-    generation: int = 0  # counts the nodes that have had the folder, so an old copy is recognized
+    generation: int = 0  # counts the nodes that have had the folder
+    left: dict[str, int] = {}  # the generation with which a move has left each earlier node
     line: tuple[str, ...] = ()  # its runs in the order of their turns; some may have finished
     owner: str = ""  # the job of the latest claim
     claims: int = 0

@@ -29,6 +29,7 @@ ln -s "$PWD/saves/m" LATEST; sha256sum LATEST > sums
 echo saved; sleep 600
 """
 SLOW_UPLINK = {"JOBD_CFG_NODE__COPY_ARTIFACTS_UP_TO": "2MiB"}
+HOURLY = {"JOBD_CFG_NODE__LABELS": "cost=hourly"}
 
 
 class Home:
@@ -68,7 +69,7 @@ def home(tmp_path_factory):
     with (
         running([tmp_path_factory.mktemp("moves") / "n1"]) as cluster,
         hidden_worker(cluster, "pc", SLOW_UPLINK) as pc,
-        hidden_worker(cluster, "rented", SLOW_UPLINK) as rented,
+        hidden_worker(cluster, "rented", SLOW_UPLINK | HOURLY) as rented,
     ):
         made = Home(cluster, pc, rented, tmp_path_factory.mktemp("project"))
         made.tell(made.cloud.name, "cordon")
@@ -103,6 +104,7 @@ def test_a_workspace_waits_through_a_drain_and_moves_when_asked(home, tmp_path):
     run("echo rented >seen", "--node", "rented")
     home.tell("pc", "uncordon")
     assert "workspace_path_changed" in run("echo pc >>seen", "--node", "pc").err
+    assert not any(home.rented.data.glob("work/workspace-*"))
     home.tell("pc", "drain", mode="requeue")
     job = run("cat seen texts/a", "-d", "--dataset", "texts").text.strip()
     until(lambda: "which has the job's workspace" in jobctl("job", "why", job).text)
@@ -112,6 +114,23 @@ def test_a_workspace_waits_through_a_drain_and_moves_when_asked(home, tmp_path):
     home.tell("pc", "uncordon")
     jobctl("workspace", "delete", ".", code=0)
     assert not any(any(node.data.glob("work/workspace-*")) for node in (home.pc, home.rented))
+
+
+def test_a_queued_run_fails_if_the_first_run_has_chosen_a_node_where_it_never_fits(home, tmp_path):
+    run = partial(Jobctl(home.cloud.data, tmp_path), "run", "-d", "--workspace", ".", code=0)
+    for name in ("pc", "rented"):
+        home.tell(name, "cordon")
+    run("--", "touch", "model")
+    unfit = run("--set", "placement.labels={cost: hourly}", "--", "true").text.strip()
+    later = run("--", "test", "-e", "model").text.strip()
+    home.tell("pc", "uncordon")
+    until(lambda: any(home.pc.data.glob("work/workspace-*/files/model")))
+    home.tell("rented", "uncordon")
+    detail = home.cloud.ended(unfit)["detail"]
+    assert "node pc, which can never run this job" in detail and "--node" in detail
+    assert home.cloud.ended(later)["state"] == "succeeded"
+    assert not any(home.rented.data.glob("work/workspace-*/files"))
+    Jobctl(home.cloud.data, tmp_path)("workspace", "delete", ".", code=0)
 
 
 @pytest.mark.parametrize("restarts", [False, True])

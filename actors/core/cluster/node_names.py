@@ -22,9 +22,15 @@ def name_of(view: View, node: str) -> str:
     return (entry.record.name if entry is not None else "") or node
 
 
+def id_of(view: View, node: str) -> str:
+    """Return the id of the node with this id or name, or ""."""
+    nodes = ((keys.last(key), entry.record.name) for key, entry in view.scan(keys.NODES))
+    return next((node_id for node_id, name in nodes if node in (node_id, name)), "")
+
+
 def is_known(view: View, node: str) -> bool:
     """Return whether the cluster has a node with this id or name."""
-    return any(node in (keys.last(key), entry.record.name) for key, entry in view.scan(keys.NODES))
+    return bool(id_of(view, node))
 
 
 def with_node_names(view: View, text: str) -> str:

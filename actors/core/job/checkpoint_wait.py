@@ -15,7 +15,8 @@ Rules (`checkpoint.py` has the others):
 - A job doesn't wait for a node that can send its checkpoint, but is drained or can't run the job.
   After a move has failed, only that node may claim the job for a while.
 - A run of a workspace waits for the workspace's node without a limit, even through a drain, unless
-  it names another node. If that node is removed, any node claims the run, and fails it.
+  it names another node. If that node is removed, or can never run a job that has yet to start, any
+  node claims the run, and fails it.
 """
 
 from __future__ import annotations
@@ -107,6 +108,9 @@ def _workspace_node(view: View, job: Job, spec: JobSpec) -> str:
     """Return the node that has a run's workspace, unless the run may start elsewhere."""
     workspace = workspace_of(view, job.workspace)
     if workspace is None or not workspace.node or not is_member(view, workspace.node):
+        return ""
+    has_run = any(attempt.reason != "files" for attempt in job.last)
+    if not (has_run or spec.placement.node) and lasting_obstacles(view, workspace.node, spec):
         return ""
     is_moving = _names_another(view, workspace.node, spec) and can_send(view, workspace.node, spec)
     return "" if is_moving else workspace.node

@@ -115,7 +115,7 @@ def _awaited_workspace(view: View, work: Work) -> Move | None:
     attempt = view.get(keys.attempt(work.job_id, 0, work.record.n))
     if workspace is None or attempt is None or is_lost(view, workspace):
         return None
-    if workspace.node in ("", attempt.record.node):
+    if workspace.node in ("", attempt.record.node) or not work.spec.placement.node:
         return None
     return Move(work.job_id, 0, work.record.n, workspace.node, is_awaited=True)
 

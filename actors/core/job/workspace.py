@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from actors.core.cluster.adoption import is_member
+from actors.core.cluster.adoption import former_of, is_member
 from actors.core.cluster.node_names import name_of
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict, NotFound
@@ -26,14 +26,21 @@ def find_workspace(view: View, workspace_id: str) -> Entry[Workspace]:
         raise NotFound(
             f"this cluster has no workspace {workspace_id}: it was deleted, belongs to another "
             "cluster, or is on a node that hasn't returned since a restore",
-            remedy=how_to_start_anew(),
+            remedy=lost_files_remedy(view),
         )
     return entry
 
 
-def how_to_start_anew() -> str:
-    """Return the remedy for a workspace whose files are gone."""
-    return "to start anew without its files, run `jobctl workspace delete DIR` on its local folder"
+def lost_files_remedy(view: View) -> str:
+    """Return the remedy for a workspace whose files are gone, or hidden by a restore."""
+    anew = "to start anew without its files, run `jobctl workspace delete DIR` on its local folder"
+    nodes = (keys.last(key) for key, _ in view.scan(keys.SESSIONS))
+    for node in nodes:
+        if (former := former_of(view, node)) and former.clusters and not former.is_adopted:
+            name = name_of(view, node)
+            adopt = f"`jobctl cluster adopt {name}`"
+            return f"if it was last on node {name} or another worker, first run {adopt}; {anew}"
+    return anew
 
 
 def is_lost(view: View, workspace: Workspace) -> bool:
@@ -47,7 +54,7 @@ def check_not_lost(view: View, workspace: Workspace) -> None:
         raise Conflict(
             f"the workspace was on node {name_of(view, workspace.node)}, which has been removed "
             "or replaced by a restore",
-            remedy=how_to_start_anew(),
+            remedy=lost_files_remedy(view),
         )
 
 

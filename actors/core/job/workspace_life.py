@@ -5,8 +5,10 @@ Rules:
   creates the folder again, so a run fails rather than start in an empty folder.
 - A deletion only marks the record. Each node deletes its copy and signs off, and the last one
   deletes the record. A folder without a record is therefore newer than a restored backup.
-- The node that has the folder notes the record's `generation` in it. A copy with a lower generation
-  was left by a move. A copy with a higher one shows that a restore has undone a move.
+- The node that has the folder notes the record's `generation` in it. A copy with a higher one shows
+  that a restore has undone a move, and becomes the workspace.
+- Only a copy that a recorded move has `left` is deleted. After a restore, any other copy may have
+  work that the workspace lacks, whatever its generation.
 """
 
 from __future__ import annotations
@@ -92,7 +94,7 @@ def fate_of_copy(view: View, workspace_id: str, node: str, generation: int) -> F
         return "unrecorded"
     if is_lost(view, workspace):  # the machine has a new identity, or this is the last copy
         return "unrecorded" if generation == workspace.generation else "leave"
-    return "delete" if generation < workspace.generation else "leave"
+    return "delete" if generation == workspace.left.get(node) else "leave"
 
 
 def recover(view: View, workspace_id: str, node: str, generation: int, now_ms: int) -> Txn:
@@ -101,7 +103,7 @@ def recover(view: View, workspace_id: str, node: str, generation: int, now_ms: i
     known = entry.record if entry else Workspace(folder="", used_ms=now_ms)
     # Jobs that the store has forgotten may have written there, so no job can be resumed.
     owner = known.owner if open_attempt(view, known) else ""
-    found = replace(known, node=node, generation=generation + 1, owner=owner)
+    found = replace(known, node=node, generation=generation or 1, owner=owner)
     return _written(workspace_id, entry, found, now_ms)
 
 
@@ -116,7 +118,10 @@ def record_size(view: View, workspace_id: str, size_bytes: int, now_ms: int) -> 
 def arrived(view: View, workspace_id: str, node: str, now_ms: int) -> Txn:
     """Return the transaction by which a workspace has moved to a node."""
     entry = find_workspace(view, workspace_id)
-    moved = replace(entry.record, node=node, generation=entry.record.generation + 1)
+    old = entry.record
+    left = {other: number for other, number in old.left.items() if is_member(view, other)}
+    left[old.node] = old.generation
+    moved = replace(old, node=node, generation=old.generation + 1, left=left)
     return _written(workspace_id, entry, moved, now_ms)
 
 

@@ -19,7 +19,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.cluster.node_names import name_of
+from actors.core.cluster.node_names import id_of, name_of
 from actors.core.job.checkpoint_wait import lasting_obstacles
 from actors.core.job.work import Work, load_job, put
 from actors.core.job.workspace import (
@@ -126,16 +126,27 @@ def _check_isolation(
 
 
 def _check_fit(view: View, workspace: Workspace, spec: JobSpec, ahead: tuple[str, ...]) -> None:
-    waiting = (load_job(view, job_id) for job_id in ahead if is_unfinished(view, job_id))
-    specs = (spec, *(work.spec for work in waiting if work))
-    if not workspace.node or any(other.placement.node for other in specs):  # it may move first
+    """Refuse a run that can't run where the earlier runs will leave the workspace."""
+    if spec.placement.node:
         return
-    if obstacles := lasting_obstacles(view, workspace.node, spec):
-        raise Conflict(
-            f"the workspace is on node {name_of(view, workspace.node)}, which can never run this "
-            f"job: {obstacles[0].message}",
-            remedy="to move the workspace, name another node with --node",
-        )
+    node = workspace.node
+    for job_id in ahead:
+        work = load_job(view, job_id) if is_unfinished(view, job_id) else None
+        if work is not None and work.spec.placement.node:
+            node = id_of(view, work.spec.placement.node)
+    if node and (error := misfit(view, node, spec)):
+        raise error
+
+
+def misfit(view: View, node: str, spec: JobSpec) -> Conflict | None:
+    """Return the error for a run if the node of its workspace can never run it."""
+    if not (obstacles := lasting_obstacles(view, node, spec)):
+        return None
+    return Conflict(
+        f"the workspace is on node {name_of(view, node)}, which can never run this job: "
+        f"{obstacles[0].message}",
+        remedy="to move the workspace, name another node with --node",
+    )
 
 
 def take_turn(view: View, work: Work, now_ms: int) -> tuple[Change, str]:

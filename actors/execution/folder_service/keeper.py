@@ -76,7 +76,7 @@ class ForgetFolders(msgspec.Struct, frozen=True):
 
 
 class SweepWorkspaces(msgspec.Struct, frozen=True):
-    """A workspace has been deleted. Answered once the node has deleted its copy, or has tried."""
+    """A workspace is moving or deleted. Answered once the node has seen to its copy, or tried."""
 
     revision: int
 
@@ -185,7 +185,7 @@ class FolderKeeper(LoopActor):
 
     @handles(SweepWorkspaces)
     def sweep_workspaces(self, message: SweepWorkspaces, context: Context) -> Effects:
-        """Delete the copies of deleted workspaces."""
+        """Delete the copies of workspaces that have moved or been deleted."""
         work = partial(self._workspaces.sweep, message.revision)
         return [PassOn(addresses.FILES, self._task(work))]
 

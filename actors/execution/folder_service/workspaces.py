@@ -30,13 +30,13 @@ from actors.core.job.work import Work
 from actors.core.job.workspace import (
     check_not_lost,
     find_workspace,
-    how_to_start_anew,
+    lost_files_remedy,
     open_attempt,
     workspace_of,
 )
 from actors.core.job.workspace_artifacts import keep_late_artifacts, uncollected_run, without_copied
 from actors.core.job.workspace_life import fate_of_copy, record_size, recover, settle, sign_off
-from actors.core.job.workspace_turns import isolation_refusal
+from actors.core.job.workspace_turns import isolation_refusal, misfit
 from actors.core.storage.disk_users import DiskItem
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Conflict, JobdError, NotFound
@@ -144,9 +144,11 @@ class WorkspaceFolders:
                     await self._commit(settle_here)
                     await asyncio.sleep(0)
             check_not_lost(view, workspace := find_workspace(view, id_).record)
+            if workspace.node != self._node and (error := misfit(view, workspace.node, spec)):
+                raise Conflict(f"{error.message}; {error.remedy}")
             if workspace.node != self._node or not await run(store.exists, id_):
                 text = f"the workspace's folder {store.path(id_)} is missing on its node"
-                raise NotFound(f"{text}; {how_to_start_anew()}")
+                raise NotFound(f"{text}; {lost_files_remedy(view)}")
             await run(store.note_generation, id_, workspace.generation)
             last_job, was_isolated = await run(store.last_visit, id_)
         is_isolated = spec.isolated or self._isolates_all

@@ -31,6 +31,13 @@ def unknown_logs(jobctl, voter, pc):
     return {file.stem: file.read_text() for file in Path().glob("recovered-logs-*/*.log")}
 
 
+def in_workspace(jobctl, folder, script, *flags, code=0):
+    Path(folder).mkdir(exist_ok=True)
+    Path(folder, "code").touch()
+    flags = "--workspace", folder, "--env=UV_OFFLINE=1", *flags
+    return jobctl("run", *flags, "--", "sh", "-c", script, code=code)
+
+
 def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
     with ExitStack() as stack:
         cloud = public_node(tmp_path / "cloud")
@@ -47,7 +54,11 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         until(lambda: pc.logs(job))
         undone = pc.submit(shell="sleep 600", **on_pc)
         until(lambda: cloud.job(undone)["state"] == "running")
+        in_workspace(jobctl, "moved", "echo old >model", "--node=cloud")
         backup = jobctl("backup", "create", "backups").text.strip()
+        in_workspace(jobctl, "moved", "echo new >>model", "--node=pc")
+        in_workspace(jobctl, "unknown", "echo only >model", "--node=pc")
+        assert not any(cloud.data.glob("work/workspace-*")), "a restore would use this old copy"
         jobctl("job", "cancel", undone)
         pc.ended(undone)
         newer = pc.submit(shell="echo weights >model; echo done $DB", artifacts=["model"], **on_pc)
@@ -67,6 +78,8 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         new.start()
         until(lambda: jobctl("status").code == 0)
         assert [each["name"] for each in new.call("GET", "/nodes")["items"]] == ["pc", "new"]
+        for folder in ("moved", "unknown"):
+            assert "jobctl cluster adopt pc" in in_workspace(jobctl, folder, "true", code=None).err
         adopted = jobctl("cluster", "adopt", "pc").err
         assert "named recovered-*" in adopted, pc.log()
         assert "warning: node/pc has newer records" in adopted
@@ -83,6 +96,9 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
             shell='grep weights old/model && test "$DB" = fish', files=files, **on_pc
         )
         assert new.ended(reads)["state"] == "succeeded"
+
+        assert in_workspace(jobctl, "moved", "cat model").text == "old\nnew\n"
+        assert in_workspace(jobctl, "unknown", "cat model").text == "only\n"
 
         assert "restored from a backup" in new.ended(undone)["detail"]
         until(lambda: reads in jobctl("--data", str(pc.data), "sql", "select id from jobs").text)

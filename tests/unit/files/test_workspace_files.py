@@ -120,6 +120,15 @@ def test_a_download_from_elsewhere_arrives_but_never_replaces_a_result(it):
     assert it.contents() == {"model": b"job"}
 
 
+def test_a_run_for_later_gets_its_own_versions_but_deletes_no_file_that_you_have_added(it):
+    tonight, meanwhile = {"code": b"1", "dropped": b"1"}, {"code": b"22", "added": b"22"}
+    it.send(meanwhile, gone=frozenset({"dropped"}))
+    it.send(tonight)
+    assert it.contents() == tonight | {"added": b"22"}
+    it.send(meanwhile, gone=frozenset({"dropped"}))
+    assert it.contents() == meanwhile
+
+
 def test_no_cleaner_lists_a_workspace(it):
     it.send({"a": b"1"})
     assert KeptDirectories(it.work, None).folders() == []

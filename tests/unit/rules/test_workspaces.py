@@ -146,6 +146,23 @@ def test_a_run_that_can_never_fit_is_refused_unless_it_moves_the_workspace(it):
     it.run(gpu=GpuRequest(1), placement=Placement(node=OTHER))
 
 
+def test_a_run_is_refused_if_an_earlier_run_takes_the_workspace_where_it_can_never_fit(it):
+    it.run(placement=Placement(node=OTHER))
+    with pytest.raises(Conflict, match=f"node {OTHER}, which can never run this job"):
+        it.run(gpu=GpuRequest(1))
+
+
+def test_a_queued_run_is_claimed_to_be_failed_once_it_turns_out_that_it_can_never_fit(it):
+    interrupted = it.run()
+    it.finish(it.claim(interrupted), "preempted")
+    queued = it.run()
+    unfit = NodeRecord(NODE, profile=NodeProfile(4, Resources(), ("python",)))
+    it.commit(node_state.describe(it.state, NODE, unfit, now_ms=it.now))
+    assert it.waits_for(interrupted, **it.elsewhere) == "checkpoint"  # it has work there
+    it.commit(job.cancel(it.state, interrupted, "", it.now))
+    assert moves.awaited_by(it.state, it.claim(queued, **it.elsewhere)) is None
+
+
 def test_a_workspace_outlasts_its_jobs_and_is_a_sole_copy_without_them(it):
     assert not list(of_task(it.state, NODE, it.first, 0, it.now))
     it.now += 3_600_000
@@ -185,6 +202,24 @@ def test_a_move_leaves_an_old_copy_and_a_restore_that_undoes_it_leaves_the_newes
     assert workspace_life.fate_of_copy(it.state, ID, OTHER, 2) == "unrecorded"
     it.commit(workspace_life.recover(it.state, ID, OTHER, 2, it.now))
     assert it.workspace.node == OTHER
+
+
+def test_a_copy_stays_if_it_may_have_work_from_before_or_after_a_restore(it):
+    it.commit(workspace_life.recover(it.state, ID, OTHER, 2, it.now))
+    assert workspace_life.fate_of_copy(it.state, ID, NODE, 1) == "leave"
+
+
+def test_moves_after_a_restore_delete_no_copy_that_the_restore_has_forgotten(it):
+    for node in (OTHER, NODE):
+        it.commit(workspace_life.arrived(it.state, ID, node, it.now))
+    assert workspace_life.fate_of_copy(it.state, ID, "returning", 2) == "leave"
+
+
+def test_an_old_copy_on_a_restored_node_gives_way_to_the_copy_that_had_moved_on(it):
+    it.commit(Txn((), ((keys.node(NODE), None), (keys.session(NODE), None))))
+    assert workspace_life.fate_of_copy(it.state, ID, OTHER, 1) == "unrecorded"
+    it.commit(workspace_life.recover(it.state, ID, OTHER, 1, it.now))
+    assert workspace_life.fate_of_copy(it.state, ID, "adopted", 2) == "unrecorded"
 
 
 def test_no_plain_run_follows_an_isolated_run(it):
