@@ -46,6 +46,8 @@ class Ledger:
         if job.is_kept:
             return Class.NEEDED
         age = _age_of(files)
+        if age == "finished" and job.is_evicted_on_request and not surely:
+            return Class.EXPIRED  # restoring the age brings no job back
         age_ms = (files.keep_days or facts.days.get(age, 1)) * DAY_MS
         has_date_passed = facts.now_ms - files.born_ms >= age_ms
         if surely and files.kind == "checkpoint":  # on each node, it gets a folder's day too
