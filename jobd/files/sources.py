@@ -67,6 +67,7 @@ class Source(NamedTuple):
     additions: tuple[str, ...] = ()  # its paths that the job gets from other sources
     outputs: Outputs = Outputs()
     has_only_folders: bool = False  # those of its `outputs`
+    is_bookkeeping: bool = False  # the job never sees it
 
 
 class Prepared(NamedTuple):

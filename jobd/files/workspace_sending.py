@@ -78,7 +78,8 @@ def _entries_for(changes: LocalChanges, send: Callable[[Source], str]) -> list[d
         return []
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, CHANGES_FILE).write_bytes(msgspec.json.encode(changes, order="sorted"))
-        digest = send(Source("the list of your changes", Path(folder), "", is_temporary=True))
+        label = "the list of your changes"
+        digest = send(Source(label, Path(folder), "", is_temporary=True, is_bookkeeping=True))
     return [{"set": digest, "target": LOCAL_STATE}]
 
 

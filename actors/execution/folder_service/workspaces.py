@@ -211,6 +211,11 @@ class WorkspaceFolders:
                 await self._threads.run_long("disk", lambda worker: store.delete(id_, worker.check))
                 await self._commit(partial(sign_off, view, id_, self._node))
                 return
+            if fate == "leave" and generation and exists:
+                _log.warning(
+                    "no run uses %s any more, but it may have work that its workspace lacks",
+                    store.path(id_),
+                )
             if fate == "unrecorded" and exists:
                 now_ms = self._clock.now_ms()
                 await self._submit(recover(view, id_, self._node, generation, now_ms))

@@ -79,7 +79,7 @@ def _send(session: Session, uploads: list[_Upload], source: Source) -> str:
             session.unsent_sets[prepared.packed.summary.digest] = prepared
         else:
             sent_bytes = upload(SetUploads(session.client.persist), prepared, progress)
-    if not source.has_only_folders:
+    if not (source.has_only_folders or source.is_bookkeeping):
         uploads.append(_Upload(prepared, sent_bytes))
         for notice in prepared.notices:
             report_once(notice)

@@ -92,7 +92,7 @@ def test_your_edits_win_and_only_your_deletions_delete(project):
     shutil.rmtree("pkg")
     ran = project.run("cat config .jobd-replaced/*/config; ls")
     assert ran.text.split() == ["editedjob", "both", "code", "config", "hidden"]
-    assert "workspace_files_replaced" in ran.err
+    assert "workspace_files_replaced" in ran.err and "list of your changes" not in ran.err
     assert "warning" not in project.run("true").err
 
 

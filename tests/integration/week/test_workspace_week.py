@@ -5,9 +5,12 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from tests.cluster.cluster import DEFAULTS, running
+from tests.docs.pages import ROOT
 from tests.integration.week.workspace_week import Difference, WorkspaceWeek
 from tests.support.jobctl import InProcess
 from tests.support.seeds import chosen_seeds
@@ -46,3 +49,10 @@ def test_a_week_in_a_workspace_goes_as_in_a_shell(seed, nodes, jobctl, tmp_path,
         request.node.add_report_section("call", "diary", "\n".join(week.diary))
     if seed == _RICH_SEED:
         assert week.differences == set(Difference)
+
+
+def test_the_guide_lists_the_three_differences():
+    guide = (ROOT / "docs/guides/projects.md").read_text("utf-8")
+    section = guide.partition("## Differences from a shell")[2].partition("\n## ")[0]
+    _, *rows = re.findall(r"^\| (.+?) \|", section, re.MULTILINE)
+    assert rows == [difference.value for difference in Difference]

@@ -31,6 +31,8 @@ _OTHERS = ("run", "run_without_get", "mistype", "resume")
 
 
 class Difference(Enum):
+    """The rows of the table in the guide to projects, by their first cells."""
+
     IGNORED = "ignored files stay on your machine"
     GET = "only `--get` comes back"
     DELETED_DOWNLOAD = "deleting a download deletes nothing there"
@@ -123,11 +125,12 @@ class WorkspaceWeek:
     def delete_download(self) -> None:
         files = self._project.files()
         unchanged = {path for path, _ in self._downloads.items() & files.items()}
-        tops = [top for top in self._project.outputs if below([top], files).keys() <= unchanged]
-        if not (choices := sorted({*unchanged, *filter(lambda top: below([top], files), tops)})):
-            return
-        chosen = self._laptop / self._random.choice(choices)
-        shutil.rmtree(chosen) if chosen.is_dir() else chosen.unlink()
+        choices = set(unchanged)
+        for output in self._project.outputs:
+            if (inside := below([output], files)) and inside.keys() <= unchanged:
+                choices.add(output)
+        if choices:
+            _remove(self._laptop / self._random.choice(sorted(choices)))
 
     def _change_something(self) -> None:
         for change in self._random.sample(_CHANGES, self._random.randrange(4)):
@@ -160,8 +163,7 @@ class WorkspaceWeek:
         missing = next(
             part for part in (*reversed(path.parents), path) if not (self._laptop / part).exists()
         )
-        there = self._shell.folder / missing
-        shutil.rmtree(there) if there.is_dir() else there.unlink()
+        _remove(self._shell.folder / missing)
 
     # -- the steps
 
@@ -291,10 +293,8 @@ class WorkspaceWeek:
             if not is_forced and outputs.get(path) == self._downloads.get(path):
                 expected[path] = text
             elif path in outputs:
-                copies = [
-                    copy.read_text() for copy in self._laptop.glob(f".jobd-replaced/*/{path}")
-                ]
-                assert text in copies, f"a download has destroyed your {path}"
+                copies = self._laptop.glob(f".jobd-replaced/*/{path}")
+                assert text in map(Path.read_text, copies), f"a download has destroyed your {path}"
                 run.due_codes.update(() if is_forced else ["own_file_replaced"])
         unlike = sorted(self._project.files().items() ^ expected.items())
         assert not unlike, f"the laptop has other files than the shell: {unlike}"
@@ -308,3 +308,10 @@ class WorkspaceWeek:
             self._tell("job", "download", run.id, "--to", str(self._top / "earlier"), code=0)
             expected = below(self._project.outputs, run.attempts[-1].end)
             assert files_in(self._top / "earlier") == expected, f"{run.id} has other artifacts"
+
+
+def _remove(path: Path) -> None:
+    if path.is_dir():
+        shutil.rmtree(path)
+    else:
+        path.unlink()
