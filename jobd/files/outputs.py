@@ -74,10 +74,11 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
     if superseded := [path for path in outputs.superseded if path in found]:
         selection.left_out[_SUPERSEDED] = superseded
     found = _without(found, (*outputs.superseded, *outputs.in_workspace))
+    known = _folders_of(outputs.in_workspace)  # a job may have deleted them there since
     for path in outputs.folders:
         parent = path.rpartition("/")[0]
         is_in_real_folder = not parent or (parent in found and is_folder(found[parent].stat))
-        if is_in_real_folder:
+        if is_in_real_folder and path not in known:
             found.setdefault(path, Found(str(folder / path), path, _EMPTY_FOLDER))
     if sent := {path: job for path, job in outputs.downloads if path in found}:
         mention(f"the job starts with an earlier download of {with_jobs(sent)}")

@@ -38,6 +38,25 @@ def in_workspace(jobctl, folder, script, *flags, code=0):
     return jobctl("run", *flags, "--", "sh", "-c", script, code=code)
 
 
+def back_up_before_work_in_workspaces(jobctl, cloud):
+    in_workspace(jobctl, "moved", "echo old >model", "--node=cloud")
+    backup = jobctl("backup", "create", "backups").text.strip()
+    in_workspace(jobctl, "moved", "echo new >>model", "--node=pc")
+    in_workspace(jobctl, "unknown", "echo only >model", "--node=pc")
+    assert not any(cloud.data.glob("work/workspace-*")), "a restore would use this old copy"
+    return backup
+
+
+def check_that_workspaces_ask_for_the_adoption(jobctl):
+    for folder in ("moved", "unknown"):
+        assert "jobctl cluster adopt pc" in in_workspace(jobctl, folder, "true", code=None).err
+
+
+def check_that_the_workspaces_are_back(jobctl):
+    assert in_workspace(jobctl, "moved", "cat model").text == "old\nnew\n"
+    assert in_workspace(jobctl, "unknown", "cat model").text == "only\n"
+
+
 def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
     with ExitStack() as stack:
         cloud = public_node(tmp_path / "cloud")
@@ -54,11 +73,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         until(lambda: pc.logs(job))
         undone = pc.submit(shell="sleep 600", **on_pc)
         until(lambda: cloud.job(undone)["state"] == "running")
-        in_workspace(jobctl, "moved", "echo old >model", "--node=cloud")
-        backup = jobctl("backup", "create", "backups").text.strip()
-        in_workspace(jobctl, "moved", "echo new >>model", "--node=pc")
-        in_workspace(jobctl, "unknown", "echo only >model", "--node=pc")
-        assert not any(cloud.data.glob("work/workspace-*")), "a restore would use this old copy"
+        backup = back_up_before_work_in_workspaces(jobctl, cloud)
         jobctl("job", "cancel", undone)
         pc.ended(undone)
         newer = pc.submit(shell="echo weights >model; echo done $DB", artifacts=["model"], **on_pc)
@@ -78,8 +93,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         new.start()
         until(lambda: jobctl("status").code == 0)
         assert [each["name"] for each in new.call("GET", "/nodes")["items"]] == ["pc", "new"]
-        for folder in ("moved", "unknown"):
-            assert "jobctl cluster adopt pc" in in_workspace(jobctl, folder, "true", code=None).err
+        check_that_workspaces_ask_for_the_adoption(jobctl)
         adopted = jobctl("cluster", "adopt", "pc").err
         assert "named recovered-*" in adopted, pc.log()
         assert "warning: node/pc has newer records" in adopted
@@ -97,9 +111,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         )
         assert new.ended(reads)["state"] == "succeeded"
 
-        assert in_workspace(jobctl, "moved", "cat model").text == "old\nnew\n"
-        assert in_workspace(jobctl, "unknown", "cat model").text == "only\n"
-
+        check_that_the_workspaces_are_back(jobctl)
         assert "restored from a backup" in new.ended(undone)["detail"]
         until(lambda: reads in jobctl("--data", str(pc.data), "sql", "select id from jobs").text)
         check_that_the_old_voter_is_refused(cloud, new, pc)

@@ -11,8 +11,9 @@ import pytest
 from actors.folders.resuming import version_of
 from jobd.files.cache_files import cache_of, name_for, save
 from jobd.files.earlier_downloads import earlier_downloads
-from jobd.files.outputs import EarlierJobs
+from jobd.files.outputs import EarlierJobs, Outputs, with_outputs
 from jobd.files.received import Received
+from jobd.files.selection import Selection
 from jobd.files.sources import prepare, with_sets
 from jobd.notices import collecting_facts
 from tests.unit.files.local_files import write
@@ -108,6 +109,12 @@ def test_a_folder_that_you_made_has_the_subfolders_that_no_run_has_made_or_fille
     with Received(top) as received:
         received.add("out/run", "A")
     assert send(top, {"artifacts": ["out"], "files": ["."]})[0] == {"out", "out/a", "out/a/b"}
+
+
+def test_a_workspace_gets_no_empty_stand_in_for_the_folder_of_a_download(top):
+    outputs = Outputs(folders=("logs", "step-9"), in_workspace=("step-9/w",))
+    selection = with_outputs(top, Selection([], {}, []), outputs)
+    assert [entry.path for entry in selection.found] == ["logs"]
 
 
 @pytest.mark.parametrize("source", [".", "model", "model/w"])
