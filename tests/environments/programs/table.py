@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from tests.bench.environments import interpreter
-from tests.environments.recipes.training import training_python
+from tests.environments.recipes.training import TORCH, training_python
 
 HALFWAY = "reached the halfway point"  # printed by projects/halfway
 
@@ -24,13 +24,14 @@ class Program:
     interrupt_at: str = HALFWAY  # a regular expression for its output
     resume: str = ""  # the command after an interruption, if `start` won't do
     change: str  # a shell command that changes the data before a second new run
-    proof: str  # a regular expression that matches only if it has stopped and continued properly
+    proof: str = ""  # a regular expression that matches only if it has stopped and continued well
+    only_once: str = ""  # a text that only the first of its runs in one folder prints
     load: str = ""  # a shell command that prints the results whose bytes differ from run to run
     varying: tuple[str, ...] = ()  # patterns of files whose names, number or contents are random
     # The codes of the warnings that its jobs may get, each with the reason why its user must act.
     warnings: Mapping[str, str] = field(default_factory=dict)
     known_failure: str = ""  # why its jobs don't end with the shell's files
-    known_second_failure: str = ""  # likewise, but only for a second new run
+    known_second_failure: str = ""  # likewise, but only for a second run in a fresh folder
 
 
 _SCIENCE = partial(
@@ -40,6 +41,9 @@ _SCIENCE = partial(
 )
 # The newest dbt downloads its parser from GitHub while it is installed.
 _DBT = partial(interpreter, "dbt", ("dbt-core<1.11", "dbt-duckdb"))
+_MLFLOW = partial(interpreter, "mlflow", ("mlflow",))
+_ULTRALYTICS = partial(interpreter, "ultralytics", (TORCH, "ultralytics"))
+_LAST_EPOCH = """python -c 'import torch; print(torch.load("checkpoints/last.ckpt")["epoch"])'"""
 _ENCODE = "-re -i input.avi -c:v libx264 -threads 1 output.mp4"
 
 # These rows also run in CI.
@@ -160,7 +164,7 @@ print(duckdb.connect("shop.duckdb").sql("FROM totals ORDER BY ALL"))'""",
         known_second_failure="A checkpoint names its absolute folder, so a run at another path "
         "writes last-v1.ckpt, and keeps the older checkpoints.",
         proof="(?s)Received SIGTERM.*Restored all states",
-        load="""python -c 'import torch; print(torch.load("checkpoints/last.ckpt")["epoch"])'""",
+        load=_LAST_EPOCH,
     ),
     Program(
         name="keras",
@@ -180,5 +184,42 @@ for file in sorted(glob.glob("model/*")): print(keras.saving.load_model(file).ge
         resume="trl sft --config sft.yaml --resume_from_checkpoint model/checkpoint-100",
         change="sed -i 's/=/==/' texts/train.txt",
         proof=r"(?s)'epoch': '?11\b(?!.*'epoch': '?5\b).*'epoch': '?11\b",
+    ),
+)
+# These programs store the path of their folder, so they need a workspace.
+REMEMBERING = (
+    Program(
+        name="mlflow",
+        python=_MLFLOW,
+        prepare="echo 1 > slope.txt",
+        start="python track.py",
+        change="sed -i 's/$/1/' slope.txt",
+        load="python show.py",
+        varying=("mlruns/*",),
+    ),
+    Program(
+        name="datasets",
+        python=training_python,
+        prepare="mkdir texts; seq 100 > texts/a.txt; seq 101 200 > texts/b.txt",
+        start="python train.py",
+        change="sed -i 's/^BATCH = .*/& + 1/' train.py",
+        only_once="tokenizing",
+    ),
+    Program(
+        name="lightning",
+        debian=("make",),
+        python=training_python,
+        start="make train",
+        change="awk '/max_epochs/ {$0 = \"  max_epochs: \" $2 + 2} 1' config.yaml > new; "
+        "mv new config.yaml",
+        load=_LAST_EPOCH,
+    ),
+    Program(
+        name="ultralytics",
+        python=_ULTRALYTICS,
+        prepare="python prepare.py 4",
+        start="python train.py",
+        change="python prepare.py 2",
+        load="cut -d, -f1,3-5 runs/detect/*/results.csv",  # the losses, without the time
     ),
 )

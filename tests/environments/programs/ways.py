@@ -82,10 +82,10 @@ def _terminate(process: subprocess.Popen[bytes]) -> None:
 class Jobs:
     """Runs a program with `jobctl run`, which sends its folder and gets all of it back."""
 
-    def __init__(self, node: NodeProcess, *flags: str, is_project: bool = False) -> None:
+    def __init__(self, node: NodeProcess, sending: str, *flags: str) -> None:
         self.warnings: list[str] = []  # of all jobs and commands so far
         self._node = node
-        self._flags = ("--project" if is_project else "--send", ".", "--get", ".", *flags)
+        self._flags = (sending, ".", "--get", ".", *flags)
 
     def run(self, program: Program, folder: Path) -> str:
         with self._job(folder, program.start, *self._flags) as job:

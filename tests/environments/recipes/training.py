@@ -15,13 +15,14 @@ from tests.bench.environments import interpreter
 from tests.docs.pages import ROOT
 from tests.support.parts import need
 
+TORCH = "torch==2.13.0"
 # The stage `programs` shares this environment, so that PyTorch is installed only once.
 PACKAGES = (
-    *("torch==2.13.0", "transformers", "datasets", "accelerate"),
+    *(TORCH, "transformers", "datasets", "accelerate"),
     *("trl", "lightning", "keras", "jupyterlab"),
     "jsonargparse[signatures]<5",  # the command line of Lightning 2.6 fails with later versions
 )
-IMAGE = f"pytorch/pytorch:{PACKAGES[0].removeprefix('torch==')}-cuda12.6-cudnn9-runtime"
+IMAGE = f"pytorch/pytorch:{TORCH.removeprefix('torch==')}-cuda12.6-cudnn9-runtime"
 _DOWNLOAD = """
 import sys
 from huggingface_hub import snapshot_download
