@@ -57,7 +57,8 @@ class Project:
             _, errors = process.communicate()
         assert (process.returncode, first) == (0, f"{word}\n"), errors
         work = self._node.data / "work"  # its cleanup must not slow down the next run
-        until(lambda: not any(work.glob("[!.]*")) and not any(work.glob(".trash/*")))
+        until(lambda: set(work.glob("[!.]*")) <= set(work.glob("workspace-*")))
+        until(lambda: not any(work.glob(".trash/*")))
         until(self.is_idle)
         return began, printed
 
