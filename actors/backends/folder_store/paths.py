@@ -2,19 +2,27 @@
 
 Each step is one rename, and `WorkDirectories.path` finds the folder under either name. So a crash
 at any point loses nothing.
+
+A program that remembers the old path creates that directory again, and writes *stray files* there.
 """
 
 from __future__ import annotations
 
+import os
 import time
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from typing import Final
 
-from actors.backends.disk import refusing, sync_path
+from actors.backends.disk import link_or_copy, refusing, sync_path
 from actors.backends.sent_files import SENT
 from actors.backends.work_directories import WorkDirectories
+from actors.core.files.work_port import FILES, Check
+from actors.folders.packing import is_folder, walk
+from actors.folders.removing import remove_tree
 
 _WHAT: Final = "the job's folder"
+_BY_NODE: Final = ("ready", SENT, "checkpoint")  # a folder that a job has used has one of these
 
 
 class FolderPaths:
@@ -49,3 +57,49 @@ class FolderPaths:
             running.rename(finished / f"stray-{time.time_ns()}")
         finished.rename(running)
         sync_path(running.parent)
+
+    def recreated(self) -> list[str]:
+        """Return the folders whose running paths exist, although the node has cleared them."""
+        return list(filter(self._is_recreated, self._work.folders()))
+
+    @refusing(_WHAT)
+    def _is_recreated(self, name: str) -> bool:
+        running = self._work.running_path(name)
+        if not os.path.lexists(running / FILES):
+            return False
+        if self._work.finished_path(name).exists():
+            return True
+        return not any(os.path.lexists(running / entry) for entry in _BY_NODE)
+
+    @refusing(_WHAT)
+    def keep_strays(
+        self, attempt: str, recreated: Collection[str], folder: str, place: str, check: Check
+    ) -> dict[str, list[str]]:
+        """Link the stray files of an attempt's time to a new `place` in its working directory.
+
+        They also stay where they are, because a later run may read them there.
+        """
+        since_ns = (self._work.path(attempt) / "ready").stat().st_mtime_ns
+        strays = {name: list(self._strays(name, since_ns, check)) for name in recreated}
+        strays = {name: paths for name, paths in strays.items() if paths}
+        directory = self._work.path(folder)
+        if not strays or os.path.lexists(directory / FILES / place):
+            return strays
+        # The job could redirect the writes to a place inside its working directory.
+        remove_tree(staged := directory / "strays.part", check)
+        for name, paths in strays.items():
+            old = self._work.running_path(name)
+            for path in paths:
+                check()
+                link_or_copy(old / FILES / path, staged / old.name / path)
+        staged.rename(directory / FILES / place)
+        return strays
+
+    def _strays(self, name: str, since_ns: int, check: Check) -> Iterator[str]:
+        if not is_folder((top := self._work.running_path(name) / FILES).lstat()):
+            return
+        for found in walk(top, skipped=[]):
+            check()
+            # A copy may have kept the modification time of its source.
+            if not is_folder(found.stat) and found.stat.st_ctime_ns >= since_ns:
+                yield found.path

@@ -36,11 +36,13 @@ def folder_fate(
     *,
     is_carried: bool | None = None,
     has_own_files: bool = True,
+    has_strays: bool = False,
 ) -> Stay | None:
     """Return the terms on which the folder of an ended attempt stays, or None if it may go.
 
     `is_carried` says whether its artifacts have reached the job folder, if they had to.
     `has_own_files` is false once a search has found no written file that exists nowhere else.
+    With `has_strays`, a notice tells the user to fetch files from it.
     """
     has_folder = has_own_folder(spec) or bool(exit_.left_in)
     if not has_folder or exit_.reason == "spawn":
@@ -54,7 +56,7 @@ def folder_fate(
             return Stay(work_ms, has_failed=True, is_uncollected=True)
     if work_ms and has_own_files:
         return Stay(work_ms, has_failed)
-    if needs_a_look or has_failed:
+    if needs_a_look or has_failed or has_strays:
         return Stay(0, has_failed)
     if work_ms and ending.artifacts is not None and ending.artifacts.skipped:
         return Stay(0, has_failed)

@@ -69,4 +69,8 @@ CODES: Final[dict[str, str]] = {
     "unwritten_artifacts": (
         "The job succeeded, but its artifacts contain only the files that you sent."
     ),
+    "written_to_old_path": (
+        "While the job ran, files were written to the [path of an earlier "
+        "run](job-runtime.md#paths-of-earlier-runs). The job's folder has them too."
+    ),
 }

@@ -252,16 +252,22 @@ class AttemptFolders:
         self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
     ) -> Leftovers | None:
         """Keep the folders of an attempt that has ended, and describe them for its job's record."""
+        stray_notice = await self.old_paths.keep_strays(attempt, spec, exit_)
+        stray_notices = (stray_notice,) if stray_notice else ()
         if spec.workspace is not None:  # it stays anyway, and may be too large for a search
             warnings = (
+                *stray_notices,
                 *await self.resume_warnings(attempt),
                 *await self.path_warnings(attempt, spec),
             )
             return Leftovers(warnings=warnings, has_state=True)
-        left = await self._keep_folders(attempt, spec, exit_, ending)
+        left = await self._keep_folders(attempt, spec, exit_, ending, bool(stray_notices))
+        if stray_notices:
+            left = left or Leftovers()
+            left = replace(left, warnings=(*stray_notices, *left.warnings))
         if unsaved := await self._unsaved(attempt, spec, ending):
             left = replace(left or Leftovers(), unsaved=unsaved)
-        if may_return_its_input(spec, ending):
+        if may_return_its_input(spec, ending) and not stray_notices:
             left = left or Leftovers()  # which replaces the warning of an earlier attempt
             if not await self._has_written_artifacts(attempt, spec):
                 left = replace(left, warnings=(*left.warnings, UNWRITTEN))
@@ -291,7 +297,7 @@ class AttemptFolders:
             return True
 
     async def _keep_folders(
-        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
+        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending, has_strays: bool
     ) -> Leftovers | None:
         """Keep the folders of an attempt that has ended. Costly work waits for room to do that."""
         if awaited_by(self._view, attempt):
@@ -299,11 +305,11 @@ class AttemptFolders:
         exit_ = with_recorded_times(self._view, attempt, exit_)
         work_ms = work_of(spec, exit_, ending)
         try:
-            if may_forget_artifacts(spec, exit_, ending):
+            if may_forget_artifacts(spec, exit_, ending) and not has_strays:
                 return await self._discarded(attempt, spec, exit_)
             left = Leftovers()
             if not spec.is_resumable and (has_own_folder(spec) or exit_.left_in):
-                left = await self._leave_own(attempt, spec, exit_, ending)
+                left = await self._leave_own(attempt, spec, exit_, ending, has_strays)
             if spec.checkpoint is not None:
                 left = await self._leave_shared(attempt, spec, work_ms, ending, left)
             if exit_.warning:
@@ -334,7 +340,12 @@ class AttemptFolders:
         await self.old_paths.retire_after(attempt, spec)
 
     async def _leave_own(
-        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
+        self,
+        attempt: str,
+        spec: JobSpec,
+        exit_: ExitRecord,
+        ending: Ending,
+        has_strays: bool = False,
     ) -> Leftovers:
         await self.kept.take(attempt, exit_.left_in)
         warnings, is_carried = [], None
@@ -342,7 +353,9 @@ class AttemptFolders:
             own = Selection(attempt, all_as_collected(spec.artifacts.paths), is_artifacts=True)
             warnings = await self._stranded(own) if ending.artifacts is not None else []
             is_carried = has_ended_cleanly(ending) and await self._carry(own)
-        fate = partial(folder_fate, spec, exit_, ending, is_carried=is_carried)
+        fate = partial(
+            folder_fate, spec, exit_, ending, is_carried=is_carried, has_strays=has_strays
+        )
         stay, tally = fate(), Tally()
         if stay is None or not (stay.is_uncollected or self.kept.keep_ms):
             return Leftovers()

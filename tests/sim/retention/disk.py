@@ -109,6 +109,9 @@ class Folders:
             if path == ARTIFACT or not selection.is_artifacts:
                 yield WrittenFile(path, size, modified_ns=1)
 
+    def recreated(self):
+        return []
+
     def _nothing(self, *_):
         return None
 

@@ -14,6 +14,7 @@ from actors.core.health.empty_results import empty_artifacts
 from actors.core.job import Ending, leftovers
 from actors.core.job.artifacts import Collected, with_artifacts
 from actors.core.job.copies import record_copy
+from actors.core.job.stray_files import stray_notice
 from actors.core.job.unused_gpu import record_unused_gpu
 from actors.core.notice_codes import CODES, SECTIONS, jobs
 from actors.core.store.txn import Txn
@@ -25,6 +26,7 @@ from actors.model.job import FreshStart, Output
 from actors.model.job_files import ArtifactRecord
 from actors.model.leftovers import Leftovers
 from actors.model.notice import NOTICES_SCHEMA, Notice
+from actors.model.spec import JobSpec
 from actors.model.used_image import UsedImage
 from tests.docs.pages import ROOT
 from tests.unit.cli.jobs import worker
@@ -119,6 +121,13 @@ FINISHED = {
     "unreplaced_files": leaves(leftovers.unreplaced_notice(["model.pt"])),
     "unused_gpu": idles_on_its_gpu,
     "unwritten_artifacts": leaves(leftovers.UNWRITTEN),
+    "written_to_old_path": leaves(
+        stray_notice(
+            keys.attempt("j", 0, 1),
+            JobSpec(name="train", type="command"),
+            {keys.attempt("i", 0, 1): ["model.pt"]},
+        )
+    ),
 }
 
 
