@@ -1,12 +1,10 @@
 """From an edit to the first line of output, in a full and in an empty workspace.
 
-    scripts/bench workspace [--gib N] [--files N] [--rounds N]
+    scripts/bench workspace [--gib N] [--files N] [--rounds N] [--downloaded]
 
-Three copies of the project of `scripts/bench edit` take turns on one node, in a changing order:
-
-- The first workspace has only the project.
-- In the second, an earlier run has left ten checkpoints and many small files.
-- In the third, such small files are artifacts of every run, and have been downloaded.
+Two copies of a project with 100 files take turns on one node, in a changing order. In the workspace
+of one, an earlier run has left ten checkpoints and many small files. With `--downloaded`, these are
+artifacts of every run, so the project's own folder has them too.
 """
 
 from __future__ import annotations
@@ -18,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from operator import truediv
 from pathlib import Path
 
 from actors.folders.known_digests import SETTLED_NS
@@ -27,7 +26,6 @@ from tests.bench.report import Report
 from tests.integration.gpu.downloads import REACH
 from tests.integration.node_process import NodeProcess, running
 
-_EMPTY = "an empty workspace"
 _EARLIER_RUN = """
 import os, pathlib, sys
 files, mib = map(int, sys.argv[1:])
@@ -72,46 +70,35 @@ def _is_idle(node: NodeProcess) -> bool:
     return cpu_s([node.pid]) - before_s < 0.02
 
 
-def _take_turns(workspaces: dict[str, Workspace], rounds: int) -> dict[str, list[float]]:
+def _take_turns(workspaces: list[Workspace], rounds: int) -> dict[Workspace, list[float]]:
     time.sleep(SETTLED_NS / 1e9)  # the digests of newer files aren't remembered
-    for workspace in workspaces.values():
+    for workspace in workspaces:
         workspace.edit_and_run()
-    names = list(workspaces)
-    times: dict[str, list[float]] = {name: [] for name in names}
-    for _ in range(rounds):
-        for name in names:
-            times[name].append(workspaces[name].edit_and_run())
-        names.append(names.pop(0))
+    times: dict[Workspace, list[float]] = {workspace: [] for workspace in workspaces}
+    for number in range(rounds):
+        for workspace in reversed(workspaces) if number % 2 else workspaces:
+            times[workspace].append(workspace.edit_and_run())
     return times
 
 
 def main() -> None:
-    """Fill the workspaces, and compare them."""
+    """Fill one workspace, and compare it with an empty one."""
     parser = argparse.ArgumentParser(prog="scripts/bench workspace", description=__doc__)
     parser.add_argument("--gib", type=float, default=10)
     parser.add_argument("--files", type=int, default=50_000)
     parser.add_argument("--rounds", type=int, default=15)
+    parser.add_argument("--downloaded", action="store_true")
     asked = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, running(Path(folder, "data")) as node:
         place = Path(folder)
-        report = Report("workspace", place)
-        full = Workspace(place / "full", node)
+        report, empty = Report("workspace", place), Workspace(place / "empty", node)
+        full = Workspace(place / "full", node, *(["--get", "runs/"] if asked.downloaded else []))
         full.fill(asked.files, asked.gib)
-        downloaded = Workspace(place / "downloaded", node, "--get", "runs/")
-        downloaded.fill(asked.files, 0)
-        workspaces = {
-            _EMPTY: Workspace(place / "empty", node),
-            f"{asked.gib:g} GiB and {asked.files:,} files": full,
-            f"{asked.files:,} downloaded files": downloaded,
-        }
-        subprocess.run(["sync", "--file-system", place], check=True)
-        times = _take_turns(workspaces, asked.rounds)
-        for name, seconds in times.items():
-            report.add(name, statistics.median(seconds), "s", each=seconds)
-        empty_times = times.pop(_EMPTY)
-        for name, seconds in times.items():
-            ratios = [ours / empty for ours, empty in zip(seconds, empty_times, strict=True)]
-            report.add(f"{name} / {_EMPTY}", statistics.median(ratios), "x", at_most=1.3)
+        times = _take_turns([empty, full], asked.rounds)
+        report.add("empty workspace", statistics.median(times[empty]), "s", each=times[empty])
+        report.add("full workspace", statistics.median(times[full]), "s", each=times[full])
+        ratios = map(truediv, times[full], times[empty])
+        report.add("full / empty", statistics.median(ratios), "x", at_most=1.3)
         report.keep()
 
 

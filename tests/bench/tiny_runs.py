@@ -53,5 +53,5 @@ TINY_RUNS = {
     "tunnel": "1",
     "wasm": "--jobs 3",
     "wire": "1000",
-    "workspace": "--gib 0.01 --files 20 --rounds 1",
+    "workspace": "--gib 0.01 --files 20 --rounds 1 --downloaded",
 }
