@@ -1,6 +1,7 @@
 """Read the warnings that releases before 0.8.0 have stored as sentences, without a code.
 
-No other module may parse JobD's own warnings. A new kind of notice needs no entry here.
+No other module may parse JobD's own warnings. A new kind of notice needs an entry here only if a
+job can get it in a cluster with an older node.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ _CODES_BY_WORDS: Final = {
     "the resume kept the job's own": "unreplaced_files",
     "which didn't end cleanly": "stranded_artifacts",
     "may have written further artifacts": "stranded_artifacts",
+    "to the former path of job": "written_to_old_path",
     "so its virtual environment": "moved_environment",
     "tagged after the job was submitted": "moved_tag",
     "the registry has a newer": "outdated_image",
