@@ -88,10 +88,10 @@ class Present:
                 return self.directory / folder / name
 
 
-def status_of(place: Path) -> os.stat_result | None:
+def status_of(place: Path | str) -> os.stat_result | None:
     """Return the status of a path without following it, or None if nothing can be seen there."""
     try:
-        return place.lstat()
+        return os.lstat(place)
     except (OSError, ValueError):
         return None
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -12,7 +12,9 @@ from actors.core.files.patterns import Patterns
 from jobd.files.received import Received
 
 
-def earlier_downloads(folder: Path, artifacts: Sequence[str], place: str = "") -> dict[str, str]:
+def earlier_downloads(
+    folder: Path, artifacts: Sequence[str], place: str = "", among: Container[str] | None = None
+) -> dict[str, str]:
     """Return the job of each unchanged download that `artifacts` cover, by its path in `folder`.
 
     `place` is the folder's path in the job's working directory. An unknown job is "".
@@ -21,7 +23,8 @@ def earlier_downloads(folder: Path, artifacts: Sequence[str], place: str = "") -
         return {}
     patterns, jobs = Patterns(artifacts), {}
     for path, received, own_path in _receipts(folder, named_folders(folder, artifacts, place)):
-        if not patterns.covers(posixpath.join(place, path)):
+        is_asked = among is None or path in among
+        if not (is_asked and patterns.covers(posixpath.join(place, path))):
             continue
         if (job_id := received.job_of(own_path)) is not None:
             jobs[path] = job_id

@@ -124,7 +124,8 @@ class LocalWorkspace:
 
     def state_of(self, path: str) -> Literal["unchanged", "edited", "deleted"]:
         """Return what has become of a file that has a receipt."""
-        if (status := status_of(self.folder / path)) is None:
+        # Each run asks about every download, and building a Path would triple that time.
+        if (status := status_of(f"{self.folder}/{path}")) is None:
             return "deleted"
         return "unchanged" if version_of(status) == self.receipts[path].version else "edited"
 

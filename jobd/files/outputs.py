@@ -30,6 +30,7 @@ class EarlierJobs(NamedTuple):
 
     artifacts_of: Callable[[str], Sequence[str]] = lambda _: ()
     resumed: str = ""
+    workspace: Path | None = None  # the local folder of the workspace in which they have run
 
 
 class Outputs(NamedTuple):
@@ -53,7 +54,9 @@ def outputs_in(folder: Path, place: str, spec: dict[str, Any], earlier: EarlierJ
     jobs = jobs_in(spec)
     artifacts = [path for job in jobs for path in artifact_paths(job)]
     folders = _output_folders(folder, place, jobs)
-    downloads = earlier_downloads(folder, artifacts, place)
+    # A workspace has the files of its downloads anyway, and they may be very many.
+    is_in_workspace = earlier.workspace is not None and folder.is_relative_to(earlier.workspace)
+    downloads = {} if is_in_workspace else earlier_downloads(folder, artifacts, place)
     if earlier.resumed:  # only the results of later jobs are new to it, and ids sort by time
         downloads = {path: job for path, job in downloads.items() if job > earlier.resumed}
     superseded = earlier_downloads(folder, _incoming_artifacts(spec, earlier), place)
@@ -99,7 +102,8 @@ def _without(found: dict[str, Found], paths: Collection[str]) -> dict[str, Found
 
 
 def _folders_of(paths: Iterable[str]) -> set[str]:
-    return {str(folder) for path in paths for folder in PurePosixPath(path).parents[:-1]}
+    parents = {path.rpartition("/")[0] for path in paths} - {""}
+    return parents | _folders_of(parents) if parents else set()
 
 
 def _output_folders(top: Path, place: str, jobs: list[dict[str, Any]]) -> tuple[str, ...]:

@@ -151,7 +151,8 @@ def _outputs(job: dict[str, Any], source: Source, place: str, earlier: EarlierJo
     if not source.name:
         return outputs_in(source.path, place, job, earlier)
     # A file that the user has named is always sent, so it is only mentioned.
-    downloads = dict(outputs_in(source.path.parent, place, job, earlier).downloads)
+    outputs = outputs_in(source.path.parent, place, job, earlier._replace(workspace=None))
+    downloads = dict(outputs.downloads)
     if source.name != source.path.name or source.name not in downloads:
         return Outputs()
     return Outputs(downloads=((source.name, downloads[source.name]),))

@@ -41,13 +41,14 @@ def with_workspace_sets(
     unchanged = [path for path, state in states.items() if state == "unchanged"]
     deleted = [path for path, state in states.items() if state == "deleted"]
     unsent = [*unchanged, *deleted]  # a deleted download may have left an empty folder
+    earlier = earlier._replace(workspace=local.folder)
     sent: dict[str, Any] = with_sets(
         job, start, lambda source: send(_without(source, local.folder, unsent)), earlier
     )
     if is_dry_run:
         return sent
     paths = Sent(sent, local.folder).originals.entries
-    downloads = {*unchanged, *earlier_downloads(local.folder, ["."])}
+    downloads = {*unchanged, *earlier_downloads(local.folder, ["."], among=paths)}
     edited = (path for path, state in states.items() if state == "edited" and path in paths)
     changes = LocalChanges(
         gone=frozenset(local.note_sent(paths)),
@@ -66,7 +67,7 @@ def _without(source: Source, top: Path, downloads: Collection[str]) -> Source:
         return source
     prefix = "".join(f"{name}/" for name in source.path.relative_to(top).parts)
     inside = tuple(path.removeprefix(prefix) for path in downloads if path.startswith(prefix))
-    return source._replace(outputs=source.outputs._replace(downloads=(), in_workspace=inside))
+    return source._replace(outputs=source.outputs._replace(in_workspace=inside))
 
 
 def _has_changes(entry: object) -> bool:
