@@ -36,10 +36,14 @@ class Rules:
 
     def judge(self, step: Step, gone: list[tuple[Files, str]]) -> None:
         """Check the copies that a step has deleted, which the facts still have."""
-        for files in dict.fromkeys(files for files, _ in gone if files.is_costly_result):
-            if not files.copies:  # an evacuation has left them behind
+        for files in dict.fromkeys(files for files, _ in gone):
+            remaining = files.copies - {node for other, node in gone if other is files}
+            if not files.is_costly_result:
+                goes_early = files.keep_days and not (remaining or self._is_asked(files))
+                self._may_be_told |= bool(goes_early)  # before its `keep` has ended
+            elif not files.copies:  # an evacuation has left them behind
                 self._may_be_told = True
-            elif files.copies - {node for other, node in gone if other is files}:
+            elif remaining:
                 self._check_still_kept(files, step)
             else:
                 self._check_last_copy(files, step)
