@@ -42,7 +42,7 @@ export function Retention({ job }: { job: JobDetail }) {
       </>
     );
   }
-  return <Facts facts={facts} />;
+  return <Facts facts={{ ...facts, "Kept within": job.result_limits?.join("; ") }} />;
 }
 
 export function Keep({ job }: { job: JobDetail }) {

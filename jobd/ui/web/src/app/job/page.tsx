@@ -6,7 +6,7 @@ import { Loaded } from "@/components/feedback";
 import { Follow } from "@/components/job/follow";
 import { Log } from "@/components/job/log";
 import { WhyItWaits } from "@/components/job/reasons";
-import { changesOf, hasCheckpoint, RunAgain } from "@/components/job/run-again";
+import { changesOf, hasCheckpoint, RunAgain, workspaceOf } from "@/components/job/run-again";
 import { Link, Subject } from "@/components/link";
 import { Notices } from "@/components/notices";
 import { Facts, ObjectPage, Page, Tabs } from "@/components/page";
@@ -76,6 +76,17 @@ function Starter({ of }: { of: string }) {
   return hasPage(kind) ? <Link href={pageOf(kind, name)}>{name}</Link> : name;
 }
 
+function Workspace({ id }: { id: string }) {
+  const node = useApi("/workspaces/{id}", { id }).data?.node;
+  const nodeName = useNodeName();
+  return (
+    <>
+      <Id id={id} />
+      {node && ` on ${nodeName(node)}`}
+    </>
+  );
+}
+
 function JobFacts({ job }: { job: JobDetail }) {
   const runsHere = job.state === "running" && !job.pool;
   const usage = useUsage(job);
@@ -83,6 +94,7 @@ function JobFacts({ job }: { job: JobDetail }) {
   const namesakes = useApi("/jobs/summary", { name: job.name, since: "30d" }).data?.groups[0];
   const nodeName = useNodeName();
   const map = mapOf(job);
+  const workspace = workspaceOf(job);
   const app = (job.spec.app_call as { app: string } | undefined)?.app;
   const timeoutMs = job.spec.timeout_ms as number | undefined;
   return (
@@ -132,7 +144,9 @@ function JobFacts({ job }: { job: JobDetail }) {
         ),
         "Rerun of": job.retry_of && <Subject of={`job/${job.retry_of}`} />,
         "Retried by": job.retried_by && <Subject of={`job/${job.retried_by}`} />,
-        "Checkpoint on": job.checkpoints?.map(({ node }) => nodeName(node)).join(", "),
+        Workspace: workspace && <Workspace id={workspace} />,
+        "Checkpoint on":
+          !workspace && job.checkpoints?.map(({ node }) => nodeName(node)).join(", "),
         ...deletedFacts(job),
         "Resumed by": job.resumed_by && <Subject of={`job/${job.resumed_by}`} />,
         "Latest results": namesakes && namesakes.last.length > 1 && (

@@ -6,9 +6,12 @@ import { Action, ButtonTo } from "../action";
 import { Archived } from "../archived";
 import { More } from "../more";
 
-type Job = JobView & Pick<JobDetail, "checkpoints" | "outdated" | "changes">;
+type Job = JobView & Pick<JobDetail, "checkpoints" | "outdated" | "changes" | "spec">;
 
-export const hasCheckpoint = (job: Job) => Boolean(job.checkpoints?.length);
+export const workspaceOf = (job: Job) => (job.spec.workspace as { id: string } | undefined)?.id;
+
+/** A workspace outlasts its jobs, and every run continues there, so none needs a resume. */
+export const hasCheckpoint = (job: Job) => Boolean(job.checkpoints?.length) && !workspaceOf(job);
 
 /** Return the things that were changed for a job, such as "limit, $DRY_RUN, the arguments". */
 export function changesOf({ changes }: Job) {
