@@ -29,7 +29,7 @@ from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.peers import Peers
 from actors.core.job.local_stops import LocalStops
 from actors.core.job.permits import hash_of, in_use
-from actors.core.job.workspace import workspace_bytes
+from actors.core.job.workspace import workspaces_on
 from actors.core.placement import (
     HeldBack,
     NodeCapacity,
@@ -198,8 +198,8 @@ class Scheduler(RoomKeeper):
     def disks_measured(self, message: DisksMeasured, context: Context) -> Effects:
         """Stop claiming while a disk is full, and resume when it has space again."""
         before = self._disk_conditions
-        used_bytes = workspace_bytes(self.view, self._node) if message.disks.is_low else 0
-        self._disk_conditions = disk_conditions(message.disks, self._total.name, used_bytes)
+        workspaces = workspaces_on(self.view, self._node) if message.disks.is_low else []
+        self._disk_conditions = disk_conditions(message.disks, self._total.name, workspaces)
         return self.decide() if before.keys() - self._disk_conditions.keys() else None
 
     @handles(CardsWithheld)

@@ -9,11 +9,14 @@ from actors.core.cluster.heartbeat import DISK_LOW, DISK_SHORT
 from actors.core.placement import DISK_FULL, ENGINE_DISK_FULL
 from actors.core.storage.disk_users import DiskItem, Disks
 from actors.core.text.sizes import size_text
+from actors.model.workspace import Workspace
 
 _NAMED: Final = 3  # overdue results
 
 
-def disk_conditions(disks: Disks, node: str, workspace_bytes: int = 0) -> dict[str, str]:
+def disk_conditions(
+    disks: Disks, node: str, workspaces: Sequence[Workspace] = ()
+) -> dict[str, str]:
     """Return the conditions of the node with this name, each with its message."""
     found: dict[str, str] = {}
     for disk, which, full, work in (
@@ -38,8 +41,19 @@ def disk_conditions(disks: Disks, node: str, workspace_bytes: int = 0) -> dict[s
     if disks.refused_bytes and disks.has_room:  # a short disk has its own message
         size = size_text(disks.refused_bytes)
         found[DISK_SHORT] = f"it has refused {size} of files, for which it can't make room"
-    share = f"; workspaces take {size_text(workspace_bytes)}" if workspace_bytes else ""
+    share = _share_of(workspaces)
     return {name: f"{text}{share}; see `jobctl node disk {node}`" for name, text in found.items()}
+
+
+def _share_of(workspaces: Sequence[Workspace]) -> str:
+    total_bytes = sum(workspace.size_bytes for workspace in workspaces)
+    if not total_bytes:
+        return ""
+    share = f"; workspaces take {size_text(total_bytes)}"
+    largest = max(workspaces, key=lambda workspace: workspace.size_bytes)
+    if not largest.folder:  # a restore has forgotten it
+        return share
+    return f"{share}, and the largest is that of {largest.folder} ({size_text(largest.size_bytes)})"
 
 
 def overdue_text(items: Sequence[DiskItem]) -> str:

@@ -148,8 +148,8 @@ def _problem(view: View, source: FileSource) -> str:
     job = view.get(keys.job(source.job))
     if job is not None and job.record.state not in TERMINAL:
         return (
-            f"job {source.job} has not finished; run `jobctl job wait {source.job}` first, or make "
-            "both jobs steps of a pipeline, which continues while your machine is off"
+            f"job {source.job} has not finished; run `jobctl job wait {source.job}` first, queue "
+            "both jobs in one workspace (--workspace), or make them steps of a pipeline"
         )
     if next(_of_job(view, source), None) is None:
         whose = "job" if source.task is None else f"task {source.task} of job"

@@ -87,7 +87,6 @@ def open_attempt(view: View, workspace: Workspace) -> str:
     return next((key for key, _ in attempts), "")
 
 
-def workspace_bytes(view: View, node: str) -> int:
-    """Return the recorded size of all workspaces on a node."""
-    records = (entry.record for _, entry in view.scan(keys.WORKSPACES))
-    return sum(workspace.size_bytes for workspace in records if workspace.node == node)
+def workspaces_on(view: View, node: str) -> list[Workspace]:
+    """Return the workspaces whose folders a node has."""
+    return [entry.record for _, entry in view.scan(keys.WORKSPACES) if entry.record.node == node]

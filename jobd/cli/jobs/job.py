@@ -27,6 +27,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.progress import why_lines
 from jobd.cli.base.remarks import say_cancelled, say_changed
 from jobd.cli.base.resumed_job import has_checkpoint
+from jobd.cli.base.screen_reads import if_available
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch
 from jobd.cli.jobs.follow import ENDED, wait_for, warn_about_job
@@ -62,7 +63,10 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
         field: session.node_name(job[field]) for field in ("node", "home") if job.get(field)
     }
     names |= {"checkpoints": [], "has_saved": ""}
-    if has_checkpoint(job):
+    if workspace := job.get("spec", {}).get("workspace"):
+        node = if_available(session.client, Ops.get_workspace(workspace["id"])).get("node")
+        names["workspace"] = workspace["id"] + (f" on {session.node_name(node)}" if node else "")
+    elif has_checkpoint(job):
         nodes = (session.node_name(checkpoint["node"]) for checkpoint in job["checkpoints"])
         names["checkpoints"] = "on " + ", ".join(nodes)
     names["copies"] = "; ".join(

@@ -61,6 +61,7 @@ def job_screen(session: Session, job: _Job, texts: dict[str, Any]) -> list[str]:
                 **_settings(job, texts),
                 **_history(job, run),
                 "Usual node": usual_node_of(session.client, job.get("definition")),
+                "Workspace": texts.get("workspace"),
                 "Checkpoint": texts["checkpoints"],
                 "Copies": texts["copies"] or _why_no_copy(job),
                 **kept_facts(session, job),
@@ -88,7 +89,9 @@ def _run_of(session: Session, job: _Job) -> dict[str, Any]:
 
 def _heading(session: Session, job: _Job, run: dict[str, Any], why: dict[str, Any]) -> list[str]:
     title = f"{run['pipeline']}/{job['step']}" if run and job["step"] else display_name(job)
-    causes = [cause_text(job), job.get("pool_wait", ""), *map(because, why.get("reasons", ()))]
+    # The job's own sentence already names the job ahead of it in a workspace.
+    reasons = (reason for reason in why.get("reasons", ()) if reason["code"] != "workspace")
+    causes = [cause_text(job), job.get("pool_wait", ""), *map(because, reasons)]
     for node in why.get("nodes", ()):
         if not node.get("irrelevant"):
             causes += [f"{node['name']}: {because(reason)}" for reason in node["reasons"]]
@@ -209,9 +212,8 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
     if (job.get("spec") or {}).get("server"):  # only a request starts it again
         return []
     if has_checkpoint(job):
-        return next_step(
-            "To continue from its checkpoint", f"jobctl run --resume {id_of(job['id'])}"
-        )
+        place = "in its workspace" if "workspace" in job["spec"] else "from its checkpoint"
+        return next_step(f"To continue {place}", f"jobctl run --resume {id_of(job['id'])}")
     return next_step("To run it again", f"jobctl retry {id_of(job['id'])}")
 
 

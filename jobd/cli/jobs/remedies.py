@@ -59,4 +59,5 @@ def _empty_start_advice(spec: dict[str, Any]) -> Advice | None:
 def _resume_advice(client: Client, job: dict[str, Any], typed: TypedLine | None) -> Advice:
     flags = typed.sending_flags if typed else ()
     command = jobctl_line("run", "--resume", hinted_id(client, job["id"]), *flags)
-    return Advice(needing_run_scope(client, "To continue from the checkpoint"), command)
+    place = "in the workspace" if "workspace" in job["spec"] else "from the checkpoint"
+    return Advice(needing_run_scope(client, f"To continue {place}"), command)

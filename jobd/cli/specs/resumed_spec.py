@@ -72,6 +72,8 @@ def _note_unchanged(old: dict[str, Any], spec: dict[str, Any], *, sends_files: b
         note("jobctl: the job keeps the image that was built earlier; --build brings your changes")
     if sent_paths(old) and not sends_files:
         flag = "--project" if resent_project(old, {"files": ["."]}) else "--send"
+        if "workspace" in old:
+            flag = "--workspace"
         note(f"jobctl: the job keeps the files that were sent earlier; {flag} brings your changes")
     elif kept := [path for path in sent_paths(spec) if os.path.exists(path)]:  # noqa: PTH110
         note(f"jobctl: the job keeps its earlier copy of {some_of(kept)}; --send replaces it")

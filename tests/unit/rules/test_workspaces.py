@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from msgspec.structs import replace
 
@@ -14,7 +16,7 @@ from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.job import moves, steering, workspace_life
 from actors.core.job.checkpoint_wait import bound_to
 from actors.core.job.isolated_children import as_isolated_child
-from actors.core.job.workspace import workspace_bytes, workspace_of
+from actors.core.job.workspace import workspace_of, workspaces_on
 from actors.core.retention.sole_copies import of_task, of_workspace
 from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
@@ -22,6 +24,7 @@ from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, Forbidden, NotFound
 from actors.model import keys
+from actors.model.codec import SCHEMA
 from actors.model.gpu import GpuRequest
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
@@ -29,6 +32,7 @@ from actors.model.spec import JobSpec, Placement, Retry, Trigger
 from tests.sim.jobs.workspace import ID, IN_WORKSPACE
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST, resume, try_resume
+from tests.unit.rules.work import on_terminal, set_level
 
 OTHER = "n1"
 JOB = {"name": "j", "type": "command", "cmd": "true", "workspace": {"id": ID}}
@@ -235,11 +239,14 @@ def test_no_plain_run_follows_an_isolated_run(it):
         as_isolated_child(it.state, replace(child, isolated=True), isolated)
 
 
-def test_a_low_disk_names_the_size_of_its_workspaces(it):
+def test_a_low_disk_names_the_size_of_its_workspaces_and_the_largest(it):
     it.commit(workspace_life.record_size(it.state, ID, 3 * 2**30, it.now))
     low = Disks(DiskUsage(used=100 * 2**30, total=100 * 2**30))
-    alerts = disk_conditions(low, NODE, workspace_bytes(it.state, NODE))
-    assert alerts and all("workspaces take 3.0 GiB" in text for text in alerts.values())
+    small = replace(it.workspace, folder="/dogs", size_bytes=2**30)
+    alerts = disk_conditions(low, NODE, [small, *workspaces_on(it.state, NODE)])
+    share = "workspaces take 4.0 GiB, and the largest is that of /birds (3.0 GiB)"
+    assert alerts and all(share in text for text in alerts.values())
+    assert not workspaces_on(it.state, OTHER)
 
 
 def test_a_workspace_needs_every_node_to_be_upgraded():
@@ -266,6 +273,16 @@ def test_work_that_needs_fresh_folders_is_refused_before_a_workspace_exists(
     ran = jobctl("run", "--workspace", ".", *flags.split(), "--", "echo", "{lr}")
     assert ran.code and "workspace" in ran.err and "--project" in ran.err
     assert not any(tmp_path.iterdir()) and not served.api("GET", "/workspaces").json["items"]
+
+
+@pytest.mark.slow
+def test_a_job_names_its_workspace_and_the_job_ahead_once(jobctl, served):
+    set_level(served, SCHEMA)
+    served.api("PUT", f"/workspaces/{ID}", {"folder": "/birds"})
+    _, second = (served.api("POST", "/jobs", JOB).json["id"] for _ in range(2))
+    assert re.search(rf"workspace +{ID}", jobctl("job", "get", second, code=0).text)
+    screen = on_terminal(jobctl, "job", "get", second)
+    assert ID in screen and screen.count("waiting for job") == 1
 
 
 def test_a_node_refuses_a_workspace_in_any_definition(served):
