@@ -20,6 +20,7 @@ from actors.core.metrics.names import (
     is_result,
     phase_in,
 )
+from actors.core.python.variables import FROM_PROJECT
 from actors.core.text.commits import commit_text
 from actors.errors import InvalidInput
 from actors.model.origin import Origin
@@ -46,6 +47,7 @@ def parameters_of(spec: dict[str, Any]) -> dict[str, str]:
     for name, value in (*_arguments(words), *_leaves(rest)):
         text = value if isinstance(value, str) else msgspec.json.encode(value).decode()
         found.setdefault(name, []).append(text)
+    found.pop(f"environment.{FROM_PROJECT}", None)  # its hashes only mark the project's packages
     return {name: " ".join(texts) for name, texts in found.items()}
 
 

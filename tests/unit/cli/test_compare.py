@@ -122,6 +122,7 @@ def test_a_map_has_a_row_for_each_item_that_has_run(served, jobctl):
         ("args", ["-t", "a", "-t", "b"], ["-t", "b"], {"t": "a b"}),
         ("shell", "run a --p 'x y'", "run b --p it's", {"command": "run a", "p": "'x y'"}),
         ("input", {"a": [1], "b": 1}, {"a": [2], "b": 1}, {"input.a": "[1]"}),
+        ("environment", {"JOBD_FROM_PROJECT": "1f"}, {"JOBD_FROM_PROJECT": "2e"}, {}),
     ],
 )
 def test_only_the_parameters_that_differ_are_kept(key, first, second, expected):
