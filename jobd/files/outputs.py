@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import posixpath
+import re
 import stat
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path, PurePosixPath
@@ -19,6 +20,7 @@ from jobd.files.selection import Selection
 from jobd.notices import mention
 
 _SUPERSEDED: Final = "earlier downloads, in place of which the job gets artifacts"
+_CHECKPOINT: Final = re.compile(r".*(checkpoint|ckpt|epoch|step)[-_=]?\d+", re.IGNORECASE)
 # It dates from 2000, so that `make` doesn't take the empty folder for an up-to-date target.
 _EMPTY_FOLDER: Final = os.stat_result(
     (stat.S_IFDIR, *[0] * 9), {"st_mtime_ns": 946_684_800 * 10**9}
@@ -88,6 +90,13 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
     return selection._replace(found=list(found.values()))
 
 
+def empty_checkpoints(top: Path, selection: Selection, outputs: Outputs) -> list[str]:
+    """Return the output folders such as `checkpoint-500` whose files all stay behind."""
+    named = [path for path in outputs.folders if _CHECKPOINT.fullmatch(posixpath.basename(path))]
+    filled = _folders_of(entry.path for entry in selection.found) if named else set()
+    return [path for path in named if path not in filled and any((top / path).glob("*"))]
+
+
 def _without(found: dict[str, Found], paths: Collection[str]) -> dict[str, Found]:
     """Remove files and the folders that they leave empty, which could pass for checkpoints."""
     if not paths:
@@ -123,22 +132,11 @@ def _output_folders(top: Path, place: str, jobs: list[dict[str, Any]]) -> tuple[
 
 
 def _prepared_in(folder: str, received: Received) -> Iterator[str]:
-    """Yield the subfolders that the user has made for a job's files.
-
-    One with other local files, such as `checkpoint-500`, would mislead a job if it were empty.
-    """
-    for name in _contents(received.folder / folder)[0]:
-        path = f"{folder}/{name}"
-        files = (f"{path}/{file}" for file in _contents(received.folder / path)[1])
-        if not received.has_folder(path) and all(file in received for file in files):
+    """Yield the subfolders that the user has made."""
+    _, names, _ = next(os.walk(received.folder / folder), ("", [], []))
+    for path in sorted(f"{folder}/{name}" for name in names):
+        if not (received.folder / path).is_symlink() and not received.has_folder(path):
             yield path
-
-
-def _contents(folder: Path) -> tuple[list[str], list[str]]:
-    """Return the names of a folder's real subfolders, and those of its files that aren't hidden."""
-    _, folders, files = next(os.walk(folder), ("", [], []))
-    real = sorted(name for name in folders if not (folder / name).is_symlink())
-    return real, [name for name in files if not name.startswith(".")]
 
 
 def _free_folders(folders: list[str], place: str, jobs: list[dict[str, Any]]) -> tuple[str, ...]:

@@ -75,7 +75,10 @@ def send(top, spec, **earlier):
         ({"files": [".gitignore"]}, {"out", "out/a"}),
         ({}, {"out", "out/a"}),
         ({"files": ["."], "artifacts": ["out/*/w", "../top", "/tmp", 1]}, {"out"}),
-        ({"files": ["."], "artifacts": None, "jobs": {"a": {"artifacts": ["out"]}}}, {"out"}),
+        (
+            {"files": ["."], "artifacts": None, "jobs": {"a": {"artifacts": ["out"]}}},
+            {"out", "out/a", "out/b"},
+        ),
         ({"files": [".", {"dataset": "out"}]}, set()),
         ({"cwd": "/srv"}, set()),
         ({"type": "container"}, set()),
@@ -100,15 +103,20 @@ def test_a_folder_that_a_job_has_created_gets_no_empty_stand_in(top):
     assert send(top, spec)[0] == {"out"}
 
 
-def test_a_folder_that_you_made_has_the_subfolders_that_no_run_has_made_or_filled(top):
-    write(
-        top,
-        {".gitignore": "out/", "out/a/b/.keep": "", "out/step-9/inner/.w": "", "out/step-9/w": ""},
-    )
+def test_a_folder_that_you_made_has_the_subfolders_that_no_download_has_made(top):
+    write(top, {".gitignore": "out/", "out/a/b/.keep": "", "out/models/mine.pt": ""})
     download(top, "A", "out/a/w", "out/run/w")
     with Received(top) as received:
         received.add("out/run", "A")
-    assert send(top, {"artifacts": ["out"], "files": ["."]})[0] == {"out", "out/a", "out/a/b"}
+    paths, said = send(top, {"artifacts": ["out"], "files": ["."]})
+    assert paths == {"out", "out/a", "out/a/b", "out/models"} and "empty_checkpoint" not in said
+
+
+@pytest.mark.parametrize("files", [["."], [".gitignore"]])
+def test_a_checkpoint_of_yours_that_is_empty_in_the_job_is_named(top, files):
+    write(top, {".gitignore": "out/", "out/checkpoint-500/w": ""})
+    assert "empty_checkpoint" in send(top, {"artifacts": ["out"], "files": files})[1]
+    assert "empty_checkpoint" not in send(top, {"artifacts": ["out"], "files": [*files, "out"]})[1]
 
 
 def test_a_workspace_gets_no_empty_stand_in_for_the_folder_of_a_download(top):
