@@ -1,4 +1,4 @@
-"""A week under JobD differs from a week in a shell only as the guide to projects says.
+"""A week under JobD differs from a week in a shell only as the reference says.
 
 `JOBD_TEST_SEEDS=0+100` plays 100 weeks. `JOBD_TEST_RELEASE=0.6.0` uses that release.
 """
@@ -13,6 +13,7 @@ import pytest
 from tests.docs.pages import ROOT
 from tests.environments.upgrade.releases import checkout_of
 from tests.integration.node_process import NodeProcess
+from tests.integration.week import workspace_week
 from tests.integration.week.week import Difference, Week
 from tests.support.jobctl import InProcess, Laptop
 from tests.support.seeds import chosen_seeds
@@ -67,5 +68,7 @@ def _differences(page, heading):
 
 
 def test_the_guide_lists_the_differences_that_a_week_allows():
+    in_workspace = _differences("guides/projects.md", "## Differences from a shell")
+    assert in_workspace == [difference.value for difference in workspace_week.Difference]
     in_fresh_folders = _differences("reference/job-runtime.md", "## Fresh folders")
     assert in_fresh_folders == [difference.value for difference in Difference]

@@ -26,7 +26,7 @@ _EVALUATE = ["sh", "-c", "ls model; cat model/last"]
 
 
 class Difference(Enum):
-    """The rows of the table in the guide to projects, by their first cells."""
+    """The rows of the reference's table on fresh folders, by their first cells."""
 
     FRESH_FOLDER = "a new run"
     NEW_PATH = "a remembered path"
