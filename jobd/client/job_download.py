@@ -102,6 +102,7 @@ class JobDownload:
     progress: Progress | None = None
     checkpoint: bool = False
     live: TaskFiles | None = None  # the files of a running task, which replace all of those
+    renew: bool = False  # whether unchanged downloads are replaced even without `overwrite`
     written: list[str] = field(default_factory=list)  # the paths, once they are in the folder
 
     def write(
@@ -147,6 +148,7 @@ class JobDownload:
                 received=received,
                 before=before,
                 overwrite=overwrite,
+                renew=self.renew,
                 workspace=workspace,
             )
 

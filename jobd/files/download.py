@@ -18,7 +18,7 @@ from actors.folders.resuming import Present
 from actors.folders.unpacking import ChangedMeanwhile, check_windows_names, unpack
 from actors.model.notice import Notice
 from jobd.files.merge import Before, Merge
-from jobd.files.mixed_downloads import mixture_notice
+from jobd.files.mixed_downloads import Mixture
 from jobd.files.outcomes import Downloaded
 from jobd.files.received import Received
 from jobd.files.sent_sets import Sent
@@ -54,6 +54,7 @@ class Download:
         received: Received | None = None,
         before: Before | None = None,
         overwrite: bool = False,
+        renew: bool = False,
         workspace: WorkspaceDownload | None = None,
     ) -> None:
         patterns, listing = Patterns(paths or ["."]), fetch_listing(read_chunks, digest)
@@ -72,15 +73,18 @@ class Download:
         self._unmatched = Patterns(paths).unmatched([entry.path for entry in results])
         taken = {entry.path for entry in select(listing, "", inside)}
         self._present = Present(folder, taken, partial(received.add, job_id=job_id))
-        self._received = received
+        self._received, self._job_id = received, job_id
+        self._prefix = f"{inside}/" if inside else ""
         self._workspace, self._patterns = workspace, patterns
+        files = (entry.path for entry in entries if entry.kind != "directory")
+        self._mixture = Mixture(received, job_id, files, sent.continues)
         self._known = {
             entry.path: entry.size_bytes
             for entry in entries
             if workspace and workspace.is_known(entry, overwrite=overwrite)
         }
         entries = [entry for entry in entries if entry.path not in self._known]
-        merge = Merge(entries, self._present, sent, received, inside, before, overwrite)
+        merge = Merge(entries, self._present, sent, received, inside, before, overwrite, renew)
         self._entries = sorted(merge.entries, key=lambda entry: entry.path)
         self.paths = [entry.path for entry in self._entries]
         self._unseen, self._kept = merge.unseen, merge.kept
@@ -89,14 +93,12 @@ class Download:
             text = f"these links lead to artifacts that you didn't ask for: {some_of(cut_off)}"
             self.notices.append(Notice("link_target_not_downloaded", text, "download those too"))
 
-    def _mixture(self) -> Notice | None:
-        if self._workspace is not None:  # the files that its job has deleted are set aside
-            return None
-
-        def is_left_over(path: str) -> bool:
-            return path not in self._present.taken and self._patterns.covers(path)
-
-        return mixture_notice(self._received, self._unseen, is_left_over)
+    def _is_left_over(self, path: str) -> bool:
+        if path in self._present.taken or not path.startswith(self._prefix):
+            return False
+        if not self._patterns.covers(path.removeprefix(self._prefix)):
+            return False
+        return self._workspace is None or not self._workspace.is_from_earlier_run(path)
 
     def write(self, progress: Progress | None = None) -> Downloaded:
         """Write the files, which may add to `notices`. Raises as `unpack` does."""
@@ -105,7 +107,6 @@ class Download:
         total = sum(size_bytes for _, size_bytes in missing)
         chunks = fetch_chunks(self._read_chunks, missing)
         skipped: list[str] = []
-        mixture = self._mixture()
         with setting_aside(self._received, self._unseen, self.notices.append):
             unpack(
                 entries,
@@ -116,9 +117,11 @@ class Download:
                 present=present,
                 skip_link=skipped.append,
             )
+        for path in (*self.paths, *self._known):  # an identical file wasn't written again
+            self._received.pass_on(path, self._job_id)
         if self._workspace is not None:
             self._workspace.finish(entries, present.taken, self._patterns, self._received)
-        if mixture:
+        if mixture := self._mixture.notice(self._is_left_over):
             self.notices.append(mixture)
         if skipped:
             text = f"left out symbolic links that can't be created here: {some_of(skipped)}"

@@ -7,6 +7,7 @@ Rules:
   meanwhile comes back only if the job has changed it.
 - Without one, a local file is replaced only with `overwrite`, and only if the job is known to have
   changed it or if it holds no edit. If that is unknown, the job's version gets another name.
+  `renew` is enough for an unchanged download.
 - Nothing is written if a file is in the way and no rule resolves that.
 - With a `Before`, nothing is written over or into local credentials or a folder such as `.git`,
   unless they were sent or downloaded. The job's version gets another name.
@@ -86,6 +87,7 @@ class Merge:
         inside: str,
         before: Before | None,
         overwrite: bool,
+        renew: bool,
     ) -> None:
         self.entries: list[FileEntry] = []
         self.unseen: dict[str, Version] = {}  # the files to set aside
@@ -98,6 +100,7 @@ class Merge:
         self._known = self._originals if inside or before is None else sent.everything
         self._before = before
         self._overwrite = overwrite
+        self._renews = renew or overwrite
         self._moved: dict[str, str] = {}
         self._other_names: set[str] = set()
         self._refused: list[str] = []
@@ -188,8 +191,9 @@ class Merge:
         """Return whether a local file holds no edit, and the caller allows replacing it."""
         original, version = self._originals.entries.get(path), self._present.different[path]
         if self._before is None:
-            is_original = original is not None and self._has(original)
-            return self._overwrite and (is_original or self._received.has(path, version))
+            if self._received.has(path, version):
+                return self._renews
+            return self._overwrite and original is not None and self._has(original)
         if original and not self._received.has(path, version):  # a resume may send nothing
             return self._has(original)
         return self._before.is_unchanged(path, version)

@@ -9,6 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import msgspec
+from msgspec.structs import replace
 
 from actors import limits
 from actors.folders.resuming import Version, status_of, version_of
@@ -58,6 +59,11 @@ class Received:
         if (status := status_of(self.folder / path)) is not None:
             self._receipts[path] = _Receipt(*version_of(status), job_id)
 
+    def pass_on(self, path: str, job_id: str) -> None:
+        """Note that the last download to a path is a file of this job too."""
+        if path in self._receipts:
+            self._receipts[path] = replace(self._receipts[path], job_id=job_id)
+
     def forget(self, path: str) -> None:
         """Stop counting a path as a download."""
         self._receipts.pop(path, None)
@@ -72,6 +78,10 @@ class Received:
         if status is None or stat.S_ISDIR(status.st_mode):
             return None
         return self._receipts[path].job_id if self.has(path, version_of(status)) else None
+
+    def last_job_of(self, path: str) -> str:
+        """Return the job of the last download to a path, even if you have changed it, or ""."""
+        return self._receipts[path].job_id if path in self._receipts else ""
 
     def has_folder(self, path: str) -> bool:
         """Return whether a download has created a folder, and not the user after deleting it."""

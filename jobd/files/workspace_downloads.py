@@ -47,6 +47,11 @@ class WorkspaceDownload:
             return not overwrite and entry.path not in self._sent.originals.entries
         return state == "unchanged"
 
+    def is_from_earlier_run(self, path: str) -> bool:
+        """Return whether a download has come from this workspace before the job's turn."""
+        receipt = self._local.receipts.get(path)
+        return receipt is not None and receipt.started_at <= self._started_at
+
     def finish(
         self,
         entries: Iterable[FileEntry],

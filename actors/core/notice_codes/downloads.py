@@ -29,7 +29,7 @@ CODES: Final[dict[str, str]] = {
         "earlier job did."
     ),
     "mixed_downloads": (
-        "A download replaced some files of an earlier job, whose other files stay in that folder."
+        "A download has left some files of another run among those of its own job."
     ),
     "own_file_replaced": (
         "A download replaced a file that you had made, and that the job never saw. Your version "

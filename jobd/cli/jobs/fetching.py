@@ -95,7 +95,9 @@ def fetch(
         if running:
             note("jobctl: the job is running, so a file that it is writing may be incomplete")
             source["live"] = stack.enter_context(running[0].fetched(running[1], folder, meter))
-        wanted = JobDownload(client.persist, meter.warn, job_id, paths, progress=meter, **source)
+        wanted = JobDownload(
+            client.persist, meter.warn, job_id, paths, progress=meter, renew=True, **source
+        )
         try:
             done = wanted.write(folder, before=before, overwrite=overwrite)
         except FilesDiffer as error:

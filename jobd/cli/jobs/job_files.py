@@ -193,7 +193,7 @@ def _artifacts_page(client: Client, job_id: str, task: int, path: str | None, **
 @_folder_option
 @_checkpoint_option
 @_attempt_option
-@click.option("--force", is_flag=True, help="Replace local files whose contents differ.")
+@click.option("--force", is_flag=True, help="Replace your own files too, not only downloads.")
 @pass_session
 def download(
     session: Session,

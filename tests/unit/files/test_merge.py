@@ -343,7 +343,7 @@ def test_the_last_three_downloads_and_all_of_my_files_stay(tmp_path, monkeypatch
     assert re.findall(r"w.pt \(from job (.)\)", said[-1]) in (["B", "C"], ["C", "B"])
 
 
-def test_a_download_names_the_files_of_the_run_that_it_has_partly_replaced(tmp_path):
+def test_only_runs_that_share_a_file_are_mixed_and_that_is_said_once(tmp_path):
     def download(job_id, *paths):
         change(tmp_path, {"job": None})
         run = Run(tmp_path, {})
