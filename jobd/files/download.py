@@ -73,7 +73,7 @@ class Download:
         self._unmatched = Patterns(paths).unmatched([entry.path for entry in results])
         taken = {entry.path for entry in select(listing, "", inside)}
         self._present = Present(folder, taken, partial(received.add, job_id=job_id))
-        self._received, self._job_id = received, job_id
+        self._received, self._job_id, self._sent = received, job_id, sent
         self._prefix = f"{inside}/" if inside else ""
         self._workspace, self._patterns = workspace, patterns
         files = (entry.path for entry in entries if entry.kind != "directory")
@@ -100,6 +100,15 @@ class Download:
             return False
         return self._workspace is None or not self._workspace.is_from_earlier_run(path)
 
+    def _claim_identical_files(self) -> None:
+        """Count an earlier download as this job's if the job has produced the same file."""
+        if self._sent.may_be_hidden and self._workspace is None:  # it may have been given any file
+            return
+        for path in (*self.paths, *self._known):
+            other_id = self._received.last_job_of(path)
+            if other_id not in ("", self._job_id) and path not in self._sent.originals.entries:
+                self._received.pass_on(path, self._job_id)
+
     def write(self, progress: Progress | None = None) -> Downloaded:
         """Write the files, which may add to `notices`. Raises as `unpack` does."""
         entries, present = self._entries, self._present
@@ -117,8 +126,7 @@ class Download:
                 present=present,
                 skip_link=skipped.append,
             )
-        for path in (*self.paths, *self._known):  # an identical file wasn't written again
-            self._received.pass_on(path, self._job_id)
+        self._claim_identical_files()
         if self._workspace is not None:
             self._workspace.finish(entries, present.taken, self._patterns, self._received)
         if mixture := self._mixture.notice(self._is_left_over):

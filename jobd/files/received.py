@@ -61,8 +61,7 @@ class Received:
 
     def pass_on(self, path: str, job_id: str) -> None:
         """Note that the last download to a path is a file of this job too."""
-        if path in self._receipts:
-            self._receipts[path] = replace(self._receipts[path], job_id=job_id)
+        self._receipts[path] = replace(self._receipts[path], job_id=job_id)
 
     def forget(self, path: str) -> None:
         """Stop counting a path as a download."""
