@@ -101,12 +101,12 @@ class Download:
         return self._workspace is None or not self._workspace.is_from_earlier_run(path)
 
     def _claim_identical_files(self) -> None:
-        """Count an earlier download as this job's if the job has produced the same file."""
-        if self._sent.may_be_hidden and self._workspace is None:  # it may have been given any file
-            return
+        """Count an earlier download as this job's if the job, or its workspace, made it too."""
         for path in (*self.paths, *self._known):
             other_id = self._received.last_job_of(path)
-            if other_id not in ("", self._job_id) and path not in self._sent.originals.entries:
+            if other_id in ("", self._job_id):
+                continue
+            if self._workspace is not None or not self._sent.may_have_got(path, other_id):
                 self._received.pass_on(path, self._job_id)
 
     def write(self, progress: Progress | None = None) -> Downloaded:

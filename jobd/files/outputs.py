@@ -93,8 +93,9 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
 def empty_checkpoints(top: Path, selection: Selection, outputs: Outputs) -> list[str]:
     """Return the output folders such as `checkpoint-500` whose files all stay behind."""
     named = [path for path in outputs.folders if _CHECKPOINT.fullmatch(posixpath.basename(path))]
-    filled = _folders_of(entry.path for entry in selection.found) if named else set()
-    return [path for path in named if path not in filled and any((top / path).glob("*"))]
+    sent = {entry.path for entry in selection.found} if named else set()
+    empty = sent - _folders_of(sent)
+    return [path for path in named if path in empty and any((top / path).glob("*"))]
 
 
 def _without(found: dict[str, Found], paths: Collection[str]) -> dict[str, Found]:

@@ -71,11 +71,11 @@ class Sent:
         continues: Callable[[str], bool] = lambda _: False,
     ) -> None:
         self.continues = continues
-        has_other_files = any(
+        self._has_other_files = any(
             source.keys() & {"job", "url", "git"} for source in (spec or {}).get("files", ())
         )
         # Other files may have taken the place of sent files, which the job then never saw.
-        self.may_be_hidden = is_retry or has_other_files
+        self.may_be_hidden = is_retry or self._has_other_files
         self._has_spec = spec is not None
         self._folder = folder
         self._ask = ask
@@ -87,6 +87,10 @@ class Sent:
             and not source.get("job")
             and not source.get("target", "").startswith("/")
         ]
+
+    def may_have_got(self, path: str, job_id: str) -> bool:
+        """Return whether the job may have started with a file that another job has produced."""
+        return self._has_other_files or path in self.originals.entries or self.continues(job_id)
 
     @cached_property
     def everything(self) -> Tree:
