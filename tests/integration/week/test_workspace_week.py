@@ -15,7 +15,7 @@ from tests.integration.week.workspace_week import Difference, WorkspaceWeek
 from tests.support.jobctl import InProcess
 from tests.support.seeds import chosen_seeds
 
-_RICH_SEED = 0  # this week shows every difference, and queues runs behind a hold and a reboot
+_RICH_SEED = 19  # this week shows every difference, and queues runs behind each interruption
 
 
 @pytest.fixture(scope="module")
