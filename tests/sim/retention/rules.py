@@ -145,18 +145,23 @@ class Rules:
 
     def evacuated(self, node: str, listed: set[str]) -> None:
         """Check an evacuation, which has ended with problems for the `listed` jobs."""
-        for files in self._facts.on(node):
-            if files.is_costly_result and files.origin == node:  # a cache is no evacuated copy
+        for files in self._wanted_on(node):
+            if files.origin == node:  # a cache is no evacuated copy
                 need(files.job.id in listed, "evacuation", f"it silently leaves {files}")
                 self.seen["not evacuated", files.kind] += 1
 
     def removed(self, node: str, listed: set[str]) -> None:
         """Check the removal of a node, which has warned of the `listed` jobs."""
-        for files in self._facts.on(node):
-            if files.is_costly_result and files.copies == {node}:
+        for files in self._wanted_on(node):
+            if files.copies == {node}:
                 self.seen["last copy", files.kind, "removed"] += 1
                 need(files.job.id in listed, "removal", f"it silently takes {files}")
         self._facts.drop([(files, node) for files in self._facts.on(node)])
+
+    def _wanted_on(self, node: str) -> list[Files]:
+        """Leave out the folders of the jobs that an age of the owner's has already deleted."""
+        costly = (files for files in self._facts.on(node) if files.is_costly_result)
+        return [files for files in costly if files.is_set or not self._is_asked(files)]
 
     def check_records(self) -> None:
         """A result's record ends with its last copy."""
