@@ -90,14 +90,6 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
     return selection._replace(found=list(found.values()))
 
 
-def empty_checkpoints(top: Path, selection: Selection, outputs: Outputs) -> list[str]:
-    """Return the output folders such as `checkpoint-500` whose files all stay behind."""
-    named = [path for path in outputs.folders if _CHECKPOINT.fullmatch(posixpath.basename(path))]
-    sent = {entry.path for entry in selection.found} if named else set()
-    empty = sent - _folders_of(sent)
-    return [path for path in named if path in empty and any((top / path).glob("*"))]
-
-
 def _without(found: dict[str, Found], paths: Collection[str]) -> dict[str, Found]:
     """Remove files and the folders that they leave empty, which could pass for checkpoints."""
     if not paths:
@@ -136,8 +128,14 @@ def _prepared_in(folder: str, received: Received) -> Iterator[str]:
     """Yield the subfolders that the user has made."""
     _, names, _ = next(os.walk(received.folder / folder), ("", [], []))
     for path in sorted(f"{folder}/{name}" for name in names):
-        if not (received.folder / path).is_symlink() and not received.has_folder(path):
+        local = received.folder / path
+        if not (local.is_symlink() or received.has_folder(path) or _is_checkpoint(local)):
             yield path
+
+
+def _is_checkpoint(folder: Path) -> bool:
+    """A trainer would try to continue from an empty `checkpoint-500`, and fail."""
+    return bool(_CHECKPOINT.fullmatch(folder.name)) and any(folder.glob("*"))
 
 
 def _free_folders(folders: list[str], place: str, jobs: list[dict[str, Any]]) -> tuple[str, ...]:

@@ -37,13 +37,12 @@ class Selection(NamedTuple):
         """Stop reporting paths as left out that are `sent` separately."""
         left_out = {}
         for reason, paths in self.left_out.items():
-            if missing := [path for path in paths if not is_within(path, sent)]:
+            if missing := [path for path in paths if not _is_within(path, sent)]:
                 left_out[reason] = missing
         return self._replace(left_out=left_out)
 
 
-def is_within(path: str, tops: Container[str]) -> bool:
-    """Return whether a path is one of `tops`, or is below one."""
+def _is_within(path: str, tops: Container[str]) -> bool:
     return any(str(top) in tops for top in (PurePosixPath(path), *PurePosixPath(path).parents))
 
 

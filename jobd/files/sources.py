@@ -39,17 +39,10 @@ from jobd.files.local_paths import (
     map_sources,
     unlisted_module,
 )
-from jobd.files.outputs import (
-    EarlierJobs,
-    Outputs,
-    empty_checkpoints,
-    folders_for,
-    outputs_in,
-    with_outputs,
-)
+from jobd.files.outputs import EarlierJobs, Outputs, folders_for, outputs_in, with_outputs
 from jobd.files.project import with_project
 from jobd.files.project_links import with_linked_files
-from jobd.files.selection import Selection, is_within, select_folder, select_modules
+from jobd.files.selection import Selection, select_folder, select_modules
 from jobd.files.sent_sets import remember
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting
@@ -326,10 +319,6 @@ def _notices(
         text = f"the targets of these links aren't sent: {some_of(dangling)}"
         remedy = f"send the targets too, or leave the links out with {ignore_file}"
         yield Notice("link_target_not_sent", text, remedy)
-    empty = empty_checkpoints(source.path, selection, source.outputs)
-    if unsent := [path for path in empty if not is_within(path, source.additions)]:
-        text = f"the job gets {some_of(unsent)} as an empty folder, and may try to continue from it"
-        yield Notice("empty_checkpoint", text, "move it away, or send its files with --send")
     executable = {entry.path for entry in packed.entries if entry.is_executable}
     executable |= {entry.path for entry in packed.entries if entry.path.endswith(SHELL_SUFFIXES)}
     programs = (file for file in selection.found if file.path in executable)

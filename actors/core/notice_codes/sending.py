@@ -31,9 +31,6 @@ CODES: Final[dict[str, str]] = {
     "dependency_not_installed": (
         "The job may lack packages that a local project or one of its extras requires."
     ),
-    "empty_checkpoint": (
-        "A folder for artifacts has a checkpoint of yours, which the job gets without its files."
-    ),
     "extras_not_chosen": (
         "The project has extras that exclude each other, and the job has chosen none."
     ),

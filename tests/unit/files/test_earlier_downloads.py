@@ -108,15 +108,14 @@ def test_a_folder_that_you_made_has_the_subfolders_that_no_download_has_made(top
     download(top, "A", "out/a/w", "out/run/w")
     with Received(top) as received:
         received.add("out/run", "A")
-    paths, said = send(top, {"artifacts": ["out"], "files": ["."]})
-    assert paths == {"out", "out/a", "out/a/b", "out/models"} and "empty_checkpoint" not in said
+    paths, _ = send(top, {"artifacts": ["out"], "files": ["."]})
+    assert paths == {"out", "out/a", "out/a/b", "out/models"}
 
 
 @pytest.mark.parametrize("files", [["."], [".gitignore"]])
-def test_a_checkpoint_of_yours_that_is_empty_in_the_job_is_named(top, files):
+def test_an_ignored_checkpoint_of_yours_gets_no_empty_stand_in(top, files):
     write(top, {".gitignore": "out/", "out/checkpoint-500/w": ""})
-    assert "empty_checkpoint" in send(top, {"artifacts": ["out"], "files": files})[1]
-    assert "empty_checkpoint" not in send(top, {"artifacts": ["out"], "files": [*files, "out"]})[1]
+    assert send(top, {"artifacts": ["out"], "files": files})[0] == {"out"}
 
 
 def test_a_workspace_gets_no_empty_stand_in_for_the_folder_of_a_download(top):

@@ -94,9 +94,6 @@ ROWS = {
     ),
     "database_copied": Sent({"site.db": database}, FOLDER),
     "dependency_not_installed": Sent({PYPROJECT: ABOUT}, PROJECT | {"extras": ["gpu"]}),
-    "empty_checkpoint": Sent(
-        {".gitignore": "out/", "out/checkpoint-5/w": ""}, FOLDER | {"artifacts": ["out"]}
-    ),
     "extras_not_chosen": Sent(
         {PYPROJECT: f"{ABOUT}[tool.uv]\nconflicts = [[{{extra = 'a'}}, {{extra = 'b'}}]]"}, PROJECT
     ),
