@@ -67,7 +67,9 @@ def _is_idle(node: NodeProcess) -> bool:
     """A node measures a workspace after each run, which must not slow down another's run."""
     before_s = cpu_s([node.pid])
     time.sleep(0.3)
-    return cpu_s([node.pid]) - before_s < 0.02
+    # On a busy machine, a thread may wait that long for a core.
+    states = subprocess.check_output(["ps", "-L", "-o", "state=", "-p", str(node.pid)], text=True)
+    return cpu_s([node.pid]) - before_s < 0.02 and set(states.split()) == {"S"}
 
 
 def _take_turns(workspaces: list[Workspace], rounds: int) -> dict[Workspace, list[float]]:
@@ -86,7 +88,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="scripts/bench workspace", description=__doc__)
     parser.add_argument("--gib", type=float, default=10)
     parser.add_argument("--files", type=int, default=50_000)
-    parser.add_argument("--rounds", type=int, default=15)
+    parser.add_argument("--rounds", type=int, default=41)
     parser.add_argument("--downloaded", action="store_true")
     asked = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, running(Path(folder, "data")) as node:
