@@ -43,7 +43,7 @@ from jobd.api.views.summary_views import (
 from jobd.client.durations import with_durations
 from jobd.client.endpoints import Ops
 from jobd.client.event_pages import event_pages
-from jobd.client.flow import Flow, Items, pages, until
+from jobd.client.flow import Flow, Items, Work, pages, until
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
 from jobd.client.lost_data import expired_log
@@ -254,11 +254,17 @@ class JobVerbs(Verbs[C]):
             again = Ops.retry_job(id_of(job), **{key: on or None for key, on in flags.items()})
             accepted: Accepted = yield again.with_key(idempotency_key).into(Accepted)
             log_spec_warnings(accepted.warnings, is_job=True)
-            return accepted
-        if not resume:
+        elif resume:
+            changed = Ops.submit_job(resume=id_of(job)).with_key(idempotency_key)
+            accepted = yield from with_spec(changed.into(Accepted), spec, resumed=id_of(job))
+        else:
             raise InvalidInput("`spec` needs `resume=True`; to start from scratch, call submit()")
-        changed = Ops.submit_job(resume=id_of(job)).with_key(idempotency_key)
-        return (yield from with_spec(changed.into(Accepted), spec, resumed=id_of(job)))
+        if spec is None or changes is not None:
+            from jobd.client.started_files import check_started_files
+
+            occasion: Final = "resume" if resume else "retry"
+            yield Work(lambda call: check_started_files(call, "job", accepted.id, occasion))
+        return accepted
 
     @verb
     def delete(self, job: JobLike) -> Operation[None]:

@@ -82,7 +82,7 @@ def _local_paths(keys: Mapping[str, Any]) -> list[StrPath]:
 def with_changes(old: dict[str, Any], keys: Mapping[str, Any]) -> dict[str, Any]:
     """Return an inherited spec with these keys, and without the keys that they make stale."""
     if old["type"] == "python" and "code" in keys:
-        old = _without_script_needs(old)
+        old = without_script_needs(old)
     if project := resent_project(old, keys):
         from jobd.files.project import code_folder
 
@@ -101,11 +101,18 @@ def with_project_again(printed: dict[str, Any], project: StrPath) -> dict[str, A
     Unlike a resume, the new job also takes the project's current version of Python.
     """
     if printed["type"] == "python" and printed.get("code"):  # the node adds those needs again
-        printed = _without_script_needs(printed)
+        printed = without_script_needs(printed)
     spec = with_changes(printed, {"project": project})
     if not _has_project(printed):
         return spec
     return changed(spec, {"environment": {PROJECT_PYTHON: None}})
+
+
+def with_project_key(stored: dict[str, Any], project: str) -> dict[str, Any]:
+    """Return a stored spec with `project` in place of its pins, variables and files."""
+    spec = changed(_without_project(stored, project), {"environment": {PROJECT_PYTHON: None}})
+    empty = {key for key in ("dependencies", "environment", "files", "python") if not spec[key]}
+    return {key: value for key, value in spec.items() if key not in empty} | {"project": project}
 
 
 def _without_name(entry: Any) -> Any:
@@ -118,7 +125,7 @@ def resent_project(old: dict[str, Any], keys: Mapping[str, Any]) -> StrPath | No
         return keys.get("project")
     from jobd.files.project import requirements_file, top_of
 
-    paths, sources = _local_paths(keys), [each["source"] for each in _project_entries(old)]
+    paths, sources = _local_paths(keys), [each["source"] for each in project_entries(old)]
     tops = sources[:1] if old["type"] == "command" else [top_of(Path(e)) for e in sources[::-1]]
     if not any(os.path.isdir(top) for top in tops):  # noqa: PTH112 - it came from another machine
         tops = [path for path in paths if absolute(path) == absolute(".")]
@@ -129,7 +136,7 @@ def resent_project(old: dict[str, Any], keys: Mapping[str, Any]) -> StrPath | No
     return None
 
 
-def _without_script_needs(spec: dict[str, Any]) -> dict[str, Any]:
+def without_script_needs(spec: dict[str, Any]) -> dict[str, Any]:
     """Remove the requirements that the node has copied from the script's own block."""
     from actors.core.spec.job_types.requirements import script_needs
 
@@ -143,8 +150,10 @@ def _has_project(spec: dict[str, Any]) -> bool:
     return not {PROJECT, LOCAL_PROJECTS}.isdisjoint(spec.get("environment") or ())
 
 
-def _project_entries(spec: dict[str, Any]) -> list[dict[str, Any]]:
+def project_entries(spec: dict[str, Any]) -> list[dict[str, Any]]:
     """Return the entries of `files` for which `project` stood (`jobd/files/project.py`)."""
+    if not _has_project(spec):
+        return []
     from jobd.files.project import LOCK_LABEL
 
     variables = spec["environment"]
@@ -166,7 +175,7 @@ def _without_project(spec: dict[str, Any], project: StrPath) -> dict[str, Any]:
 
     if not _has_project(spec):
         return dict(spec)
-    entries = _project_entries(spec)
+    entries = project_entries(spec)
     chosen: dict[str, list[str]] = {}
     options = tuple(spec["environment"].get(PROJECT_CHOICES, "").split())
     for option in options:

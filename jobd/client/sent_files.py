@@ -30,8 +30,13 @@ def with_spec(
 ) -> Flow[T]:
     """Perform an operation whose body is a spec, with file sets instead of local paths."""
     written = spec
-    if has_local_paths(values := _values(spec)):
-        start = Path(spec).absolute().parent if isinstance(spec, os.PathLike) else Path()
+    values = _values(spec)
+    start = Path(spec).absolute().parent if isinstance(spec, os.PathLike) else Path()
+    if isinstance(spec, os.PathLike) and isinstance(values, dict):
+        from jobd.client.started_files import check_spec_files
+
+        yield Work(lambda call: check_spec_files(call, values, start))
+    if has_local_paths(values):
         spec = yield from sent_values(values, start, uploads=uploads, resumed=resumed)
         operation = (yield from with_origin(operation, values, start)) if uploads else operation
     result: T = yield operation.with_body(_document(spec))
@@ -131,7 +136,10 @@ def _values(spec: Spec) -> Any:
         return with_whole_steps(dict(spec))
     text = _document(spec)
     if (
-        any(word in text for word in (b"file", b"wasm", b"project", b"build", b"workspace"))
+        any(
+            word in text
+            for word in (b"file", b"wasm", b"project", b"build", b"workspace", b"module")
+        )
         or len(text) > SPEC_BYTES // 2
     ):
         with suppress(InvalidSpec, TooLarge):  # the node reports the problem with its line

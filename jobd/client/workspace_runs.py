@@ -20,6 +20,7 @@ from jobd.files.local_paths import has_project, names_workspace
 from jobd.files.local_workspace import LocalWorkspace, Mark
 from jobd.files.outputs import EarlierJobs
 from jobd.files.selection import check_not_home
+from jobd.files.sendings import record
 from jobd.files.sources import Source, with_sets
 from jobd.files.workspace_sending import with_workspace_sets
 from jobd.notices import mention
@@ -36,6 +37,19 @@ class Sender(NamedTuple):
 
 def with_all_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> Any:
     """Return a spec with file sets and a workspace's id instead of local paths."""
+    sources: list[tuple[str, Source]] = []
+
+    def send(source: Source) -> str:
+        sources.append((digest := sender.send(source), source))
+        return digest
+
+    sent = _with_sets(spec, start, earlier, sender._replace(send=send))
+    if not sender.is_dry_run:
+        record(spec, sent, start, sources)
+    return sent
+
+
+def _with_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> Any:
     if (local := _local_workspace(spec, start)) is None:
         return with_sets(spec, start, sender.send, earlier)
     mark = _own_mark(local, sender)

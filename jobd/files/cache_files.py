@@ -24,11 +24,11 @@ def name_for(folder: Path) -> str:
     return digest_of(os.fsencode(os.path.normcase(os.path.realpath(folder))))[:16]
 
 
-def save(file: Path, data: bytes) -> None:
+def save(file: Path, data: bytes, *, kept: int = _KEPT) -> None:
     """Write a file atomically, and delete the oldest files in its folder."""
     with suppress(OSError):
         file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         replace_file(file, data, is_shared=True)
         by_age = sorted(file.parent.iterdir(), key=lambda each: each.stat().st_mtime)
-        for old in by_age[:-_KEPT]:
+        for old in by_age[:-kept]:
             old.unlink()

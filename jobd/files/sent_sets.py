@@ -98,14 +98,7 @@ class Sent:
         entries: dict[str, FileEntry] = {}
         unknown = [] if self._has_spec else [""]
         for digest, target in self._sets:
-            listing = _cached_listing(digest)
-            if listing is None and self._ask is not None:
-                try:
-                    listing = read_listing(digest, partial(self._ask, digest))
-                except ActorUnavailable:
-                    raise
-                except JobdError:
-                    listing = None
+            listing = stored_listing(digest, self._ask)
             if listing is None:
                 unknown.append(target)
             entries |= _placed(listing or [], target)
@@ -124,6 +117,24 @@ class Sent:
 def remember(packed: Packed, folder: Path) -> None:
     """Store the listing of a set whose paths begin at a local folder."""
     save(_file_of(packed.summary.digest, folder), msgspec.msgpack.encode(packed.listing))
+
+
+def stored_listing(digest: str, ask: AskCluster | None) -> list[FileEntry] | None:
+    """Return a set's entries, or None if they are unknown. Raises ActorUnavailable."""
+    if (listing := _cached_listing(digest)) is not None or ask is None:
+        return listing
+    try:
+        return read_listing(digest, partial(ask, digest))
+    except ActorUnavailable:
+        raise
+    except JobdError:
+        return None
+
+
+def listing_sent_from(digest: str, folder: Path) -> list[FileEntry] | None:
+    """Return a set's entries if this machine remembers sending it from a folder."""
+    is_known = os.path.exists(_file_of(digest, folder))  # noqa: PTH110 - never raises
+    return _cached_listing(digest) if is_known else None
 
 
 def _contents(entry: FileEntry | None) -> object:

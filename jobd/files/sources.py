@@ -129,7 +129,8 @@ def with_sets(
         empty = Source(
             "the output folders", start, "", outputs=Outputs(folders), has_only_folders=True
         )
-        spec |= {"files": [{"set": send(empty)}, *(spec.get("files") or ())]}
+        if (entry := {"set": send(empty)}) not in (files := spec.get("files") or ()):
+            spec |= {"files": [entry, *files]}  # a printed spec has it already
     return map_jobs(spec, lambda job: with_modules_sent(job, send_made))
 
 
@@ -275,7 +276,7 @@ def _normal(folder: str) -> str:
 
 def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     """Read a source and return its file set. Raises InvalidInput, TooLarge."""
-    selection = with_outputs(source.path, _select(source).besides(source.additions), source.outputs)
+    selection = with_outputs(source.path, select(source).besides(source.additions), source.outputs)
     if source.has_modules:
         files = ((each.path, Path(each.source)) for each in selection.found)
         list(read_modules((name, file) for name, file in files if file.is_file()))
@@ -298,7 +299,8 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     return prepared._replace(times=encode_times([times[each.path] for each in packed.entries]))
 
 
-def _select(source: Source) -> Selection:
+def select(source: Source) -> Selection:
+    """Return the files of a source, without reading them. Raises InvalidInput, TooLarge."""
     if source.has_only_folders:
         return Selection([], {}, [])
     if source.name or source.is_temporary:

@@ -31,6 +31,10 @@ CODES: Final[dict[str, str]] = {
     "dependency_not_installed": (
         "The job may lack packages that a local project or one of its extras requires."
     ),
+    "edited_files": (
+        "A start, a retry or a resume runs the stored copy of files that you have changed since "
+        "this machine sent them."
+    ),
     "extras_not_chosen": (
         "The project has extras that exclude each other, and the job has chosen none."
     ),
@@ -83,6 +87,9 @@ CODES: Final[dict[str, str]] = {
     ),
     "resume_keeps_python": (
         "Your project has moved to another version of Python, but a resumed job keeps its version."
+    ),
+    "stored_copy_differs": (
+        "Your spec has a path and a stored copy, which wins, but the files at that path differ."
     ),
     "unreadable_git_index": (
         "Neither Git nor JobD can read a repository's index, so tracked files that match an "

@@ -52,7 +52,6 @@ CODES: Final[dict[str, str]] = {
     "namesake": "`apply` has left a job or a definition with the same name as it is.",
     "no_alerts": "A spec has `notify`, but the cluster has no alert that could deliver a message.",
     "no_fitting_node": "No node or pool can run this job, so it will wait until you add one.",
-    "old_files": "A retry runs the files that the old job was sent, and not your current files.",
     "old_input": "A retry with `--latest` keeps an input that differs from the definition's.",
     "older_nodes": "Some nodes have a release that doesn't follow a part of your project.",
     "outdated_spec": "A retry has the old job's spec, although its definition has changed since.",

@@ -60,11 +60,6 @@ def retry_warnings(
         text = f"the definition of {old.job.name} has changed, but the new job has the old spec"
         remedy = f"to use the current spec, run `jobctl retry {old_id} --latest`"
         yield SpecWarning("$", Notice("outdated_spec", text, remedy))
-    elif _has_sent_files(old.spec):
-        flag = "--send" if old.spec.build is None else "--build"
-        remedy = f"use `jobctl run --resume JOB {flag} PATH`" if resume else "submit the job anew"
-        text = "the new job runs the old files, without your later edits"
-        yield SpecWarning("$.files", Notice("old_files", text, f"to send them, {remedy}"))
 
 
 def resume_warnings(view: View, old_id: str, new_id: str) -> Iterator[SpecWarning]:
@@ -107,11 +102,6 @@ def _latest_warnings(view: View, old: Work, new_id: str) -> Iterator[SpecWarning
         text = f"the new job has the definition's {' and '.join(others)}, not the old job's"
         remedy = "to change them for one run, use `jobctl start`"
         yield SpecWarning("$", Notice("dropped_settings", text, remedy))
-
-
-def _has_sent_files(spec: JobSpec) -> bool:
-    has_script = "code" in spec.backend and "module" in spec.backend
-    return has_script or spec.build is not None or any(each.source for each in spec.files)
 
 
 def _dropped_keys(old: JobSpec, new: JobSpec) -> list[str]:

@@ -5,16 +5,19 @@ A definition is created or updated from its file, and is left as it is if nothin
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from typing import Any, Final
 
 import click
 
-from actors.errors import InvalidSpec, JobdError
+from actors.errors import Forbidden, InvalidSpec, JobdError
 from actors.model.ids import NAME_RE
 from jobd.cli.apply.absent_programs import note_absent_modules, note_absent_scripts
-from jobd.cli.apply.applied import Applied, name_of, set_of
+from jobd.cli.apply.applied import Applied, name_of, operation_on, set_of
 from jobd.cli.apply.apply_outlook import note_unplaceable
 from jobd.cli.apply.definition import apply_definition, plan_definition
 from jobd.cli.apply.leftovers import (
@@ -59,6 +62,8 @@ from jobd.cli.specs.documents import (
 from jobd.cli.specs.file_notes import holding_file_notes
 from jobd.cli.specs.working_directory import settle_document
 from jobd.client.endpoints import Ops
+from jobd.files.local_paths import jobs_in
+from jobd.files.stored_copies import copies_in
 
 DIFFERENT: Final = 1
 _APPLIED: Final[tuple[Column, ...]] = (
@@ -316,8 +321,24 @@ def _settled(session: Session, marks: Applied, document: Document) -> Document:
     note_absent_scripts(document)
     settled = without_running(session.client, marks, settle_document(session, document))
     is_job = noun_of(settled) == "job"
+    if not is_job:
+        settled = _with_stored_labels(session.client, settled)
     marks.begin(mark_id(values_of(settled)) if is_job else id_of(settled))
     return settled
+
+
+def _with_stored_labels(client: Client, document: Document) -> Document:
+    """Only a printed spec, which has absolute paths, needs the stored definition."""
+    jobs = jobs_in(values_of(document)) if document.original else ()
+    if not any(Path(copy.label).is_absolute() for job in jobs for copy in copies_in(job)):
+        return document
+    from jobd.cli.verbs.printed_paths import with_stored_labels
+
+    with suppress(Forbidden):
+        if stored := client.find(operation_on("get", id_of(document))):
+            spec = with_stored_labels(json.loads(document.text), stored["spec"], stored["name"])
+            return document._replace(text=json.dumps(spec).encode())
+    return document
 
 
 def _plan(client: Client, marks: Applied, document: Document) -> dict[str, Any]:

@@ -11,6 +11,7 @@ from actors.core.files.listing import FileEntry, read_listing
 from actors.errors import Forbidden, NotFound, Unavailable
 from jobd.cli.base.session import Session
 from jobd.client.job_download import read_listing_chunk
+from jobd.files.comparison import differences
 
 
 class ChangedFiles:
@@ -40,26 +41,15 @@ class ChangedFiles:
         stored = self._listing(old_digest) if local else None
         if local is None or stored is None:
             return False
-        old, new = _contents(stored), _contents(local.packed.entries)
         source = posixpath.normpath(local.source.written)
         folder = posixpath.dirname(source) if local.source.name else source
-        paths = [path for path in old | new if old.get(path) != new.get(path)]
-        for path in paths:
-            word = "changed" if path in old else "added"
-            shown = posixpath.normpath(posixpath.join(folder, path))
-            self.changes[shown] = word if path in new else "removed"
-        return bool(paths)
+        words = differences(stored, local.packed.entries)
+        for path, word in words.items():
+            self.changes[posixpath.normpath(posixpath.join(folder, path))] = word
+        return bool(words)
 
     def _listing(self, digest: str) -> list[FileEntry] | None:
         with suppress(Forbidden, NotFound, Unavailable):  # the diff then shows the digests
             read = partial(read_listing_chunk, self._session.client.call, digest)
             return read_listing(digest, read)
         return None
-
-
-def _contents(entries: list[FileEntry]) -> dict[str, object]:
-    return {
-        entry.path: (entry.chunks, entry.is_executable, entry.target)
-        for entry in entries
-        if entry.kind != "directory"
-    }

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from actors.model.notice import Notice
 from jobd.cli.base.drawing.words import as_sentence, joined, mark, short
@@ -86,6 +86,11 @@ def _drawn(ending: Ending, step: Advice) -> list[str]:
 def shown_id(id_: str) -> str:
     """Return a short id for a terminal. A log file gets the full id, which never gets ambiguous."""
     return short(id_) if is_watched() else id_
+
+
+def retry_line(work: Mapping[str, Any], shown: str) -> str:
+    """Return the command that repeats a job or a run, with its definition as that is now."""
+    return jobctl_line("retry", shown, *(["--latest"] if work.get("outdated") else []))
 
 
 def jobctl_line(*words: str) -> str:

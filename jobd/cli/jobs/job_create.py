@@ -37,7 +37,7 @@ from jobd.cli.jobs.run_spec import (
     without_manual_trigger,
 )
 from jobd.cli.jobs.seen import mark_seen
-from jobd.cli.jobs.starting import print_started, resuming, see_job_end
+from jobd.cli.jobs.starting import check_files, print_started, resuming, see_job_end
 from jobd.cli.jobs.submission import Spec, submit_spec
 from jobd.cli.jobs.typed_line import TypedLine
 from jobd.cli.specs.documents import (
@@ -202,6 +202,8 @@ def _start(
             request.resume,
         )
         note_warnings(None, _warnings_of(made, request))
+        if request.resume and request.file is None:
+            check_files(session.client, "job", made["id"], "resume")
         if made.get("defined") or not request.stays:
             _report_made(session.client, request, made, typed)
             return

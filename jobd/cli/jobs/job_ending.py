@@ -45,7 +45,6 @@ class Stay(NamedTuple):
     has_shown_start: bool = False
     typed: TypedLine | None = None
     arrival: Arrival | None = None
-    caveat: str = ""  # a possible cause, in case the job fails
     shown_codes: Collection[str] = ()  # of the warnings that the log has shown
 
 
@@ -94,8 +93,6 @@ def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice 
     arrival, has_succeeded = stay.arrival or Arrival(), job["state"] == "succeeded"
     if has_succeeded and arrival.error:
         return  # the error follows, with its own remedy
-    if job["state"] == "failed":
-        yield Advice(stay.caveat)
     if not has_succeeded and job.get("spec"):
         from jobd.cli.jobs.remedies import remedies
 

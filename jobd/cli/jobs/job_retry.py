@@ -12,7 +12,7 @@ from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.job_exec import is_interactive
-from jobd.cli.jobs.starting import after_job_start, repeating, resuming
+from jobd.cli.jobs.starting import after_job_start, check_files, repeating, resuming
 from jobd.cli.jobs.submission import submit_spec
 from jobd.cli.specs.documents import Document, as_single_job, with_input
 from jobd.cli.specs.job_spec import read_spec
@@ -69,6 +69,8 @@ def retry(
             session, spec, None, job_id if resume else None, None if file else job_id
         )
         note_warnings(None, made.get("warnings", ()))
+    if file is None:
+        check_files(session.client, "job", made["id"], "resume" if resume else "retry")
     with suppress(JobdError):  # the job has been accepted, so its id must be printed
         if is_interactive(session.client, made["id"]):
             new_id = hinted_id(session.client, made["id"])

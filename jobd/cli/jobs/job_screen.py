@@ -30,6 +30,7 @@ from jobd.cli.base.drawing.words import (
     when,
     words,
 )
+from jobd.cli.base.ending import retry_line
 from jobd.cli.base.failed_records import how_to_repeat_records
 from jobd.cli.base.job_text import cause_text, display_name, other_date, priority_text, starter_text
 from jobd.cli.base.output import because
@@ -204,7 +205,7 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
     if successor := job.get("retried_by") or job.get("resumed_by"):
         return next_step("To see its successor", f"jobctl get {id_of(successor)}")
     if run.get("state") == "failed" and not run["of_run"]:
-        return next_step("To continue the run from this step", f"jobctl retry {id_of(run['id'])}")
+        return next_step("To continue the run from this step", retry_line(run, id_of(run["id"])))
     if job["run"]:
         return next_step("To see its run", f"jobctl get {id_of(job['run'])}")
     if job.get("batch"):  # only its consumer group can run it again
@@ -214,7 +215,7 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
     if has_checkpoint(job):
         place = "in its workspace" if "workspace" in job["spec"] else "from its checkpoint"
         return next_step(f"To continue {place}", f"jobctl run --resume {id_of(job['id'])}")
-    return next_step("To run it again", f"jobctl retry {id_of(job['id'])}")
+    return next_step("To run it again", retry_line(job, id_of(job["id"])))
 
 
 def _next_step_for_records(session: Session, job: _Job) -> list[str]:

@@ -6,7 +6,7 @@ A `purpose`, such as `for 2027-01-09`, completes the first line on a terminal.
 from __future__ import annotations
 
 from contextlib import closing
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -21,6 +21,10 @@ from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.jobs.narrator import Narrator
 from jobd.cli.jobs.seen import mark_seen
 from jobd.client.endpoints import Ops
+from jobd.client.retry import without_waiting
+
+if TYPE_CHECKING:
+    from jobd.client.edited_files import Occasion
 
 
 def after_job_start(
@@ -30,16 +34,21 @@ def after_job_start(
     wait: bool,
     follow: bool,
     form: str,
-    caveat: str = "",
     purpose: str = "",
 ) -> None:
     """Print the id of a new job, or stay with the job and exit as it does."""
     if wait or follow:
-        code = stay_with_job(
-            client, made["id"], follow=follow, form=form, caveat=caveat, purpose=purpose
-        )
+        code = stay_with_job(client, made["id"], follow=follow, form=form, purpose=purpose)
         raise SystemExit(code)
     print_started(client, form, made, "job", purpose)
+
+
+def check_files(client: Client, kind: str, id_: str, occasion: Occasion) -> None:
+    """Warn if a new job or run gets stored copies of files that you have edited."""
+    from jobd.client.started_files import check_started_files  # a plain `run` needn't load it
+
+    with without_waiting():  # the work has begun, so its id must be printed
+        check_started_files(client.call, kind, id_, occasion)
 
 
 def stay_with_job(
@@ -48,7 +57,6 @@ def stay_with_job(
     *,
     follow: bool,
     form: str = "table",
-    caveat: str = "",
     purpose: str = "",
 ) -> int:
     """Wait for a job or stream its output, and return its exit code."""
@@ -57,7 +65,7 @@ def stay_with_job(
     if form != "table" and not follow:
         print_one(form, ended, name=f"job/{job_id}")
     mark_seen(client, ended, Ops.mark_job_seen(job_id))
-    return end_job(client, ended, stay._replace(caveat=caveat))
+    return end_job(client, ended, stay)
 
 
 def see_job_end(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Final
+from typing import Any, Final
 
 import click
 
@@ -19,7 +19,7 @@ from jobd.cli.base.output import is_attended, note, print_lines, table_lines
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.jobs.starting import print_started, repeating
+from jobd.cli.jobs.starting import check_files, print_started, repeating
 from jobd.cli.pipelines.run_request import run_inputs
 from jobd.cli.pipelines.starting import after_start, stay_with_run
 from jobd.client.endpoints import Ops
@@ -79,12 +79,7 @@ def rerun(
     answer = session.client.call(again.reading(as_it_is))
     begun = json_body(answer)
     run_id = str(begun["run_id"])
-    if begun.get("outdated"):
-        note("the pipeline has changed, but this rerun has the old definition; see --latest")
-    for step in begun.get("lost_artifacts", ()):
-        note(f"step {step} runs again, because its artifacts have expired or been lost")
-    for step in begun.get("unused_checkpoints", ()):
-        note(f"step {step} has a checkpoint, which only a rerun with --resume uses")
+    _note_reuse(session.client, begun)
     stays = wait or follow
     if not stays or form != "table":
         print_started(session.client, form, begun, "run", purpose)
@@ -92,6 +87,18 @@ def rerun(
         print_lines([run_id])  # for a script; a terminal gets the run's start line
     if stays:
         stay_with_run(session.client, run_id, answer, follow=follow, purpose=purpose)
+
+
+def _note_reuse(client: Client, begun: dict[str, Any]) -> None:
+    """Say what the new run takes from the old run, or can't take."""
+    if begun.get("outdated"):
+        note("the pipeline has changed, but this rerun has the old definition; see --latest")
+    else:
+        check_files(client, "run", begun["run_id"], "retry")
+    for step in begun.get("lost_artifacts", ()):
+        note(f"step {step} runs again, because its artifacts have expired or been lost")
+    for step in begun.get("unused_checkpoints", ()):
+        note(f"step {step} has a checkpoint, which only a rerun with --resume uses")
 
 
 def _start_with_inputs(

@@ -8,9 +8,10 @@ from typing import Any
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import dim, joined, short, words
-from jobd.cli.base.ending import Advice, Ending, shown_id, write_ending
+from jobd.cli.base.ending import Advice, Ending, retry_line, shown_id, write_ending
 from jobd.cli.base.failure import CANCELLED, FAILED, OUT_OF_TIME
-from jobd.cli.jobs.job_ending import duration_words, line_for, log_excerpt
+from jobd.cli.base.screen_reads import hinted_id
+from jobd.cli.jobs.job_ending import duration_words, log_excerpt
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 from jobd.client.work_notices import shown_notices
@@ -30,7 +31,7 @@ def end_run(client: Client, ended: dict[str, Any], noun: str = "run") -> int:
         state, joined(headline, cause, by=": "), f"{noun} {id_} {state}: {cause}", warnings=warnings
     )
     if state == "failed" and _failed_step(ended):
-        retry = Advice("To run the failed steps again:", line_for(client, "retry", id_))
+        retry = Advice("To run the failed steps again:", retry_line(ended, hinted_id(client, id_)))
         ending = ending._replace(step=retry)
         with suppress(JobdError), without_waiting():  # the exit code matters more
             ending = ending._replace(excerpt=_failure_lines(client, ended, ended["pipeline"]))

@@ -11,7 +11,7 @@ from jobd.cli.base.output import note, print_one
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.seen import mark_seen
-from jobd.cli.jobs.starting import after_job_start, print_started
+from jobd.cli.jobs.starting import after_job_start, check_files, print_started
 from jobd.cli.pipelines.run_ending import end_run
 from jobd.cli.pipelines.run_follow import see_run_end
 from jobd.client.endpoints import Ops
@@ -36,10 +36,9 @@ def after_start(
     wait: bool,
     follow: bool,
     form: str,
-    caveat: str = "",
     purpose: str = "",
 ) -> None:
-    """Like `start`, once the node has responded. A failed job's ending gets the `caveat`."""
+    """Like `start`, once the node has responded."""
     made = json_body(reply)
     if date := made.get("date"):  # older nodes don't send it
         inputs = f", with {made['inputs_summary']}" if made.get("inputs_summary") else ""
@@ -49,10 +48,9 @@ def after_start(
         if not (is_watched() or may_be_silent):
             note(f"jobctl: running {occasion}")
     id_ = str(made.get("run_id") or made["id"])
+    check_files(client, kind, id_, "start")
     if kind == "job":
-        after_job_start(
-            client, made, wait=wait, follow=follow, form=form, caveat=caveat, purpose=purpose
-        )
+        after_job_start(client, made, wait=wait, follow=follow, form=form, purpose=purpose)
     elif wait or follow:
         stay_with_run(client, id_, reply, follow=follow, form=form, purpose=purpose)
     else:

@@ -29,7 +29,7 @@ from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note, note_problems, note_warnings, warn
 from jobd.cli.specs.job_spec import read_spec
-from jobd.cli.specs.module_files import map_steps
+from jobd.cli.specs.module_files import map_steps, with_module_names
 from jobd.files.spec_values import default_warnings, read_spec_values
 from jobd.notices import ignored_by, ignoring
 
@@ -303,10 +303,12 @@ def findings(document: Document) -> tuple[Sequence[Problem], Sequence[SpecWarnin
 
     local = {*relative_paths(values), *_local_cwds(values)}
     local |= {each.path for each in problems if each.message == UNREAD_ENV_FILE}
+    if (named := with_module_names(values)) != values:  # the second parse checks the others
+        local |= {each.path for each in problems if each.path.endswith(".module")}
     if others := [each for each in problems if each.path not in local]:
         return others, ()
     try:
-        values = with_env_files(values, document.folder, lambda _: None)  # sending it warns
+        values = with_env_files(named, document.folder, lambda _: None)  # sending it warns
     except InvalidInput as e:
         return [Problem("$", 0, 0, ". ".join(filter(None, (e.message, e.remedy))))], ()
     # The later checks and the warnings need a spec that is valid so far.

@@ -21,6 +21,7 @@ from actors.model.notice import Notice
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.files.large_module import without_code, without_large_code
+from jobd.files.local_paths import map_jobs
 from jobd.notices import ignoring, report_once
 
 _DIRECTORY: Final = "modules"  # beside a spec, where it may keep its modules
@@ -65,8 +66,26 @@ def _with_files(spec: dict[str, Any], start: Path, shared: Any = None) -> dict[s
     module = spec.get("module")
     if isinstance(module, str) and spec.get("code") is None and spec.get("type") != "wasm":
         file = local_module(module, start)
+        if file and Path(module).is_absolute():
+            from jobd.files.module_name import name_in_job
+
+            spec = spec | {"module": name_in_job(spec, file, start)}
         return _with_module(spec, file, shared) if file else spec
     return spec
+
+
+def with_module_names(spec: dict[str, Any]) -> dict[str, Any]:
+    """Return a spec in which each local module with an absolute path has only its file's name."""
+
+    def change(job: dict[str, Any]) -> dict[str, Any]:
+        module = job.get("module")
+        is_absolute = isinstance(module, str) and Path(module).is_absolute()
+        if not is_absolute or "code" in job or not os.path.isfile(job["module"]):  # noqa: PTH113
+            return job
+        return job | {"module": Path(job["module"]).name}
+
+    named: dict[str, Any] = map_jobs(spec, change)
+    return named
 
 
 def local_module(module: str, start: Path) -> Path | None:
@@ -114,12 +133,15 @@ def _place_in_git(spec: dict[str, Any], file: Path, shared: Any) -> str:
 def module_files(file: Path) -> dict[str, Any]:
     """Return the keys of a spec for a module: its name, its code, and the modules it imports."""
     from jobd.cli.specs.bundle import bundled, first_package
+    from jobd.files.sendings import note_module
 
     sources = _sources(file)
+    files = [file.parent / name for name in sources]
     if (package := first_package(file, sources)) is not None:
-        return {"module": file.name, "code": bundled(file, package)}
+        return note_module({"module": file.name, "code": bundled(file, package)}, files)
     code = sources.pop(file.name)
-    return {"module": file.name, "code": code} | ({"modules": sources} if sources else {})
+    imported = {"modules": sources} if sources else {}
+    return note_module({"module": file.name, "code": code} | imported, files)
 
 
 def _sources(file: Path) -> dict[str, str]:
@@ -155,13 +177,16 @@ def python_spec(
 
 def python_file(given: str, file: Path) -> dict[str, Any]:
     """Return the keys of a spec for a Python file. A path below the current folder is kept."""
+    from jobd.files.sendings import note_module
+
     path = Path(given)
     is_below = not path.anchor and not any(part.startswith(".") for part in path.parts)
     try:
         with tokenize.open(file) as opened:
-            return {"module": path.as_posix() if is_below else path.name, "code": opened.read()}
+            code = opened.read()
     except (OSError, SyntaxError, UnicodeDecodeError) as error:
         raise Failure(f"{file} can't be read: {error}", exit_code=USAGE) from None
+    return note_module({"module": path.as_posix() if is_below else path.name, "code": code}, [file])
 
 
 def _read(file: Path) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -11,16 +10,13 @@ from actors.core.spec.form import PROGRAM_KEYS
 from actors.core.spec.shebang import script_in
 from jobd.cli.base.client import Client
 from jobd.cli.base.given_input import input_key
-from jobd.cli.base.output import note
 from jobd.cli.specs.job_spec import container_command, keys_of, what_runs
 from jobd.cli.specs.module_files import python_file, python_spec
 from jobd.cli.specs.program import local_program
 from jobd.cli.specs.settings import with_settings
 from jobd.client.resuming import inherited_spec, resent_project, with_changes
 from jobd.client.sent_again import is_sent_by, sent_paths
-from jobd.files.local_paths import local_build
 from jobd.files.project import code_folder
-from jobd.files.sizes import some_of
 
 
 def resumed_spec(
@@ -33,7 +29,6 @@ def resumed_spec(
     """Return the spec that resumes a job. `type_` is None without -t. Raises Failure."""
     keys = keys_of(options | {"inputs": ()})
     old = client.run(inherited_spec(job_id, keys))
-    sends_files = bool(options["send"] or options["project"])
     keys |= input_key(options["inputs"], old)
     image, command = options["image"], (*words, *(argv or ()))
     type_ = options["type_"] or old["type"]
@@ -57,26 +52,11 @@ def resumed_spec(
         keys |= python_file(old["module"], script)
     if typed_program := _unsent_program(old, keys, options["send"]):
         keys["files"] = [typed_program, *keys.get("files", ())]
-        sends_files = True
     if "command" in keys and _has_shell_line(old):
         keys.setdefault("entrypoint", None)
     spec = {k: v for k, v in with_changes(old, keys).items() if v is not None or k == "input"}
     spec = with_settings(spec, options["settings"])
-    _note_unchanged(old, spec, sends_files=sends_files)
     return python_spec(spec, script) if script else spec
-
-
-def _note_unchanged(old: dict[str, Any], spec: dict[str, Any], *, sends_files: bool) -> None:
-    """Say which local changes the resumed job won't get."""
-    if "build" in spec and not local_build(spec):
-        note("jobctl: the job keeps the image that was built earlier; --build brings your changes")
-    if sent_paths(old) and not sends_files:
-        flag = "--project" if resent_project(old, {"files": ["."]}) else "--send"
-        if "workspace" in old:
-            flag = "--workspace"
-        note(f"jobctl: the job keeps the files that were sent earlier; {flag} brings your changes")
-    elif kept := [path for path in sent_paths(spec) if os.path.exists(path)]:  # noqa: PTH110
-        note(f"jobctl: the job keeps its earlier copy of {some_of(kept)}; --send replaces it")
 
 
 def _unsent_program(old: dict[str, Any], keys: dict[str, Any], sent: Sequence[str]) -> str:

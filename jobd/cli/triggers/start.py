@@ -25,7 +25,6 @@ from jobd.cli.specs.working_directory import with_sent_files
 from jobd.cli.verbs.definitions import parts_to_start, split_kind
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation, as_it_is
-from jobd.client.sent_again import sent_paths
 
 # The kind of a definition with its details, which are None if the token may not read them.
 Candidate = tuple[str, dict[str, Any] | None]
@@ -85,16 +84,8 @@ def start_command(verb: str, text: str, group: str = "") -> click.Command:
         start = _Start(session, bare_name, **flags)
         if wait or follow:
             outlive_output()
-        (noun, found), kind, reply = start.first_of(parts_to_start(session.client, name, group))
-        caveat = ""
-        has_saved_files = kind == "job" and found and sent_paths(found["spec"] or {})
-        if has_saved_files and not start.send:
-            owner = "saved job" if found and found.get("manual") else noun
-            caveat = (
-                f"The {owner} keeps the files that were sent when you saved it. If you have edited "
-                "them, save it again, or try them with --send."
-            )
-        after_start(session.client, kind, reply, wait=wait, follow=follow, form=form, caveat=caveat)
+        kind, reply = start.first_of(parts_to_start(session.client, name, group))
+        after_start(session.client, kind, reply, wait=wait, follow=follow, form=form)
 
     return command
 
@@ -115,14 +106,14 @@ class _Start(NamedTuple):
     def changes_spec(self) -> bool:
         return bool(self.args or self.env or self.send) or self.tasks is not None
 
-    def first_of(self, candidates: Sequence[Candidate]) -> tuple[Candidate, str, ApiReply]:
+    def first_of(self, candidates: Sequence[Candidate]) -> tuple[str, ApiReply]:
         """Start the first candidate that exists for this token. Its work is a `job` or a `run`."""
         errors: dict[str, JobdError] = {}
         for noun, found in candidates:
             if errors and noun == "pipeline" and self.changes_spec:
                 continue  # it would refuse the flags, and so hide the real error
             try:
-                return (noun, found), *self._start(noun, found)
+                return self._start(noun, found)
             except (Forbidden, NotFound) as error:
                 errors[noun] = error
         # Only the trigger's error tells a narrow token why it can't start a saved job.

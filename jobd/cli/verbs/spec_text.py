@@ -21,7 +21,7 @@ from jobd.client.endpoints import Ops
 def print_spec(session: Session, kind: str, text: str) -> None:
     """Print a spec. A definition's name means the definition, whatever has run. Raises Failure."""
     if definition := find_definition(session.client, "get", f"{kind}/{text}" if kind else text):
-        spec = _of_definition(session.client, definition)
+        spec = _with_paths(_of_definition(session.client, definition), definition.name)
     else:
         spec = _of_other(session.client, find_target(session, "get", kind, text, resume=False))
     if sys.stdout.isatty():
@@ -49,7 +49,7 @@ def _of_other(client: Client, target: Target) -> str:
     if target.kind == "run":
         return as_yaml([client.call(Ops.get_run_definition(target.name))["spec"]])
     if target.kind in ("hook", "alert"):
-        return _with_name(client.call(Ops.get_hook(target.name)))
+        return _with_paths(_with_name(client.call(Ops.get_hook(target.name))), target.name)
     if target.kind in STORED_KINDS:
         raise missing(client, "get", f"{target.kind}/{target.name}")
     raise Failure(
@@ -57,6 +57,12 @@ def _of_other(client: Client, target: Target) -> str:
         remedy="It applies to definitions, hooks, jobs and runs.",
         exit_code=USAGE,
     )
+
+
+def _with_paths(text: str, name: str) -> str:
+    from jobd.cli.verbs.printed_paths import with_paths  # it loads the code for files
+
+    return with_paths(text, name)
 
 
 def _with_name(detail: dict[str, Any]) -> str:

@@ -13,7 +13,6 @@ import pytest
 
 from actors.core.security.invite_text import parse_person_invite
 from jobd.dev.free_port import free_port
-from jobd.files.spec_values import read_spec_values
 from tests.environments.upgrade.releases import COMMITS, unpack
 from tests.integration.access.conftest import public_url
 from tests.integration.access.https import fetch
@@ -328,7 +327,7 @@ def test_its_schedules_keep_their_usual_node_and_their_pause(opened):
 @since("0.7.0")
 def test_its_saved_build_still_has_its_folder(opened):
     node = opened.node
-    build = read_spec_values(Jobctl(node.data)("get", "image", "--spec").out)["build"]
+    build = node.call("GET", "/triggers/image")["spec"]["backend"]["build"]
     job = succeeded(node, node.submit(shell="cat Dockerfile", files=[{"set": build["set"]}]))
     assert "".join(record["text"] for record in node.logs(job)) == DOCKERFILE
 

@@ -172,7 +172,7 @@ def test_an_ignored_folder_is_not_sent_again_with_its_parent(run):
     first, _ = run("--resumable --send . --send data ls")
     Path("data/new").touch()
     spec, said = run("--resume ls --send .")
-    assert _sets(spec) == _sets(first) and "keeps its earlier copy of data" in said
+    assert _sets(spec) == _sets(first) and "yours differ: data/new" in said
 
 
 def test_a_job_that_is_named_after_its_script_is_resumed_without_the_suffix(run):
@@ -236,13 +236,6 @@ def test_a_file_can_t_make_a_resumable_job_start_from_scratch(run):
 
 
 @pytest.mark.slow
-def test_old_files_never_run_in_silence(run):
-    run("--resumable --send . ls")
-    assert "runs the old files" in run("ls --resume", "job retry")[1]
-    assert "--send brings your changes" in run("--resume ls")[1]
-
-
-@pytest.mark.slow
 @pytest.mark.parametrize("script", ["./old.sh", "./new.sh"])
 def test_a_resume_sends_the_script_that_it_names(run, script):
     Path("old.sh").write_text("false")
@@ -250,4 +243,4 @@ def test_a_resume_sends_the_script_that_it_names(run, script):
     Path(script).write_text("true")
     resumed, said = run(f"--resume j {script}")
     assert resumed["files"][-1]["set"] == run(script)[0]["files"][0]["set"]
-    assert "sent earlier" not in said
+    assert "[edited_files]" not in said

@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from jobd.client.endpoints import Ops
 from tests.integration.screens.pseudo_terminal import pseudo_terminal
 from tests.support.jobctl import InProcess
 
@@ -146,29 +145,6 @@ def test_a_replacement_names_the_settings_that_it_drops(jobctl: InProcess) -> No
     assert not create("--cron", "0 4 * * *", *flags, "--set", "warn_after=2h")
     said = create("--cron", "0 4 * * *", "--set", "warn_after=1h")
     assert "replaced the schedule report, and removed its retry, timeout, trigger.timezone;" in said
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("flags", "state", "is_hinted"),
-    [
-        (["--send", "a.sh"], "failed", True),
-        (["--send", "a.sh"], "succeeded", False),
-        ([], "failed", False),
-    ],
-)
-def test_a_failed_run_by_hand_says_that_its_files_are_the_saved_ones(
-    jobctl, tmp_path, monkeypatch, flags, state, is_hinted
-):
-    def wait_for(client, job_id, **_):
-        return client.call(Ops.get_job(job_id)) | {"state": state}
-
-    monkeypatch.setattr("jobd.cli.jobs.starting.wait_for", wait_for)
-    monkeypatch.chdir(tmp_path)
-    Path("a.sh").write_text("false")
-    jobctl("job", "create", "mirror", "--every", "1h", *flags, "--", "sh", "a.sh", code=0)
-    said = jobctl("schedule", "run", "mirror", "--wait", code=int(state == "failed")).err
-    assert ("The schedule keeps the files that were sent" in said) == is_hinted
 
 
 def test_a_frequent_schedule_leaves_room_for_the_others(jobctl: InProcess) -> None:

@@ -41,7 +41,7 @@ def test_a_deploy_updates_queued_calls_at_once_and_later_calls_when_they_are_due
     assert code_of(node, later) == "new"
 
 
-def test_a_repeat_goes_by_name_and_claims_no_old_files(node):
+def test_a_repeat_goes_by_name_without_a_warning(node):
     node.run(first := call(node, args=[1], priority=60), code=1)
     deploy(node, "new")
     retried = node.call("POST", f"/jobs/{first}/retry")

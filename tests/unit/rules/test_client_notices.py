@@ -94,6 +94,7 @@ ROWS = {
     ),
     "database_copied": Sent({"site.db": database}, FOLDER),
     "dependency_not_installed": Sent({PYPROJECT: ABOUT}, PROJECT | {"extras": ["gpu"]}),
+    "edited_files": "unit/rules/test_your_files.py",
     "extras_not_chosen": Sent(
         {PYPROJECT: f"{ABOUT}[tool.uv]\nconflicts = [[{{extra = 'a'}}, {{extra = 'b'}}]]"}, PROJECT
     ),
@@ -121,6 +122,7 @@ ROWS = {
     "program_not_sent": "integration/terminal/test_terminal.py",
     "python_version_not_followed": Sent(LISTED | {".python-version": "pypy"}, PROJECT),
     "resume_keeps_python": "integration/python/test_later_installations.py",
+    "stored_copy_differs": "unit/rules/test_your_files.py",
     "unreadable_git_index": Sent({".git": "gitdir: ../gone", "a": ""}, FOLDER),
     "uv_setting_not_followed": Sent({PYPROJECT: f"{ABOUT}[tool.uv]\noffline = true"}, PROJECT),
     "volume_named_like_folder": Sent(

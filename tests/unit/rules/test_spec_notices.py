@@ -155,14 +155,6 @@ def of_saved_job(spec, **body):
     return first
 
 
-def with_sent_file(clients, ignore):
-    Path("data").write_text("1")
-    Path("old.json").write_text(json.dumps(JOB | {"files": ["data"]} | ignore))
-    job_id = clients.jobctl("job", "create", "-f", "old.json", code=0).text.strip()
-    clients.served.do(lambda: clients.served.node.run(job_id, code=1))
-    return job_id
-
-
 def with_checkpoint(clients, ignore):
     return failed(clients, "POST /jobs", JOB | {"checkpoint": {}} | ignore)
 
@@ -398,7 +390,6 @@ ROWS = {
         *job(JOB | {"placement": {"pool": "big"}}, ALONE),
         *in_jobctl("apply", lambda ignore: pipeline(JOB | GPU | ignore)),
     ],
-    "old_files": retry(with_sent_file),
     "old_input": retry(
         of_saved_job(MANUAL | {"input": {"a": 1}}, input={"a": 3}),
         MANUAL | {"input": {"a": 2}},

@@ -1,0 +1,197 @@
+"""Warn when work gets a stored copy of files that you have edited since."""
+
+from __future__ import annotations
+
+import os
+import posixpath
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from functools import cache, partial
+from pathlib import Path
+from typing import Any, Literal
+
+from actors.core.files.listing import FileEntry, digest_of
+from actors.core.python.variables import OWN_PACKAGE
+from actors.errors import JobdError
+from actors.model.notice import Notice
+from jobd.client.flow import Call
+from jobd.client.job_download import read_listing_chunk
+from jobd.client.sent_again import absolute, is_sent_by
+from jobd.files.build_context import BuildChoices
+from jobd.files.comparison import edits_in
+from jobd.files.local_paths import jobs_in, map_jobs
+from jobd.files.sendings import Sending, Sendings
+from jobd.files.sent_sets import stored_listing
+from jobd.files.sizes import some_of
+from jobd.files.sources import Source, located
+from jobd.files.stored_copies import Copy, copies_in
+from jobd.notices import ignored_by, report_once
+
+Occasion = Literal["start", "retry", "resume"]
+_Placed = dict[Copy, Sending]
+
+
+class _Comparison:
+    """Compares each folder once, however many steps get it."""
+
+    def __init__(self, call: Call) -> None:
+        self._call = call
+        self.listing = cache(self._listing)
+        self._edits_in = cache(self._compare)
+
+    def _listing(self, digest: str) -> list[FileEntry] | None:
+        """Return a set's entries, or None if they can't be read."""
+        with suppress(JobdError):
+            return stored_listing(digest, partial(read_listing_chunk, self._call))
+        return None
+
+    def edits(self, placed: _Placed) -> dict[Copy, set[Path]]:
+        """Return the files that differ from each copy of a job, unless a later copy has them."""
+        edits: dict[Copy, set[Path]] = {}
+        for copy, sending in placed.items():
+            own = sending.edited_texts()
+            if copy.key != "code":
+                own |= self._edits_in(_source_of(copy, placed), copy.digest)
+            for earlier, paths in edits.items():
+                if paths and copy.key == "files":
+                    paths -= self._replaced(paths, placed[earlier], sending)
+            edits[copy] = own
+        return {copy: paths for copy, paths in edits.items() if paths}
+
+    def _replaced(self, paths: set[Path], earlier: Sending, later: Sending) -> set[Path]:
+        if later.path == earlier.path:
+            return set(paths)
+        if later.name:
+            return {Path(later.path)}
+        return {Path(later.path, entry.path) for entry in self.listing(later.digest) or ()}
+
+    def _compare(self, source: Source, digest: str) -> frozenset[Path]:
+        with suppress(JobdError, OSError):  # sending the files would explain this
+            if (stored := self.listing(digest)) is not None:
+                return frozenset(edits_in(source, stored))
+        return frozenset()
+
+
+def _source_of(copy: Copy, placed: _Placed) -> Source:
+    """Return a copy's source, so that it leaves out the same files as when it was sent."""
+    path = Path(placed[copy].path)
+    others = (Path(sending.path, copy.target) for other, sending in placed.items() if other != copy)
+    return Source(
+        "",
+        path,
+        placed[copy].name,
+        build=BuildChoices(copy.dockerfile) if copy.key == "build" else None,
+        is_own_package=copy.target.startswith(f"{OWN_PACKAGE}/"),
+        is_addition=bool(copy.target) and path in others,
+    )
+
+
+def warn_of_edits(call: Call, spec: dict[str, Any], origin: str, occasion: Occasion) -> None:
+    """Warn if the files of work that has just been submitted differ from those that you sent."""
+    name = spec["name"]
+    sendings, comparison = Sendings(name, origin=origin), _Comparison(call)
+    paths: set[Path] = set()
+    remedy = ""
+    for job in jobs_in(spec):
+        if "edited_files" in ignored_by(spec) | ignored_by(job):
+            continue
+        placed = {copy: sending for copy in copies_in(job) if (sending := sendings.of(copy))}
+        for copy, edited in comparison.edits(placed).items():
+            paths |= edited
+            is_saved = placed[copy].is_saved or "jobs" in spec
+            remedy = _remedy(name, _flag_for(job, copy), occasion, is_saved=is_saved)
+    if paths:
+        text = f"{name} gets its stored files, but yours differ: {_some(paths)}"
+        report_once(Notice("edited_files", text, remedy))
+
+
+def _flag_for(job: dict[str, Any], copy: Copy) -> str:
+    if copy.key == "build":
+        return "--build"
+    return "--workspace" if "workspace" in job else "--send"
+
+
+def _remedy(name: str, flag: str, occasion: Occasion, *, is_saved: bool) -> str:
+    if occasion == "start":
+        return f"to run your files, apply or save {name} again"
+    if occasion == "resume":
+        return f"to resume with your files, use `jobctl run --resume JOB {flag} PATH`"
+    if is_saved:
+        return f"to run your files, apply or save {name} again, and retry with --latest"
+    return "to run your files, submit the job anew"
+
+
+def warn_of_stored_copies(call: Call, spec: dict[str, Any], start: Path) -> None:
+    """Warn if your spec has both a path and a stored copy, and the files at that path differ."""
+    sendings, comparison = Sendings(str(spec.get("name") or "")), _Comparison(call)
+
+    def check(job: dict[str, Any]) -> dict[str, Any]:
+        placed = {}
+        for copy in copies_in(job):
+            beside, recorded = _beside(copy, job, start, comparison), sendings.of(copy)
+            is_recorded = recorded and (beside is None or beside.path == recorded.path)
+            if sending := recorded if is_recorded else beside:
+                placed[copy] = sending
+        for copy, edited in comparison.edits(placed).items():
+            if paths := edited if copy.key != "files" else set(_unsent(edited, job, start)):
+                text = f"the spec has a stored copy of {copy.label}, but yours differs"
+                text += "" if placed[copy].name or copy.key == "code" else f" in {_some(paths)}"
+                remedy = f"to send your files, {_correction(copy, placed[copy], start)}"
+                report_once(Notice("stored_copy_differs", text, remedy))
+        return job
+
+    map_jobs(spec, check)
+
+
+def _beside(
+    copy: Copy, job: dict[str, Any], start: Path, comparison: _Comparison
+) -> Sending | None:
+    """Return a copy's path as your spec names it, unless that has none of the copy's files."""
+    if "\0" in copy.label or not os.path.exists(path := _named(copy, start)):  # noqa: PTH110
+        return None
+    sending = partial(Sending, copy.digest, copy.label, copy.target, str(path))
+    if copy.key == "code":
+        imported = job["modules"] if isinstance(job.get("modules"), dict) else {}
+        codes = {path.name: job["code"], **imported}.items()
+        texts = {f"{path.parent}/{name}": digest_of(str(code).encode()) for name, code in codes}
+        return sending(texts=texts)
+    stored = comparison.listing(copy.digest) or ()
+    names = [entry.path for entry in stored if entry.kind != "directory"]
+    if path.is_file():
+        return sending(name=names[0]) if len(names) == 1 else None
+    return sending() if any(os.path.lexists(path / name) for name in names) else None
+
+
+def _named(copy: Copy, start: Path) -> Path:
+    return absolute(start / os.path.expanduser(copy.label))  # noqa: PTH111 - never raises
+
+
+def _unsent(paths: set[Path], job: dict[str, Any], start: Path) -> Iterator[Path]:
+    """Leave out the files that the job's plain paths send too."""
+    sent = [path for path, _ in located(job, start)]
+    return (file for file in paths if not any(is_sent_by(file, path) for path in sent))
+
+
+def _correction(copy: Copy, sending: Sending, start: Path) -> str:
+    """Say how to change a spec, so that the files at a path take the place of their copy."""
+    stored_key, path_key = {
+        "files": ("set", "source"),
+        "build": ("set", "context"),
+        "code": ("code", "module"),
+    }[copy.key]
+    is_beside = _named(copy, start) == Path(sending.path)
+    keys = {} if is_beside else {path_key: sending.path}
+    if copy.key == "files":
+        entry = {"source": copy.label, "target": copy.target or None} | keys
+        place = posixpath.join(copy.target, sending.name).rstrip("/")
+        if located({"files": [entry]}, start)[0][1] != place:
+            keys["target"] = place or "."
+    written = " and ".join(f"`{key}: {value}`" for key, value in keys.items())
+    deletion = f"delete `{stored_key}` beside `{path_key}: {copy.label}`"
+    return f"{deletion}, and write {written}" if written else deletion
+
+
+def _some(paths: Iterable[Path]) -> str:
+    """Name some files, from the current folder if they are in it."""
+    prefix = os.path.join(os.path.realpath("."), "")  # noqa: PTH118 - it adds the separator
+    return some_of([str(path).removeprefix(prefix) for path in paths])

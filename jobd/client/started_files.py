@@ -1,0 +1,36 @@
+"""Compare the stored copies in a spec with your files. Most specs have none, and load nothing."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from actors.errors import JobdError
+from jobd.client.endpoints import Ops
+from jobd.client.flow import Call
+from jobd.files.stored_copies import has_copies
+
+if TYPE_CHECKING:
+    from jobd.client.edited_files import Occasion
+
+
+def check_spec_files(call: Call, spec: dict[str, Any], start: Path) -> None:
+    """Warn if a spec that you have written has copies of files that you have edited."""
+    if has_copies(spec):
+        from jobd.client.edited_files import warn_of_stored_copies
+
+        warn_of_stored_copies(call, spec, start)
+
+
+def check_started_files(call: Call, kind: str, id_: str, occasion: Occasion) -> None:
+    """Warn if a new job or run has copies of files that you have edited. It raises no JobdError."""
+    with suppress(JobdError):  # the work has begun, and the token may be narrow
+        work = call(Ops.get_job(id_) if kind == "job" else Ops.get_run_definition(id_))
+        if occasion == "retry" and work.get("outdated"):
+            return  # the node has recommended --latest
+        if has_copies(work.get("spec")):
+            from jobd.client.edited_files import warn_of_edits
+
+            origin = (work.get("origin") or {}).get("folder", "")
+            warn_of_edits(call, work["spec"], origin, occasion)
