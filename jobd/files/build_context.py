@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import os
 import posixpath
+import re
+from contextlib import suppress
 from itertools import filterfalse, islice
 from pathlib import Path
 from stat import S_ISLNK
@@ -20,11 +22,13 @@ from actors.core.text.dockerfile import Dockerfile
 from actors.errors import InvalidInput
 from actors.folders.packing import Found, is_folder, link_of, reading, walk
 from actors.model.build import DOCKERIGNORE, OUTER_DOCKERFILE, dockerfile_in_set
+from actors.model.notice import Notice
 from jobd.files.dockerignore import DockerIgnore, matches, with_folders
 from jobd.files.earlier_downloads import earlier_downloads
-from jobd.files.ignore import CREDENTIALS, ENVIRONMENT, IGNORED, holds_credentials
+from jobd.files.ignore import CREDENTIALS, ENVIRONMENT, IGNORED, IgnoreRules, holds_credentials
 from jobd.files.received import Received
 from jobd.files.selection import Selection, check_not_home, check_sendable
+from jobd.files.sizes import some_of
 
 _ANY_NAME: Final = ".\1"  # only wildcards match it
 _HOW_TO_SEND: Final = f"`!PATH` in {DOCKERIGNORE} sends it"
@@ -32,6 +36,8 @@ _CREDENTIALS: Final = f"{CREDENTIALS}; {_HOW_TO_SEND}"
 _HISTORY: Final = f"old versions; {_HOW_TO_SEND}"
 _DOWNLOADED: Final = f"downloaded earlier; {_HOW_TO_SEND}"
 _OUTER_LINK: Final = "a link that leads out of the folder"
+_ADVISED_LINES: Final = 20
+_SPECIAL: Final = re.compile(r"^[#!]|[\[*\\]")  # in a line of an ignore file
 _TASK_FOLDER: Final = "[0-9]*"  # the results of several tasks are downloaded into numbered folders
 
 
@@ -72,7 +78,34 @@ def select_context(folder: Path, choices: BuildChoices) -> Selection:
         found = [entry for entry in found if entry.path not in unneeded]
     around = {part for path in left_out.get(_DOWNLOADED, ()) for part in with_folders(path)[:-1]}
     of_downloads = set(filter(Received(folder).has_folder, around))
-    return Selection(_without_emptied(found, of_downloads, rules.ignore), left_out, [])
+    found = _without_emptied(found, of_downloads, rules.ignore)
+    exposed = _ignored_credentials(folder, found, rules)
+    return Selection(found, left_out, [_credentials_notice(exposed, rules)] if exposed else [])
+
+
+def _ignored_credentials(folder: Path, found: list[Found], rules: _Rules) -> list[str]:
+    """Return the sent paths that Git ignores, that look like credentials, and that nobody named."""
+    paths: list[str] = []
+    with suppress(InvalidInput):  # Git's rules don't decide here, so they needn't be readable
+        of_git = IgnoreRules(folder)
+        for entry in found:
+            if not of_git.hides_credentials(entry.path, is_folder(entry.stat)):
+                continue
+            is_listed = any(entry.path.startswith(f"{path}/") for path in paths)
+            if not (is_listed or rules.is_needed(entry.path)):
+                paths.append(entry.path)
+    return paths
+
+
+def _credentials_notice(paths: list[str], rules: _Rules) -> Notice:
+    lines = [f"`{_SPECIAL.sub('?', path)}`" for path in sorted(paths)[:_ADVISED_LINES]]
+    return Notice(
+        "credentials_in_build",
+        "the build is sent files that Git ignores and that look like credentials: "
+        f"{some_of(paths)}",
+        f"to leave them out, add {'the lines' if lines[1:] else 'the line'} {', '.join(lines)} "
+        f"to {rules.ignore_file}",
+    )
 
 
 class _Rules:
@@ -82,6 +115,7 @@ class _Rules:
         if not self._has_own_ignore_file:
             ignore_file = folder / DOCKERIGNORE
         self.ignore = DockerIgnore(_read(ignore_file) if ignore_file.is_file() else b"")
+        self.ignore_file = ignore_file.name
         self._folder = folder
         # The engine reads these files even if they are ignored, and then hides them from `COPY`.
         dockerfile = dockerfile_in_set(choices.dockerfile)

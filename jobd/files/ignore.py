@@ -52,6 +52,7 @@ _LIKELY_CREDENTIALS: Final = re.compile(
     r"|service[_-]?account)(\.(json|ya?ml|toml|ini|cfg|conf|txt|env))?",
     re.IGNORECASE,
 )
+_LOGIN_FILES: Final = re.compile(r".+\.env|rclone\.conf|kaggle\.json|\.pgpass|\.s3cfg", re.I)
 _ANY_NAME: Final = "\1" * 8  # only wildcards match it
 
 # Which patterns of the folders above apply. `specific` omits those for all contents, as `data/*`.
@@ -106,6 +107,19 @@ class IgnoreRules:
             )
             for each in (path, *path.parents[:-1])
         )
+
+    def hides_credentials(self, path: str, is_folder: bool) -> bool:
+        """Return whether Git ignores a path whose name suggests credentials. This is a guess."""
+        path = "/".join((*self._names, path))
+        parent, _, name = path.rpartition("/")
+        if not (_LIKELY_CREDENTIALS.fullmatch(name) or _LOGIN_FILES.fullmatch(name)):
+            return False
+        if not {"node_modules", "site-packages"}.isdisjoint(parent.split("/")):
+            return False
+        rules = self._rules_in(parent)
+        if is_folder and rules.is_ignored:  # Git ignores it for another reason than its name
+            return False
+        return self._git_ignores(rules, path, is_folder)
 
     def _default_reason(self, rules: _Rules, path: str, is_folder: bool) -> str:
         name = path.rpartition("/")[2]

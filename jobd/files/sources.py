@@ -82,8 +82,13 @@ class Prepared(NamedTuple):
     def omissions(self) -> Iterator[str]:
         """Name the paths that were left out, except for those that nobody expects in a job."""
         for reason, paths in sorted(self.left_out.items()):
-            if notable := [path for path in paths if not is_never_needed(path)]:
+            if notable := list(filter(self._may_be_expected, paths)):
                 yield f"left out ({reason}): {some_of(notable)}"
+
+    def _may_be_expected(self, path: str) -> bool:
+        if self.source.build is not None and PurePath(path).name == ".git":
+            return True  # Docker would send it, and `RUN git describe` needs it
+        return not is_never_needed(path)
 
 
 def with_sets(

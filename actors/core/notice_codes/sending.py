@@ -18,6 +18,10 @@ CODES: Final[dict[str, str]] = {
         "Your process has changed a constant of a function's module, but jobs read the module's "
         "file."
     ),
+    "credentials_in_build": (
+        "The folder of a build has files that Git ignores and that look like credentials. They are "
+        "sent, and stored without encryption."
+    ),
     "credentials_in_env_file": (
         "An env file seems to contain credentials, which become a readable part of the job's spec."
     ),

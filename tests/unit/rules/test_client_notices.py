@@ -88,6 +88,10 @@ ROWS = {
     ),
     "changed_constant": "unit/python/test_changed_constants.py",
     "private_files_left_out": "integration/python/test_django.py",
+    "credentials_in_build": Sent(
+        {"Dockerfile": "FROM a", ".gitignore": "prod.env", "prod.env": ""},
+        {"type": "container", "build": "."},
+    ),
     "credentials_in_env_file": Sent({"e": "API_TOKEN=1"}, COMMAND | {"env_file": "e"}),
     "credentials_not_sent": Sent(
         {PYPROJECT: f"{ABOUT}[tool.uv]\nindex-url = 'https://me:hush@example.com'"}, PROJECT
