@@ -970,6 +970,10 @@ IMAGE_BUILD_S: Final = 4 * 3600
 BUILD_LOG_BYTES: Final = 2 * 1024 * 1024
 # The Dockerfile of a build. With a larger file, the job fails.
 DOCKERFILE_BYTES: Final = 1024 * 1024
+# The versions of a project's files that a node remembers. With more, a build transfers all files.
+BUILD_CONTEXT_VERSIONS: Final = 200_000
+# The latest jobs with `build` whose image a node remembers. Older jobs get the newest image.
+BUILD_JOBS: Final = 10_000
 # An image that JobD pulled or built is deleted if it is unused for this long.
 IMAGE_KEEP_S: Final = 14 * 24 * 3600
 # The time between two searches for unused images and leftover containers.

@@ -110,11 +110,16 @@ class LaunchBuilder:
         return made
 
     def _with_submission(self, made: Launch, job_id: str, now_ms: int) -> Launch:
-        """Tell a container when and how its job was submitted, for the checks of its tag."""
+        """Tell a container when and how its job was submitted, for its tag and its build."""
         if made.container is None or (entry := self._view.get(keys.job(job_id))) is None:
             return made
+        if (build := made.container.build) is not None:
+            # A retry that continues from a checkpoint must not get other packages.
+            no_cache = build.no_cache and not (entry.record.retry_of and entry.record.resumes)
+            build = replace(build, no_cache=no_cache, submitted_ms=entry.record.submitted_ms)
         container = replace(
             made.container,
+            build=build,
             waited_ms=max(now_ms - entry.record.submitted_ms, 0),
             definition=definition_revision(self._view, job_id, entry.record),
         )

@@ -25,6 +25,7 @@ class BuildKeys(msgspec.Struct, frozen=True):
     dockerfile: str = DOCKERFILE
     args: dict[str, str] = {}
     target: str = ""
+    no_cache: bool = False
 
     @property
     def image(self) -> str:
@@ -32,6 +33,11 @@ class BuildKeys(msgspec.Struct, frozen=True):
         inputs = (self.set, dockerfile_in_set(self.dockerfile), self.args, self.target)
         digest = hashlib.sha256(msgspec.json.encode(inputs, order="sorted")).hexdigest()
         return f"{_REPOSITORY}:{digest[:_TAG_CHARS]}"
+
+
+def lasting_name(image_id: str) -> str:
+    """Return a name that a built image keeps when its first name passes to a newer build."""
+    return f"{_REPOSITORY}:{image_id.removeprefix('sha256:')[:_TAG_CHARS]}"
 
 
 def is_built(image: str) -> bool:

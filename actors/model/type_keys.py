@@ -19,6 +19,10 @@ def _has_free_port(ports: list[str]) -> bool:
     return any(":" not in port for port in ports)
 
 
+def _has_no_cache(build: dict[str, Any]) -> bool:
+    return "no_cache" in build
+
+
 class CommandKeys(msgspec.Struct, frozen=True):
     """The environment and the volumes of a command. Its other keys are fields of the `JobSpec`."""
 
@@ -45,7 +49,7 @@ class ContainerKeys(msgspec.Struct, frozen=True):
     ulimits: Annotated[dict[str, dict[str, int]], Requires(5)] = {}
     kill_signal: str = ""  # only TERM, which the `JobSpec` can't tell from its default
     devices: Annotated[tuple[str, ...], Requires(7)] = ()
-    build: Annotated[BuildKeys | None, Requires(10)] = None
+    build: Annotated[BuildKeys | None, Requires(10), Requires(11, when=_has_no_cache)] = None
 
 
 class PythonKeys(msgspec.Struct, frozen=True):

@@ -43,6 +43,8 @@ def inherited_spec(job_id: str, keys: Mapping[str, Any]) -> Flow[dict[str, Any]]
             remedy="Upgrade it, or give the whole spec.",
         ) from None
     spec = dict(read_spec_values(reply["source"].encode()))
+    if isinstance(build := spec.get("build"), dict):
+        build.pop("no_cache", None)  # or the packages could change under the checkpoint
     paths = [each for each in (*_local_paths(keys), keys.get("project")) if each]
     yield from _name_files(spec.get("files", []), paths)
     return spec

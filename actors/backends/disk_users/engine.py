@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from msgspec.structs import replace
+
 from actors import limits
+from actors.backends.build_records import BuildRecords
 from actors.backends.disk import disk_usage
 from actors.backends.disk_users.directories import WORTH_LISTING_BYTES
 from actors.backends.disk_users.docker_store import DockerStore
@@ -65,15 +68,37 @@ class Images:
         """Delete an image that has been neither used nor tagged since it was listed."""
         if (image := (await self._listed()).get(item)) is None:
             raise Conflict("it has just been used or changed")
+        await asyncio.to_thread(self._check_no_base, image)
         await asyncio.to_thread(self._store.remove_image, image)
         await asyncio.to_thread((self._pulled / image.id).unlink, missing_ok=True)
 
     async def _listed(self) -> dict[DiskItem, Stored]:
         specs = self._running().items()
         jobs = {short_name(s.image): job for job, s in specs if s.type == "container"}
-        return await asyncio.to_thread(
-            lambda: {self._item(image, jobs): image for image in self._store.images()}
-        )
+        return await asyncio.to_thread(self._items, jobs)
+
+    def _items(self, jobs: Mapping[str, str]) -> dict[DiskItem, Stored]:
+        """A base stays with the images that were built from it, and is spare if they all are."""
+        images = self._store.images()
+        items = {image.id: self._item(image, jobs) for image in images}
+        for base, built in self._built_from(items).items():
+            staying = [item for item in map(items.__getitem__, built) if _stays(item)]
+            if staying and not _stays(items[base]):
+                items[base] = replace(items[base], kept_for=f"image {staying[0].name}")
+        return {items[image.id]: image for image in images}
+
+    def _built_from(self, present: Container[str]) -> dict[str, list[str]]:
+        """Return the present images that were built from each base. No id has a prefix."""
+        return {
+            _bare(base): sorted(image for image in map(_bare, built) if image in present)
+            for base, built in BuildRecords(self._pulled).images_by_base().items()
+            if _bare(base) in present
+        }
+
+    def _check_no_base(self, image: Stored) -> None:
+        present = {stored.id for stored in self._store.images()}
+        if built := self._built_from(present).get(image.id):
+            raise Conflict(f"the image {built[0][:12]} was built from it")
 
     def _item(self, image: Stored, jobs: Mapping[str, str]) -> DiskItem:
         tags, pulled_as, used_ms = sorted(map(short_name, image.tags)), "", 0
@@ -94,6 +119,14 @@ class Images:
             is_in_engine=True,
             is_built=is_built(pulled_as),
         )
+
+
+def _bare(image_id: str) -> str:
+    return image_id.removeprefix("sha256:")
+
+
+def _stays(item: DiskItem) -> bool:
+    return bool(item.kept_for) or not item.is_spare
 
 
 class EngineData:

@@ -187,9 +187,9 @@ OPTIONS: Final = (
     Option("--annotation= --label-file=", advice="use --label for each label"),
     Option("--disable-content-trust", advice="JobD doesn't verify the signatures of images"),
     Option("--source=", advice="to build a folder's Dockerfile, use --build"),  # from gcloud
-    Option("--build-arg=", advice="use `--set build.args.NAME=VALUE`"),
-    Option("--target=", advice="use `--set build.target=STAGE`"),
-    Option("--dockerfile=", advice="use `--set build.dockerfile=FILE`"),
+    Option("--build-arg=", values.build_argument, "a build inherits no variables; give NAME=VALUE"),
+    Option("--target=", key("build.target")),
+    Option("--dockerfile=", key("build.dockerfile")),
     Option(
         "",
         advice="use `resources: {gpu: 1, cpu: 2, memory: 4GiB}`, and `tasks` for replicas",

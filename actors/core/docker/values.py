@@ -93,6 +93,11 @@ def variable(text: str) -> Keys:
     return {"environment": {name: value}}
 
 
+def build_argument(text: str) -> Keys:
+    """Translate `--build-arg`."""
+    return {"build": {"args": variable(text)["environment"]}}
+
+
 def label(text: str) -> Keys:
     """Translate `--label`."""
     name, _, value = text.partition("=")

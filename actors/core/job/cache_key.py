@@ -34,6 +34,8 @@ def parts_of(view: View, spec: JobSpec) -> dict[str, str]:
             values[part] = value if relevant is None else relevant(value)
     values = values.pop("backend", {}) | values  # each key of the job's type is a part
     values.pop("idle_ms", None)  # it only matters after the call
+    if "build" in values:  # a job with `no_cache` replaces the result of the job without it
+        values["build"] = {key: each for key, each in values["build"].items() if key != "no_cache"}
     if spec.has_input:  # the same digest, whether or not the input is a blob
         text = msgspec.json.encode(spec.input)
         values["input"] = spec.input_digest or hashlib.sha256(text).hexdigest()

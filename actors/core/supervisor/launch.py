@@ -66,6 +66,12 @@ class Build(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     target: str = ""
     directory: str = ""  # of the attempt: it lists the files of the context
     chunks: str = ""  # the chunk store that has those files
+    secrets: SecretValues = SecretValues()  # by the ids with which the Dockerfile may mount them
+    no_cache: bool = False  # only an image that was built without the cache since `submitted_ms`
+    submitted_ms: int = 0
+    job: str = ""  # its tasks and attempts share one image
+    attempt: int = 0  # the number; tasks share the failure of a build, but a retry doesn't
+    project: str = ""  # the same for builds whose files are probably similar
 
 
 class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

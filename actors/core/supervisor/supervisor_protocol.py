@@ -78,6 +78,7 @@ CAPABILITIES: Final = (
     "lost_files",
     "warm_up",
     "notices",
+    "base_images",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer

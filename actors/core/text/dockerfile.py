@@ -19,6 +19,26 @@ class _Instruction(NamedTuple):
     name: str  # in upper case
     flags: list[str]
     words: list[str]
+    has_here_document: bool
+
+    def option(self, name: str) -> str:
+        """Return the value of a flag such as `--from`, or ""."""
+        values = (flag.partition("=") for flag in self.flags)
+        return next((value for flag, _, value in values if flag == name), "")
+
+    def mounts(self) -> Iterator[dict[str, str]]:
+        """Yield the options of each `--mount`."""
+        for flag in self.flags:
+            if flag.startswith("--mount="):
+                options = flag.removeprefix("--mount=").split(",")
+                yield dict(option.partition("=")[::2] for option in options)
+
+
+class _Stage(NamedTuple):
+    name: str  # in lower case, or ""
+    base: str
+    platform: str
+    sources: list[str]  # the stages and images from which it copies or mounts
 
 
 class Dockerfile:
@@ -38,16 +58,61 @@ class Dockerfile:
 
     def base_images(self, args: Mapping[str, str]) -> list[str]:
         """Return the images and stages that follow `FROM`, with the build's arguments filled in."""
-        values: dict[str, str] = {}
-        images: list[str] = []
-        for name, _, words in self._instructions:
-            if name == "FROM" and words:
-                images.append(_expanded(words[0], values))
-            elif name == "ARG" and not images:  # later arguments belong to a stage
+        return [stage.base for stage in self._stages(args, {})]
+
+    def needed_images(self, args: Mapping[str, str], target: str, processor: str) -> list[str]:
+        """Return the images for this processor that a stage needs, by itself or through others."""
+        platform = {"PLATFORM": f"linux/{processor}", "OS": "linux", "ARCH": processor}
+        given = {side + key: platform[key] for side in ("BUILD", "TARGET") for key in platform}
+        stages = self._stages(args, given)
+        places = {stage.name: place for place, stage in enumerate(stages) if stage.name}
+        places |= {str(place): place for place in range(len(stages))}
+        needed, images = {places.get(target.lower(), len(stages) - 1)}, set()
+        for place, stage in reversed(list(enumerate(stages))):
+            if place not in needed:
+                continue
+            is_native = stage.platform in ("", platform["PLATFORM"])
+            for name in (stage.base, *stage.sources):
+                # A stage may have the name of its base, as in `FROM python AS python`.
+                if (other := places.get(name.lower(), place)) < place:
+                    needed.add(other)
+                elif is_native and (name == stage.base or name.lower() not in places):
+                    images.add(name)
+        return sorted(image for image in images - {"", "scratch"} if "$" not in image)
+
+    def secret_ids(self) -> set[str]:
+        """Return the ids of the secrets that it mounts."""
+        mounts = (mount for instruction in self._instructions for mount in instruction.mounts())
+        return {_secret_id(mount) for mount in mounts if mount.get("type") == "secret"}
+
+    def has_here_document(self) -> bool:
+        """Return whether an instruction has a here-document, as in `RUN <<EOF`."""
+        return any(instruction.has_here_document for instruction in self._instructions)
+
+    def _stages(self, args: Mapping[str, str], predefined: Mapping[str, str]) -> list[_Stage]:
+        values = dict(predefined)
+        stages: list[_Stage] = []
+        for instruction in self._instructions:
+            words = instruction.words
+            if instruction.name == "FROM" and words:
+                name = words[2].lower() if len(words) > 2 else ""
+                platform = _expanded(instruction.option("--platform"), values)
+                stages.append(_Stage(name, _expanded(words[0], values), platform, []))
+            elif stages:
+                stages[-1].sources.append(instruction.option("--from"))
+                stages[-1].sources.extend(mount.get("from", "") for mount in instruction.mounts())
+            elif instruction.name == "ARG":  # later arguments belong to a stage
                 for word in words:
                     variable, _, default = word.partition("=")
-                    values[variable] = args.get(variable, _expanded(default, values))
-        return images
+                    usual = _expanded(default, values) or predefined.get(variable, "")
+                    values[variable] = args.get(variable, usual)
+        return stages
+
+
+def _secret_id(mount: Mapping[str, str]) -> str:
+    """Without an id, a secret has the name of its target."""
+    names = ("source", "src", "id", "target", "dst", "destination")
+    return posixpath.basename(next(filter(None, map(mount.get, names)), ""))
 
 
 def _expanded(word: str, values: Mapping[str, str]) -> str:
@@ -63,27 +128,29 @@ def _unquoted(word: str) -> str:
 
 
 def _sources(instruction: _Instruction) -> Iterator[str]:
-    is_from_stage = any(flag.startswith("--from=") for flag in instruction.flags)
-    if instruction.name in ("COPY", "ADD") and not is_from_stage:
+    if instruction.name in ("COPY", "ADD") and not instruction.option("--from"):
         for quoted, plain in _WORD.findall(" ".join(instruction.words))[:-1]:
             yield quoted or plain
-    for flag in instruction.flags:
-        if flag.startswith("--mount=") and "from=" not in flag:
-            yield from re.findall(r"[=,](?:source|src)=([^,]+)", flag)
+    for mount in instruction.mounts():
+        if "from" not in mount:
+            yield from filter(None, (mount.get("source"), mount.get("src")))
 
 
 def _instructions(text: str) -> Iterator[_Instruction]:
     escape = "`" if _BACKTICK_ESCAPES.match(text) else "\\"
     lines = iter(text.split("\n"))
+    ends = set(map(str.strip, text.split("\n")))
     while words := _next_words(lines, escape):
         if words[0].upper() == "ONBUILD" and len(words) > 1:
             del words[0]
         name, *rest = words
         flags = [_unquoted(flag) for flag in takewhile(lambda word: word.startswith("--"), rest)]
-        yield _Instruction(name.upper(), flags, rest[len(flags) :])
-        for word in rest:
-            if opening := _HERE_DOCUMENT.fullmatch(word):
-                _skip_past(lines, opening[1])
+        # Without a line that ends it, such a word is only a shift, as in `print(1 <<8 )`.
+        openings = filter(None, map(_HERE_DOCUMENT.fullmatch, rest))
+        documents = [opening[1] for opening in openings if opening[1] in ends]
+        yield _Instruction(name.upper(), flags, rest[len(flags) :], bool(documents))
+        for end in documents:
+            _skip_past(lines, end)
 
 
 def _next_words(lines: Iterator[str], escape: str) -> list[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shlex
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -27,7 +28,7 @@ from jobd.cli.specs.documents import (
     with_input,
 )
 from jobd.cli.specs.job_name import name_of
-from jobd.cli.specs.job_spec import keys_of, make_spec, read_spec
+from jobd.cli.specs.job_spec import check_build_flags, keys_of, make_spec, read_spec
 from jobd.cli.specs.program import with_typed_program
 from jobd.client.endpoints import Ops
 from jobd.client.spec_changes import changed
@@ -118,6 +119,7 @@ def spec_in(file: str, name: str | None, request: Request, options: dict[str, An
 
     document = Document(file, 1, read_spec(file))
     created_noun(document)  # refuses other kinds of specs
+    check_build_flags(options, partial(values_of, document))
     own = {"name": name, "image": options["image"], "interactive": request.interactive or None}
     document = with_input(document, options["inputs"])
     keys = keys_of(options | {"inputs": ()})
@@ -132,15 +134,20 @@ def spec_in(file: str, name: str | None, request: Request, options: dict[str, An
 
 
 def refreshing(spec: Spec) -> Spec:
-    """Return a spec whose job runs even if its result is cached. Raises Failure."""
+    """Return a spec whose job uses no cached result or build step. Raises Failure."""
     if (noun := created_noun(spec)) != "job":
         raise Failure(f"--no-cache applies to one job, but this creates a {noun}", exit_code=USAGE)
     if isinstance(spec, dict):
-        return changed(spec, {"cache": {"refresh": True}}) if "cache" in spec else spec
+        return changed(spec, _uncached(spec))
     from jobd.cli.specs.overrides import overridden
 
     check([spec], warns=False)  # while its lines are those of the file
-    return overridden(spec, {"cache": {"refresh": True}}) if values_of(spec).get("cache") else spec
+    return overridden(spec, keys) if (keys := _uncached(values_of(spec))) else spec
+
+
+def _uncached(spec: dict[str, Any]) -> dict[str, Any]:
+    keys = {"cache": {"refresh": True}, "build": {"no_cache": True}}
+    return {key: value for key, value in keys.items() if spec.get(key) is not None}
 
 
 def without_manual_trigger(spec: Spec) -> Spec:

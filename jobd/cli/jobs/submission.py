@@ -28,6 +28,7 @@ _NEWER_KEYS: Final = {
     "$.interactive": "interactive jobs",
     "$.dependencies": "projects for commands",
     "$.build": "image builds",
+    "$.build.no_cache": "builds without the cache",
     "$.artifacts[]": "artifacts with absolute paths",
 }
 

@@ -78,7 +78,8 @@ _OPTIONS: Final = (
     click.option(
         "--build",
         metavar="DIR",
-        help="Send this folder, and run in the image that the node builds from its Dockerfile.",
+        help="Send this folder, and run in the image that the node builds from its Dockerfile. "
+        "--build-arg, --target and --no-cache work as in `docker build`.",
     ),
     click.option(
         "--module",

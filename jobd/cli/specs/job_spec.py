@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import codecs
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -31,6 +31,7 @@ def make_spec(
     **options: Any,
 ) -> dict[str, Any]:
     """Return the spec that options make, the words before `--`, and `argv`, those behind it."""
+    check_build_flags(options, dict)
     if image is not None:
         if type_ not in ("command", "container"):
             raise Failure(f"--image can't be combined with -t {type_}", exit_code=USAGE)
@@ -53,6 +54,16 @@ def make_spec(
     if type_ == "python":
         return python_spec(spec, Path((*words, *(argv or ()))[0]))
     return spec
+
+
+def check_build_flags(options: dict[str, Any], get_spec: Callable[[], dict[str, Any]]) -> None:
+    """Raise Failure for flags of `docker build` if neither --build nor the spec has a build."""
+    if "build" in options["docker_keys"] and not options["build"] and "build" not in get_spec():
+        raise Failure(
+            "--build-arg, --target and --dockerfile need a build",
+            remedy="Add `--build DIR`, where DIR has the Dockerfile.",
+            exit_code=USAGE,
+        )
 
 
 def _check_without_image(options: dict[str, Any]) -> None:

@@ -10,7 +10,7 @@ from actors.core.spec.form import PROGRAM_KEYS
 from actors.core.spec.shebang import script_in
 from jobd.cli.base.client import Client
 from jobd.cli.base.given_input import input_key
-from jobd.cli.specs.job_spec import container_command, keys_of, what_runs
+from jobd.cli.specs.job_spec import check_build_flags, container_command, keys_of, what_runs
 from jobd.cli.specs.module_files import python_file, python_spec
 from jobd.cli.specs.program import local_program
 from jobd.cli.specs.settings import with_settings
@@ -29,6 +29,7 @@ def resumed_spec(
     """Return the spec that resumes a job. `type_` is None without -t. Raises Failure."""
     keys = keys_of(options | {"inputs": ()})
     old = client.run(inherited_spec(job_id, keys))
+    check_build_flags(options, lambda: old)
     keys |= input_key(options["inputs"], old)
     image, command = options["image"], (*words, *(argv or ()))
     type_ = options["type_"] or old["type"]

@@ -10,11 +10,14 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.integration.containers.engines import IMAGE, Engine
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Laptop
 
 LOGIN = {"auths": {"127.0.0.1:5000": {"auth": b64encode(b"jobd:secret").decode()}}}
+outside_ci = pytest.mark.skipif("JOBD_TEST_ENGINE" not in os.environ, reason="stage `engines`")
 
 
 def project(
@@ -50,8 +53,8 @@ def check_keys_and_modes(node: NodeProcess, folder: Path) -> None:
         folder, instructions, files | {"app/.dockerignore": "data\n.docker*"}, f"{IMAGE} AS app"
     )
     (folder / "app/run").chmod(0o700)
-    keys = ("dockerfile=../Dockerfile", "target=app", "args.WORD=1.10")
-    words = ("run", "--build", "app", *(f"--set=build.{key}" for key in keys))
+    flags = ("--dockerfile=../Dockerfile", "--target", "app", "--build-arg", "WORD=1.10")
+    words = ("run", "--build", "app", *flags)
     first, second = (Laptop(node, folder)(*words, code=0) for _ in range(2))
     assert first.text == second.text == "755 ./lib\n644 ./lib/a.py\n755 ./run\n", first.both
     assert "step with 1.10" in first.err
@@ -76,6 +79,47 @@ def check_only_own_login(engine: Engine, node: NodeProcess, folder: Path) -> Non
     assert "of-the-" not in log
     assert "net:[" in log
     assert str(Path(f"/proc/{engine.pid}/ns/net").readlink()) not in log
+
+
+RANDOM = "cat /proc/sys/kernel/random/uuid"
+
+
+def printed(node: NodeProcess, job_id: str, task: int = 0) -> str:
+    """Return the last line of a task, whose job must succeed."""
+    job = node.ended(job_id)
+    assert job["state"] == "succeeded", log_of(node, job_id)
+    return log_of(node, job_id, task=task).splitlines()[-1]
+
+
+def check_no_cache(node: NodeProcess, folder: Path) -> None:
+    project(folder, f"RUN {RANDOM} >/made\nCMD cat /made")
+    old = printed(node, submit(node, folder))
+    job_id = submit(node, folder, "--no-cache", "--tasks=2", "--parallelism=1")
+    new = printed(node, job_id)
+    assert old != new == printed(node, job_id, 1) == printed(node, submit(node, folder))
+
+
+def check_bases(engine: Engine, node: NodeProcess, folder: Path, base: str) -> None:
+    """`base` is a name for tests/moving on the engine's registry."""
+    pushed = "127.0.0.1:5000/tests/moving"
+
+    def publish(version: str) -> None:
+        engine.build(pushed, project(folder / "base", f"RUN echo {version} >/version"))
+        engine.move_to_registry(pushed)
+
+    def version(edit: str, *flags: str) -> str:
+        project(folder / "app", "COPY . /app\nCMD cat /version", {"code": edit}, base)
+        return printed(node, submit(node, folder / "app", "--set=registry_auth=secret/hub", *flags))
+
+    node.call("PUT", "/secrets/hub", b"jobd:secret", {"Content-Type": "application/octet-stream"})
+    publish("one")
+    assert version("first") == "one"
+    engine.tag(base, "pulled")
+    publish("two")
+    engine.tag("pulled", base)
+    engine.remove_image("pulled")
+    assert version("second") == "one"
+    assert version("second", "--pull=always") == "two"
 
 
 def slow_build(node: NodeProcess, folder: Path) -> tuple[str, Callable[[], set[bytes]]]:

@@ -1,7 +1,7 @@
 """A container engine of the tests' own, and a node that uses it.
 
-The engine is Docker, unless JOBD_TEST_ENGINE is `podman` or `containerd`. `scripts/test engines`
-runs the tests against all three.
+The engine is Docker, unless JOBD_TEST_ENGINE is `podman`, `containerd`, or `unstable` for the
+Docker of Debian's unstable release. `scripts/test engines` runs tests against all four.
 """
 
 from __future__ import annotations

@@ -204,6 +204,24 @@ class Docker(Engine):
         return state["ExitCode"] if state["Status"] == "exited" else None
 
 
+class UnstableDocker(Docker):
+    """A current Docker, with buildx and containerd's image store."""
+
+    command = "unstable"
+    programs = ()
+
+    @property
+    def _commands(self) -> dict[str, str]:
+        return {"PATH": f"{self.directory / 'bin'}:{os.environ['PATH']}"}
+
+    @property
+    def client_environment(self):
+        return super().client_environment | self._commands | {"DOCKER_BUILDKIT": "1"}
+
+    def environment_for(self, host):
+        return super().environment_for(host) | self._commands
+
+
 class Podman(Docker):
     command = "podman"
     programs = ("podman", "catatonit")
@@ -324,7 +342,7 @@ class Containerd(Engine):
         return state.exit_code if state.state == cri.EXITED else None
 
 
-ENGINES = {"docker": Docker, "podman": Podman, "containerd": Containerd}
+ENGINES = {"docker": Docker, "unstable": UnstableDocker, "podman": Podman, "containerd": Containerd}
 
 
 @contextmanager

@@ -14,6 +14,7 @@ _SEES_ENDS = "never misses the end of a container"
 # By the name of a test, of one of its cases, or of its file.
 GAPS = {
     "docker": {},
+    "unstable": {},
     "podman": {
         "test_gpu_trial.py": _DOCKER_HOOK,
         "test_gpus.py": _DOCKER_HOOK,

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import gzip
 import json
 import os
 import re
+import shutil
+import tarfile
 from collections.abc import Iterator
 from contextlib import suppress
 
@@ -15,10 +18,15 @@ from actors.backends.job_supervisor.containers.open_engine import open_engine
 from jobd.client import Client
 from tests.integration.containers.builds import (
     LOGIN,
+    RANDOM,
+    check_bases,
     check_cancel,
     check_keys_and_modes,
+    check_no_cache,
     check_only_own_login,
     log_of,
+    outside_ci,
+    printed,
     project,
     slow_build,
     submit,
@@ -29,6 +37,7 @@ from tests.integration.containers.kills import kill_supervisor
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.support.jobctl import Laptop
 
+GZIP = b"\x1f\x8b"
 SHOW = 'WORKDIR /app\nCOPY . .\nCMD ["cat", "code"]'
 
 
@@ -70,6 +79,99 @@ def test_a_terminal_shows_the_output_of_a_build_only_if_it_fails(node, tmp_path)
 
 def test_a_build_gets_only_its_own_login(engine, node, tmp_path) -> None:
     check_only_own_login(engine, node, tmp_path)
+
+
+def test_a_step_mounts_the_secrets_of_its_job_and_leaves_no_trace(engine, node, tmp_path) -> None:
+    instructions = """
+        RUN --mount=type=secret,id=TOKEN,required=true --mount=type=secret,id=npm-login \\
+            cat /run/secrets/*; cat /run/secrets/TOKEN /run/secrets/npm-login | wc -c >/count
+        COPY . /app
+        CMD cat /count; ls -A /app
+    """
+    project(tmp_path, instructions)
+    refused = node.ended(submit(node, tmp_path))
+    assert "`--secret TOKEN=SECRET`" in refused["detail"], refused
+    for name in ("hf", "npm-login"):
+        headers = {"Content-Type": "application/octet-stream"}
+        node.call("PUT", f"/secrets/{name}", f"hush-{name}-value".encode(), headers)
+    job = node.ended(submit(node, tmp_path, "--secret=TOKEN=hf", "--secret=OTHER=npm-login"))
+    log = log_of(node, job["id"])
+    assert log.endswith("33\nDockerfile\n") and "***" in log and "hush-" not in log, log
+    (image,) = re.findall(r"built (localhost\S+)", log)
+    engine.docker("save", "--output", str(tmp_path / "image.tar"), image)
+    with tarfile.open(tmp_path / "image.tar") as archive:
+        parts = [archive.extractfile(part).read() for part in archive if part.isreg()]
+    assert not any(b"hush-" in (gzip.decompress(p) if p[:2] == GZIP else p) for p in parts)
+    assert not list(node.data.glob("work/*/build"))
+
+
+def test_no_cache_rebuilds_once_for_all_tasks_and_later_jobs(node, tmp_path) -> None:
+    check_no_cache(node, tmp_path)
+
+
+@outside_ci
+def test_a_sweep_shares_its_fresh_build_and_a_resume_keeps_it(node, tmp_path) -> None:
+    jobctl = Laptop(node, project(tmp_path, f"RUN {RANDOM} >/made\nWORKDIR /app"))
+    first = jobctl(
+        "run", "--build=.", "--no-cache", "--resumable", "cat /made | tee a; false", code=1
+    )
+    (job,) = node.call("GET", "/jobs?limit=1")["items"]
+    resumed = jobctl("run", "--resume", job["id"], code=1)
+    assert resumed.text == first.text and "no_cache" not in resumed.err
+    jobctl("run", "--build=.", "--no-cache", "--sweep=n=1,2", "-eN={n}", "cat /made", code=0)
+    (made,) = {printed(node, job["id"]) for job in node.call("GET", "/jobs?limit=2")["items"]}
+    assert made not in first.text
+
+
+@outside_ci
+def test_an_image_without_a_record_stays_in_use(node, tmp_path) -> None:
+    printed(node, submit(node, project(tmp_path, "CMD echo of 0.7.0")))
+    shutil.rmtree(node.data / "containers/builds")
+    assert "already built" in log_of(node, node.ended(submit(node, tmp_path))["id"])
+
+
+@outside_ci
+def test_a_base_is_pulled_once_and_renewed_on_request(engine, node, tmp_path) -> None:
+    check_bases(engine, node, tmp_path, "127.0.0.1:5000/tests/moving")
+
+
+def test_a_rebuilt_base_reaches_new_jobs_but_no_later_attempt(engine, node, tmp_path) -> None:
+    def rebuild(version: str) -> None:
+        engine.build("mybase", project(tmp_path / "base", f"ENV VERSION={version}"))
+
+    rebuild("one")
+    script = "echo $VERSION; test -e /checkpoint/a || { touch /checkpoint/a; sleep 600; }"
+    app = project(tmp_path / "app", f"CMD {script}", base="mybase")
+    jobctl, held = Laptop(node, app), submit(node, app, "--checkpoint", "--set=kill_grace=1s")
+    until(lambda: log_of(node, held).endswith("one\n"))
+    jobctl("job", "hold", held, code=0)
+    rebuild("two")
+    assert printed(node, submit(node, app, "echo $VERSION")) == "two"
+    jobctl("job", "release", held, code=0)
+    assert printed(node, held) == "one"
+    assert "already built" in log_of(node, held, attempt=2)
+    engine.remove_image("mybase")
+
+
+def test_a_failed_build_is_repeated_for_a_retry_but_not_for_each_task(node, tmp_path) -> None:
+    flags = ("--tasks=3", "--retry=1", "--set=retry.delay=1ms", "--set=min_success=1")
+    job = node.ended(submit(node, project(tmp_path, f"RUN {RANDOM}; false"), *flags))
+    logs = (log_of(node, job["id"], task=task, attempt=n) for task in range(3) for n in (1, 2))
+    assert "".join(logs).count("] building ") == 2
+
+
+def test_only_changes_are_transferred_even_with_the_same_size_and_time(node, tmp_path) -> None:
+    def run(code: str, modified_s: int) -> bool:
+        (tmp_path / "code").write_text(code)
+        os.utime(tmp_path / "code", (modified_s, modified_s))
+        job_id = submit(node, tmp_path)
+        assert printed(node, job_id) == code
+        return bool(re.search(r"transferring context: [\d.]+MB", log_of(node, job_id)))
+
+    project(tmp_path, SHOW, {"large": "x" * 2_000_000})
+    edits = [("a", 1000), ("b", 2000), ("c", 2000)]
+    assert [run(*edit) for edit in edits] == [True, False, True]
+    assert not list(node.data.glob("containers/contexts/*/files"))
 
 
 def test_a_cancellation_ends_the_running_step(engine, node, tmp_path) -> None:
@@ -183,6 +285,24 @@ def test_old_builds_go_even_if_they_have_the_same_layers(engine, node, tmp_path)
     assert built - before == {newest.read_text()}
     Laptop(node, tmp_path)("node", "prune", node.call("GET", "/nodes")["items"][0]["name"], code=0)
     assert set(engine.images()) <= before
+
+
+@outside_ci
+def test_a_base_stays_while_an_image_that_was_built_from_it_does(engine, node, tmp_path) -> None:
+    base, jobctl = "127.0.0.1:5000/tests/staying:1", Laptop(node, tmp_path)
+    engine.build(base, project(tmp_path, "RUN touch /staying"))
+    engine.move_to_registry(base)
+    node.call("PUT", "/secrets/own", b"jobd:secret", {"Content-Type": "application/octet-stream"})
+    project(tmp_path, "RUN touch /built", base=base)
+    log = log_of(node, node.ended(submit(node, tmp_path, "--set=registry_auth=secret/own"))["id"])
+    until(lambda: not engine.containers())
+    engine.tag(re.findall(r"built (localhost\S+)", log)[0], "wanted")
+    prune = ("node", "prune", node.call("GET", "/nodes")["items"][0]["name"])
+    jobctl(*prune, code=0)
+    assert base in engine.images()
+    engine.remove_image("wanted")
+    jobctl(*prune, code=0)
+    assert base not in engine.images()
 
 
 def test_the_image_has_the_files_that_docker_would_send(engine, node, tmp_path) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import signal
+import subprocess
 from base64 import b64decode
 from collections.abc import Iterator
 from pathlib import Path
@@ -160,3 +161,29 @@ def test_a_build_gets_neither_the_logins_nor_the_network_of_the_service(engine, 
 
 def test_a_cancellation_ends_the_running_step_of_a_build(engine, node, tmp_path) -> None:
     builds.check_cancel(engine, node, tmp_path)
+
+
+@builds.outside_ci
+def test_a_build_can_skip_its_cache(node, tmp_path) -> None:
+    builds.check_no_cache(node, tmp_path)
+
+
+@builds.outside_ci
+def test_a_build_gets_no_secret_that_it_could_copy(node, tmp_path) -> None:
+    node.call("PUT", "/secrets/hf", b"hush-hush", {"Content-Type": "application/octet-stream"})
+    builds.project(tmp_path, "RUN --mount=type=secret,id=TOKEN,required=true true")
+    job = node.ended(builds.submit(node, tmp_path, "--secret=TOKEN=hf"))
+    assert "a build on Podman gets no secrets" in job["detail"]
+
+
+@builds.outside_ci
+def test_a_base_without_a_registry_comes_from_docker_hub(engine, node, tmp_path) -> None:
+    # Podman gives a mirror no login, so this one serves the same images without it.
+    config = (engine.directory / "registry.yml").read_text().partition("auth:")[0]
+    (tmp_path / "mirror.yml").write_text(config.replace(":5000", ":5003"))
+    serve = engine.inside("docker-registry", "serve", str(tmp_path / "mirror.yml"))
+    with subprocess.Popen(serve) as mirror:
+        try:
+            builds.check_bases(engine, node, tmp_path, "tests/moving")
+        finally:
+            mirror.kill()

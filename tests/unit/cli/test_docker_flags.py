@@ -123,12 +123,17 @@ def test_the_table_agrees_with_the_help_of_docker():
 @pytest.mark.parametrize(
     ("flags", "setting"),
     [
-        ("--build-arg A=1", "build.args.NAME=VALUE"),
-        ("--target prod", "build.target=STAGE"),
-        ("--dockerfile ci/D", "build.dockerfile=FILE"),
         ("-f docker/Dockerfile.prod", "build.dockerfile=docker/Dockerfile.prod"),
         ("-f gpu.dockerfile -- python a.py", "build.dockerfile=gpu.dockerfile"),
     ],
 )
-def test_the_flags_of_docker_build_lead_to_their_keys(jobctl, flags, setting):
+def test_a_dockerfile_in_place_of_a_spec_leads_to_its_key(jobctl, flags, setting):
     assert f"`--set {setting}`" in jobctl("run", "--build", ".", *flags.split(), code=64).err
+
+
+@pytest.mark.parametrize(
+    ("flags", "words"),
+    [("--build . --build-arg A", "give NAME=VALUE"), ("--image a --target b", "need a build")],
+)
+def test_the_flags_of_docker_build_need_a_value_and_a_build(jobctl, flags, words):
+    assert words in jobctl("run", *flags.split(), code=64).err

@@ -7,6 +7,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from actors.core.job.cache_key import parts_of
 from actors.core.placement import NodeRoom, feasible, fits, shape_of
 from actors.core.supervisor.isolation import offered
 from actors.errors import InvalidSpec
@@ -37,6 +38,13 @@ def test_a_build_needs_new_nodes_and_reads_back():
     assert written_job(built())["build"] == SENT
 
 
+def test_no_cache_needs_new_nodes_and_changes_neither_the_image_nor_the_cache_key():
+    fresh = built(SENT | {"no_cache": True})
+    assert schema_of_spec(fresh) == 11
+    assert fresh.image == built().image
+    assert parts_of(None, fresh) == parts_of(None, built())
+
+
 def test_an_image_and_a_build_replace_each_other_in_a_resume():
     assert changed({"image": "a"}, {"build": "."}) == {"build": "."}
     assert changed({"build": SENT}, {"image": "a"}) == {"image": "a"}
@@ -50,7 +58,7 @@ def test_an_image_and_a_build_replace_each_other_in_a_resume():
         ({"placement": {"pool": "p"}}, "docker build --push"),
         ({"build": {"args": ["HOME"]}}, "write HOME=VALUE"),
         ({"build": {"args": {"HOME": None}}}, "expected text"),
-        ({"build": {"ssh": ["default"]}}, "gets no secrets"),
+        ({"build": {"ssh": ["default"]}}, "gets no SSH agent"),
         ({"cache": "1d"}, "the base image of a build"),
     ],
 )

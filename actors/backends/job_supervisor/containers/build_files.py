@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -11,6 +12,7 @@ import msgspec
 
 from actors import limits
 from actors.backends.chunk_store import ChunkReader
+from actors.backends.job_supervisor.containers.build_contexts import Contexts
 from actors.backends.job_supervisor.containers.engine import BuildFiles
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.work_files import write_files
@@ -26,7 +28,7 @@ _SCRATCH: Final = "build"  # in the attempt's directory
 
 
 @contextmanager
-def build_files(container: Container, check: Check) -> Iterator[BuildFiles]:
+def build_files(container: Container, contexts: Contexts, check: Check) -> Iterator[BuildFiles]:
     """Provide the files for one build. Raises CannotStartError, JobdError, OSError."""
     build = container.build
     assert build is not None, "the job has a build"
@@ -34,23 +36,22 @@ def build_files(container: Container, check: Check) -> Iterator[BuildFiles]:
     remove_tree(scratch)  # an earlier job supervisor may have died during the build
     scratch.mkdir(0o700)
     try:
-        context, home = scratch / "context", scratch / "home"
-        home.mkdir()
-        _write_context(build, context, check)
-        path = context / build.dockerfile
-        dockerfile = _checked(path, build.dockerfile)
-        if build.dockerfile == OUTER_DOCKERFILE:
-            _hide_outer_dockerfile(context)
-        registry = _registry_for_login(dockerfile, build) if container.login.by_variable else ""
-        yield BuildFiles(context, path, home, registry)
+        listed = Path(build.directory, BUILD_ENTRIES).read_bytes()
+        entries = msgspec.msgpack.decode(listed, type=list[FileEntry])
+        write = partial(_write_context, build, entries, check=check)
+        with contexts.written(build.project, entries, write) as context:
+            path = context / build.dockerfile
+            dockerfile = _checked(path, build.dockerfile)
+            if build.dockerfile == OUTER_DOCKERFILE:
+                _hide_outer_dockerfile(context)
+            registry = _registry_for_login(dockerfile, build) if container.login.by_variable else ""
+            yield BuildFiles(context, path, scratch, registry, dockerfile, context.name)
     finally:
         with suppress(OSError):  # after a cancellation, the node deletes the directory too
             remove_tree(scratch)
 
 
-def _write_context(build: Build, context: Path, check: Check) -> None:
-    listed = Path(build.directory, BUILD_ENTRIES).read_bytes()
-    entries = msgspec.msgpack.decode(listed, type=list[FileEntry])
+def _write_context(build: Build, entries: list[FileEntry], context: Path, check: Check) -> None:
     write_files(entries, context, ChunkReader(Path(build.chunks)).read, check)
     # `COPY` keeps the modes, and the image's `USER` has to read the files.
     context.chmod(0o755)

@@ -20,6 +20,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import Check
 from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.supervisor_protocol import Exec
+from actors.core.text.dockerfile import Dockerfile
 from actors.errors import JobdError
 from actors.model.notice import Notice
 
@@ -306,6 +307,8 @@ class BuildFiles(NamedTuple):
     dockerfile: Path
     home: Path  # a private folder for the engine's command
     registry: str  # the one registry that gets the job's login; empty without a login
+    instructions: Dockerfile
+    identity: str  # under which the engine may keep the context for the next build
 
 
 @runtime_checkable
@@ -314,6 +317,9 @@ class BuildEngine(Protocol):
 
     def build(self, container: Container, files: BuildFiles, log: Log, check: Check) -> None:
         """Build a container's image. Raises CannotStartError, OSError, and as `check` does."""
+
+    def add_name(self, image: Image, name: str) -> None:
+        """Give an image another name."""
 
 
 def name_of(attempt: str) -> str:

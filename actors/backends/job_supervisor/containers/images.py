@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
@@ -68,20 +68,18 @@ class Images:
         self._engine = engine
         self._directory = directory
         self._tags = Tags(engine, directory.with_name("tags"))
-        self._builds = Builds(engine)
+        self._builds = Builds(engine, self, directory)
 
     def build(self, container: Container, log: Log, is_given_up: Callable[[], bool]) -> Image:
         """Return the image of a job with a build. Raises CannotStartError."""
         with suppress(OSError):  # on a full disk, the build reports the cause
             self._directory.with_name(LAST_BUILD).touch()
-        image = self._builds.get(container, log, is_given_up)
-        if image is not NO_IMAGE:
-            self._remember(image, container.image)
-        return image
+        return self._builds.get(container, log, is_given_up)
 
-    def _remember(self, image: Image, name: str) -> None:
+    def remember(self, image: Image, name: str) -> None:
+        """Record that JobD has given an image a name."""
         self._directory.mkdir(exist_ok=True)
-        self._file(image).write_text(name)
+        self._file(image.id).write_text(name)
 
     def get(
         self, container: Container, log: Log, is_given_up: Callable[[], bool]
@@ -92,7 +90,8 @@ class Images:
         """
         before = self._engine.find_image(container.image)
         if before is not None and container.pull != "always":
-            is_pulled = self._use(before) == short_name(container.image)
+            self.use(before.id)
+            is_pulled = self._given_name(before) == short_name(container.image)
             return before, self._tags.warning(container, before, log.note, is_pulled=is_pulled)
         if container.pull == "never":
             raise CannotStartError(
@@ -100,26 +99,37 @@ class Images:
                 " `pull: never`",
                 "image",
             )
-        self._pull(container, log.progress, is_given_up)
+        return self.pull(container, log, is_given_up), None
+
+    def pull(self, container: Container, log: Log, is_given_up: Callable[[], bool]) -> Image:
+        """Pull an image, or return NO_IMAGE if the job was given up. Raises CannotStartError."""
+        before = self._engine.find_image(container.image)
+        self._download(container, log.progress, is_given_up)
         image = self._engine.find_image(container.image)
         if image is None:
-            return NO_IMAGE, None
+            return NO_IMAGE
         if not is_given_up():
             log.note(f"pulled {container.image}: {image.digest}")
             self._tags.note_pull(container, before, image)
         if before is None or before.id != image.id:
-            self._remember(image, container.image)
-        self._use(image)
-        return image, None
+            self.remember(image, container.image)
+        self.use(image.id)
+        return image
 
-    def _use(self, image: Image) -> str:
-        """Record a use of an image. Return the name that JobD gave it, or "" for another image."""
+    def use(self, image_id: str, bases: Iterable[str] = ()) -> None:
+        """Record a use of an image, and a slightly later use of its bases, which go after it."""
+        now = time.time()
+        for used, at in {image_id: now, **dict.fromkeys(filter(None, bases), now + 0.002)}.items():
+            with suppress(FileNotFoundError):
+                os.utime(self._file(used), (at, at))
+
+    def _given_name(self, image: Image) -> str:
+        """Return the name that JobD gave an image, or "" for another image."""
         with suppress(FileNotFoundError):
-            os.utime(self._file(image))
-            return short_name(self._file(image).read_text())
+            return short_name(self._file(image.id).read_text())
         return ""
 
-    def _pull(
+    def _download(
         self, container: Container, note: Callable[[str], None], is_given_up: Callable[[], bool]
     ) -> None:
         began = time.monotonic()
@@ -138,16 +148,22 @@ class Images:
         except CannotStartError as error:
             raise naming_login(error, container.login_secret) from None
 
-    def _file(self, image: Image) -> Path:
-        return self._directory / image.id.removeprefix("sha256:")
+    def _file(self, image_id: str) -> Path:
+        return self._directory / image_id.removeprefix("sha256:")
 
     def remove_unused(self) -> None:
         """Remove the images that no job has used for long, unless others use or have named them."""
         self._tags.forget_unused()
-        for file in list(self._directory.glob("*")):
-            is_old = time.time() - file.stat().st_mtime >= IMAGE_KEEP_S
-            if is_old and self._remove(f"sha256:{file.name}", file.read_text()):
+        built_from = self._builds.records.images_by_base()
+        for file in sorted(self._directory.glob("*"), key=os.path.getmtime):
+            image_id = f"sha256:{file.name}"
+            if time.time() - file.stat().st_mtime < IMAGE_KEEP_S:
+                continue
+            if any(map(self._engine.find_image, built_from.get(image_id, ()))):
+                continue
+            if self._remove(image_id, file.read_text()):
                 file.unlink(missing_ok=True)
+        self._builds.tidy()
 
     def _remove(self, image_id: str, name: str) -> bool:
         image, named = self._engine.find_image(image_id), self._engine.find_image(name)

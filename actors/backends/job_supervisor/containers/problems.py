@@ -11,6 +11,10 @@ ENGINE_STOPPED: Final = "the container engine stopped while it ran"
 DISPLACED: Final = "another node took the place of this node, and stopped the container"
 REMOVED: Final = "the container was removed outside JobD"
 NOT_STARTED: Final = "the container can't be started"
+NO_PODMAN_SECRETS: Final = (
+    "a build on Podman gets no secrets, because Podman would put them among the files that `COPY` "
+    "can take; build on a node with Docker, or push the image and name it in `image`"
+)
 _MISSING_DRIVER_FILE: Final = re.compile(
     r"(/lib(nv|cuda|\w+_nvidia)[\w-]*\.so\.\d+\.|/firmware/nvidia/|/wsl/drivers/"
     r"|/\w*nvidia[\w.]*\.json|/nvidia-\w+/socket|cdi host device).*no such file"
@@ -19,7 +23,12 @@ _BUILD_ERROR: Final = re.compile(r"error\b|failed to |executor failed", re.IGNOR
 # How BuildKit, Podman and the legacy builder report a `RUN` that failed.
 _FAILED_STEP: Final = re.compile(r"exit code: \d|exit status \d|non-zero code")
 _MISSING_SOURCE: Final = re.compile(r"compute cache key|checking on sources|(COPY|ADD) failed")
+_MISSING_SECRET: Final = re.compile(r"secret (\S+?):? not found")
 _CAUSE_CHARS: Final = 400
+_SET_LOGIN: Final = (
+    "set `registry_auth` to a login that can read it: store USER:PASSWORD in a secret, and add "
+    "`--set registry_auth=secret/NAME`"
+)
 _REGENERATE_CDI: Final = (
     "NVIDIA's CDI file is probably older than the driver, so run `nvidia-ctk cdi generate` on the "
     "node; `jobd doctor` shows the full command"
@@ -56,17 +65,14 @@ _KNOWN: Final = (
         "registry",
         "the registry has a fault, so try again later",
     ),
+    # With containerd's image store, Docker adds that the repository may not exist.
+    _Known(("no basic auth",), "login", _SET_LOGIN),
     _Known(
         ("repository does not exist",),
         "image",
         "check the image's name, or set `registry_auth` to a login that can read it",
     ),
-    _Known(
-        ("no basic auth", "unauthorized", "denied: ", "403 forbidden", "invalid username"),
-        "login",
-        "set `registry_auth` to a login that can read it: store USER:PASSWORD in a secret, and add "
-        "`--set registry_auth=secret/NAME`",
-    ),
+    _Known(("unauthorized", "denied: ", "403 forbidden", "invalid username"), "login", _SET_LOGIN),
     _Known(
         ("no matching manifest", "no match for platform", "no image found in"),
         "processor",
@@ -166,6 +172,11 @@ def failed_build(last_lines: Sequence[str]) -> CannotStartError:
         cause = f"…{cause[-_CAUSE_CHARS:]}"
     if _FAILED_STEP.search(cause):  # a retry may help, because many steps download something
         return CannotStartError(f"{what}: {cause}; the job's log has the output of that step")
+    if missing := _MISSING_SECRET.search(cause):
+        remedy = f"give the job that secret with `--secret {missing[1]}=SECRET`"
+        return CannotStartError(f"{what}: {cause}; {remedy}", "image")
+    if "no secret with id" in cause:
+        return CannotStartError(f"{what}: {cause}; {NO_PODMAN_SECRETS}", "image")
     if _MISSING_SOURCE.search(cause):
         remedy = "check that the file is in the build's folder, and that it wasn't left out"
         return CannotStartError(f"{what}: {cause}; {remedy}", "image")

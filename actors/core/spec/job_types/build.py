@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.kinds import (
+    BOOLEAN,
     DIGEST,
     LINE,
     LINES,
@@ -27,10 +28,13 @@ from actors.model.build import DOCKERFILE
 
 _ARG_NAME: Final = text(r"[^\s=]+", "the name of a build argument")
 _ARG_LIST: Final = list_of(LINES)
-_NO_SECRETS: Final = "a build gets no secrets, except for the job's `registry_auth`"
+_JOB_SECRETS: Final = (
+    "give the secret to the job, as in `environment: {TOKEN: {secret: NAME}}`, and mount it with "
+    "`RUN --mount=type=secret,id=TOKEN`"
+)
 _HINTS: Final = {
-    "secrets": _NO_SECRETS,
-    "ssh": _NO_SECRETS,
+    "secrets": _JOB_SECRETS,
+    "ssh": f"a build gets no SSH agent; {_JOB_SECRETS}",
     "network": "a build always uses the default network of the container engine",
     "pull": "to update the base images, give the job `pull: always`",
     "tags": "JobD names the image after its inputs",
@@ -61,6 +65,7 @@ _KEYS: Final = {
     "target": Field(
         "target", text(r"\w[\w.-]*", "the name of a stage"), "the stage to build", "the last stage"
     ),
+    "no_cache": Field("no_cache", BOOLEAN, "run every step again, once for the job", "false"),
     "set": Field("set", DIGEST, "the digest of a file set that was uploaded, as the context"),
 }
 
@@ -71,7 +76,7 @@ def _read_folder(value: Any, path: Path, problems: Problems) -> dict[str, str] |
 
 
 BUILD: Final = either(
-    "a folder, or {context, dockerfile, args, target}",
+    "a folder, or {context, dockerfile, args, target, no_cache}",
     {str: Kind(LINE.schema, _read_folder), dict: record(_KEYS, dict, elsewhere=_HINTS)},
 )
 

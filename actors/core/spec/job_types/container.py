@@ -41,7 +41,7 @@ from actors.core.supervisor.launch import (
 from actors.core.supervisor.published_port import published_port
 from actors.core.supervisor.volume import volume_of
 from actors.errors import Conflict, InvalidInput
-from actors.model.build import BuildKeys, dockerfile_in_set, is_built
+from actors.model.build import dockerfile_in_set, is_built
 from actors.model.devices import DEVICE_PATH, NodeDevices
 from actors.model.ids import NAME_RE
 from actors.model.spec import Checkpoint, JobSpec
@@ -251,10 +251,23 @@ def _check_allowed(image: str, network: str, rules: ContainerRules) -> None:
         )
 
 
-def _build_of(keys: BuildKeys | None) -> Build | None:
+def _build_of(
+    context: LaunchContext[ContainerKeys, ContainerRules], secrets: SecretValues
+) -> Build | None:
+    spec, keys = context.spec, context.keys.build
     if keys is None:
         return None
-    return Build(dockerfile=dockerfile_in_set(keys.dockerfile), args=keys.args, target=keys.target)
+    by_name = dict(zip(spec.secret_names, secrets.to_mask, strict=True))
+    return Build(
+        dockerfile=dockerfile_in_set(keys.dockerfile),
+        args=keys.args,
+        target=keys.target,
+        secrets=SecretValues(by_name | secrets.by_variable),
+        no_cache=keys.no_cache,
+        job=context.job_id,
+        attempt=context.n,
+        project=spec.name if spec.origin is None else spec.origin.folder,
+    )
 
 
 def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules]) -> Launch:
@@ -297,7 +310,7 @@ def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules
         ulimits={name: (each["soft"], each["hard"]) for name, each in keys.ulimits.items()},
         has_kill_signal=bool(keys.kill_signal),
         new_privileges=rules.gives_new_privileges(image),
-        build=_build_of(keys.build),
+        build=_build_of(context, launch.secrets),
     )
     return msgspec.structs.replace(launch, container=container)
 

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import json
 import os
-import shutil
 from base64 import b64encode
 from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Final
 
+from actors.backends.docker_command import INSTALL_BUILDX, find_programs, has_buildkit
 from actors.backends.job_supervisor.containers.docker.build_process import (
     log_lines,
     marked_steps,
@@ -21,7 +21,11 @@ from actors.backends.job_supervisor.containers.docker.build_process import (
 )
 from actors.backends.job_supervisor.containers.docker.traits import Traits
 from actors.backends.job_supervisor.containers.engine import BuildFiles, Log
-from actors.backends.job_supervisor.containers.problems import CannotStartError, failed_build
+from actors.backends.job_supervisor.containers.problems import (
+    NO_PODMAN_SECRETS,
+    CannotStartError,
+    failed_build,
+)
 from actors.core.files.work_port import Check
 from actors.core.supervisor.container_rules import PUSH_INSTEAD
 from actors.core.supervisor.launch import Container
@@ -33,8 +37,9 @@ _HUB_LOGIN: Final = "https://index.docker.io/v1/"  # the only key under which Do
 _PLACEHOLDER_LOGIN: Final = {"jobd.invalid": "none:none"}
 _NO_BUILDKIT: Final = (
     "this node's Docker lacks the plugin buildx, so it uses its legacy builder, which has no "
-    "`RUN --mount`; install the package docker-buildx or docker-buildx-plugin on the node"
+    f"`RUN --mount` and no here-documents; {INSTALL_BUILDX} on the node"
 )
+_OLD_PODMAN: Final = "this node's Podman has no here-documents; upgrade it to 4.8, or use a script"
 
 
 class Builder:
@@ -49,17 +54,23 @@ class Builder:
     ) -> None:
         """Build and name an image. Raises CannotStartError, OSError, and as `check` does."""
         _write_config(container, files)
+        _write_identity(files)
         variables = self._variables(files.home)
         # The supervisor's loop may take the command's exit status, so this file shows the success.
         id_file = files.home / "image-id"
         arguments = [f"--iidfile={id_file}", *_arguments(container, files)]
         with ExitStack() as stack:
             if traits.podman:
+                if traits.is_podman_before(4, 8):
+                    _refuse_here_documents(files, _OLD_PODMAN)
+                if files.instructions.secret_ids():
+                    log.note(NO_PODMAN_SECRETS)
                 mark = stack.enter_context(marked_steps(str(files.context)))
                 command = self._podman(mark)
-            elif docker := self._docker_with_buildkit(variables, check):
-                command = [docker, "build", "--progress=plain"]
+            elif docker := self._docker_with_buildkit(variables):
+                command = [docker, "build", "--progress=plain", *_secrets(container, files)]
             else:
+                _refuse_here_documents(files, _NO_BUILDKIT)
                 command = [_programs("docker")[0], "build", "--force-rm"]
                 variables["DOCKER_BUILDKIT"] = "0"
                 log.note(_NO_BUILDKIT)
@@ -76,6 +87,7 @@ class Builder:
             "DOCKER_HOST": self._address,
             "DOCKER_CONFIG": str(home),
             "DOCKER_BUILDKIT": "1",
+            "BUILDX_NO_DEFAULT_ATTESTATIONS": "1",  # they would give each build a new id
             "REGISTRY_AUTH_FILE": str(home / _CONFIG),
         }
 
@@ -90,14 +102,13 @@ class Builder:
             f"--ulimit=rttime={mark}:{mark}",
         ]
 
-    def _docker_with_buildkit(self, variables: dict[str, str], check: Check) -> str:
-        """Return a `docker` that has BuildKit, or "". Since version 23, that takes a plugin."""
+    def _docker_with_buildkit(self, variables: dict[str, str]) -> str:
+        """Return a `docker` that has BuildKit, or ""."""
         programs = _programs("docker")
         if self._with_buildkit in programs:
             return self._with_buildkit
         for program in programs:
-            usage = list(output_of([program, "build", "--help"], variables, check))
-            if any("--progress" in line for line in usage):
+            if has_buildkit(program, variables):
                 self._with_buildkit = program
                 return program
         return ""
@@ -105,12 +116,35 @@ class Builder:
 
 def _programs(*names: str) -> list[str]:
     """Return all programs with these names on the PATH. Raises CannotStartError for none."""
-    found = (shutil.which(name, path=folder) for name in names for folder in os.get_exec_path())
-    if programs := list(filter(None, found)):
+    if programs := [program for name in names for program in find_programs(name, os.environ)]:
         return programs
     raise CannotStartError(
         f"a build needs the command `{names[0]}` on the node's PATH; install it, or {PUSH_INSTEAD}"
     )
+
+
+def _refuse_here_documents(files: BuildFiles, why: str) -> None:
+    """Older builders would skip the lines of a here-document, and succeed."""
+    if files.instructions.has_here_document():
+        raise CannotStartError(f"the Dockerfile has a here-document, but {why}", "image")
+
+
+def _secrets(container: Container, files: BuildFiles) -> list[str]:
+    """Write the secrets that the Dockerfile mounts beside the context, and return their flags."""
+    assert container.build is not None, "the job has a build"
+    values, arguments = container.build.secrets.by_variable, []
+    for number, name in enumerate(sorted(files.instructions.secret_ids() & values.keys())):
+        file = files.home / f"secret-{number}"
+        file.write_bytes(values[name].encode())
+        arguments.append(f"--secret=id={name},src={file}")
+    return arguments
+
+
+def _write_identity(files: BuildFiles) -> None:
+    """BuildKit keeps a context under its path and this id, which is random in an empty home."""
+    for folder in (files.home, files.home / "buildx"):
+        folder.mkdir(exist_ok=True)
+        (folder / ".buildNodeID").write_text(files.identity)
 
 
 def _arguments(container: Container, files: BuildFiles) -> list[str]:
@@ -121,8 +155,8 @@ def _arguments(container: Container, files: BuildFiles) -> list[str]:
     arguments += [f"--build-arg={name}={value}" for name, value in build.args.items()]
     if build.target:
         arguments.append(f"--target={build.target}")
-    if container.pull == "always":
-        arguments.append("--pull")
+    if build.no_cache:
+        arguments.append("--no-cache")
     return [*arguments, str(files.context)]
 
 

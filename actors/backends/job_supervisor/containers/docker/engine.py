@@ -191,6 +191,11 @@ class DockerEngine:
             traits = self._daemon.traits(client)
         self._builder.build(traits, container, files, log, check)
 
+    def add_name(self, image: Image, name: str) -> None:
+        """Give an image another name."""
+        with self._client() as client:
+            client.tag(image.id, *name.rsplit(":", 1))
+
     def registry_digest(self, container: Container) -> str:
         """Ask the registry which digest a job's image has there. Raises NoDigestError."""
         with self._client() as client:

@@ -59,7 +59,8 @@ def create_request(
     if not container.has_shm_size:
         shm_bytes = max(shm_bytes, memory_bytes // 2)
     return {
-        "Image": container.image,
+        # The name of a built image may have passed to a newer build.
+        "Image": container.image if container.build is None else image.id,
         "Cmd": program.command,
         # An empty list would leave the image's own; one empty word takes it away.
         "Entrypoint": program.entrypoint if program.entrypoint != () else [""],
