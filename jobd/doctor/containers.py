@@ -15,8 +15,12 @@ from actors.backends.container_engine import (
     lacks_extra,
 )
 from actors.backends.devices import devices_at
+from actors.backends.docker_command import INSTALL_BUILDX, find_programs, has_buildkit
 from actors.backends.engine_address import is_cri, socket_of
 from actors.backends.gpu.probe import has_driver
+from actors.backends.podman_version import podman_version
+from actors.backends.wsl import is_wsl
+from actors.core.spec.job_types.container import CONTAINER
 from actors.model.extras import CRI
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.host import engine_disk
@@ -46,16 +50,34 @@ def containers(subject: Subject) -> Iterator[Finding]:
             message = f"no engine responds at {path}: {error.strerror or error}"
             unit = "podman.socket" if path == PODMAN_SOCKET else "docker"
             remedy = f"Start the engine, for example with `sudo systemctl enable --now {unit}`."
-            failures.append(problem("containers", message, remedy))
+            failures.append(problem("containers", message, _with_desktop(remedy)))
         else:
             yield ok("containers", f"engine {engine.get('ServerVersion', '')} responds at {path}")
             if has_driver(subject.environment):
                 yield toolkit(subject, engine, describe_engine(path, "/version"))
             if "name=selinux" in str(engine.get("SecurityOptions")):
                 yield from _selinux(subject)
+            yield from _builds(subject, address)
             yield from engine_disk(subject, address)
             return
-    yield from failures or [_missing(named)]
+    yield from failures or [_missing(subject, named)]
+
+
+def _builds(subject: Subject, address: str) -> Iterator[Finding]:
+    if not subject.config.execution.allows_builds:
+        return
+    if podman_version(describe_engine(socket_of(address), "/version")):
+        return
+    variables = {name: subject.environment.get(name, "") for name in ("PATH", "HOME")}
+    variables["DOCKER_HOST"] = address
+    programs = find_programs("docker", variables)
+    if programs and not any(has_buildkit(program, variables) for program in programs):
+        yield warning(
+            "containers",
+            "Docker lacks the plugin buildx, so builds can't use secrets, `RUN --mount` or "
+            "here-documents",
+            f"To build with BuildKit, {INSTALL_BUILDX}.",
+        )
 
 
 def devices(subject: Subject) -> Iterator[Finding]:
@@ -114,14 +136,34 @@ def _cri(subject: Subject, address: str) -> Iterator[Finding]:
             yield from engine_disk(subject, address)
 
 
-def _missing(named: str) -> Finding:
+def _with_desktop(remedy: str) -> str:
+    """Under WSL, name Docker Desktop first. Its socket exists only while it runs."""
+    if not is_wsl():
+        return remedy
+    return (
+        "If you use Docker Desktop, start it, and turn on its setting to start when you sign in. "
+        f"Otherwise, {remedy[0].lower()}{remedy[1:]}"
+    )
+
+
+def _missing(subject: Subject, named: str) -> Finding:
     if named:
         remedy = "Start the engine, or correct its address in execution.container or DOCKER_HOST."
-        return problem("containers", f"{named} is not a socket on this machine", remedy)
+        return problem(
+            "containers", f"{named} is not a socket on this machine", _with_desktop(remedy)
+        )
+    if (subject.data / CONTAINER.directory).exists():  # it is created once an engine responds
+        return warning(
+            "containers",
+            "this node's container engine has stopped, so its container jobs wait",
+            _with_desktop("Start the engine, for example with `sudo systemctl start docker`."),
+        )
     return warning(
         "containers",
         "no container engine was found, so this node can't run container jobs",
-        "To run containers here, install Docker or Podman, and then run `jobd install` again.",
+        _with_desktop(
+            "To run containers here, install Docker or Podman, and then run `jobd install` again."
+        ),
     )
 
 

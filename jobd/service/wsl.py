@@ -39,7 +39,8 @@ def windows_steps(
         "  Start-ScheduledTask JobD\n"
         "  powercfg /change standby-timeout-ac 0\n"
         "  powercfg /change hibernate-timeout-ac 0",
-        "The task starts WSL 2 each time you log in.",
+        "The task starts WSL 2 each time you log in. `wsl --shutdown` also stops Docker Desktop.\n"
+        "If you use it, restart it, and turn on its setting to start when you sign in.",
     ]
     if not name:
         paragraphs.append(

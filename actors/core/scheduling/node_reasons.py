@@ -44,7 +44,7 @@ def node_obstacles(view: View, spec: JobSpec, nodes: Sequence[NodeRoom]) -> Obst
         if JOB_TYPES[spec.type].needs_engine:
             text += (
                 ": no node has access to a container engine, such as Docker;"
-                " `jobctl node doctor NODE` says how to add one"
+                " `jobctl node doctor NODE` says how to start or add one"
             )
         elif (extra := JOB_TYPES[spec.type].extra) is not None:
             text += f": {extra.remedy}"

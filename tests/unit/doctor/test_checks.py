@@ -190,6 +190,26 @@ def test_another_program_at_the_socket_is_no_engine(subject, tmp_path, response)
     assert "problem: no engine responds" in found
 
 
+def test_under_wsl_docker_desktop_comes_first_and_an_earlier_engine_has_stopped(
+    subject, monkeypatch
+):
+    monkeypatch.setattr(containers, "engine_sockets", lambda *_: [])
+    monkeypatch.setattr(containers, "is_wsl", lambda: True)
+    assert "jobs. If you use Docker Desktop" in only(containers.containers(subject()))
+    (subject().data / "containers").mkdir(parents=True)
+    found = only(containers.containers(subject()))
+    assert "has stopped" in found and "Docker Desktop" in found and "install" not in found
+
+
+@pytest.mark.parametrize(("usage", "lacks_buildx"), [("--force-rm", True), ("--progress", False)])
+def test_a_docker_without_buildx_gets_a_warning(subject, tmp_path, usage, lacks_buildx):
+    (tmp_path / "docker").write_text(f"#!/bin/sh\necho {usage}")
+    (tmp_path / "docker").chmod(0o755)
+    with engine_that_says(tmp_path / "s", b"HTTP/1.0 200 OK\r\n\r\n{}") as environment:
+        found = list(containers.containers(subject(environment=environment)))
+    assert any("docker-buildx" in (finding.remedy or "") for finding in found) == lacks_buildx
+
+
 def test_a_socket_that_the_user_may_not_open_is_explained(subject, tmp_path, monkeypatch):
     def deny(_):
         raise PermissionError
