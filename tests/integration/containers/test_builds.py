@@ -169,6 +169,8 @@ def test_only_changes_are_transferred_even_with_the_same_size_and_time(node, tmp
         return bool(re.search(r"transferring context: [\d.]+MB", log_of(node, job_id)))
 
     project(tmp_path, SHOW, {"large": "x" * 2_000_000})
+    for name in ("Dockerfile", "large"):  # a set may shift the times of recent files
+        os.utime(tmp_path / name, (500, 500))
     edits = [("a", 1000), ("b", 2000), ("c", 2000)]
     assert [run(*edit) for edit in edits] == [True, False, True]
     assert not list(node.data.glob("containers/contexts/*/files"))
