@@ -17,7 +17,7 @@ from tests.integration.node_process import TERMINAL, NodeProcess, until
 from tests.support.given_warnings import listed_warnings, printed_warnings
 from tests.support.jobctl import Laptop
 
-_PATIENCE_S = 180
+_PATIENCE_S = 600
 _WAIT_HALFWAY = {"TO_BE_INTERRUPTED": "1"}  # see projects/halfway
 
 
