@@ -12,9 +12,9 @@ from __future__ import annotations
 import filecmp
 import os
 import stat
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import Final, NamedTuple
 
 import msgspec
@@ -86,7 +86,7 @@ class SentFiles(msgspec.Struct, frozen=True, array_like=True):
 
 
 def read_sent(folder: Path) -> SentFiles:
-    """Return the sent files of a folder. Without an intact list, all files count as written."""
+    """Return the files that a folder started with. Without an intact list, all count as written."""
     with suppress(FileNotFoundError, msgspec.DecodeError):
         return msgspec.msgpack.decode((folder / SENT).read_bytes(), type=SentFiles)
     with suppress(FileNotFoundError, msgspec.DecodeError):
@@ -100,6 +100,12 @@ def note_sent(folder: Path, check: Check) -> None:
     """Record that all files of a new working directory were sent."""
     if stamps := dict(stamps_in(folder / FILES, lambda _: "", check)):
         (folder / SENT).write_bytes(msgspec.msgpack.encode(SentFiles(stamps)))
+
+
+def note_unwritten(folder: Path, stamps: dict[str, Stamp]) -> None:
+    """Record that a container started with some of its artifacts, such as those of its image."""
+    sent = SentFiles(read_sent(folder).files | stamps)
+    (folder / SENT).write_bytes(msgspec.msgpack.encode(sent))
 
 
 def update(
@@ -189,6 +195,11 @@ def stamp_at(top: Path, path: str) -> Stamp | None:
             return None
         stamp = stamp_of(top.lstat())
     return stamp
+
+
+def folders_above(paths: Iterable[str]) -> set[str]:
+    """Return the folders that lead to some relative paths."""
+    return {str(folder) for path in paths for folder in PurePosixPath(path).parents[:-1]}
 
 
 def remove_entry(path: Path, *, is_a_folder: bool) -> None:

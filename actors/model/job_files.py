@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import posixpath
 import re
+from collections.abc import Iterable
 from typing import Annotated, Final
 
 import msgspec
 from msgspec.structs import astuple, replace
 
+from actors.model.build import BuildKeys
 from actors.model.key_facts import Requires
 
 # Stands for the cluster's retention, unless `keeps_a_week` says that a spec asked for this age.
@@ -66,6 +68,17 @@ def without_origins(files: tuple[FileSource, ...]) -> list[object]:
     """
     bare = [replace(each, source="", step="", job="", task=None) for each in files]
     return [each if each.secret or each.git else astuple(each)[:_FIELDS_OF_6] for each in bare]
+
+
+def start_files(files: Iterable[FileSource], build: BuildKeys | None) -> tuple[FileSource, ...]:
+    """Return the sources of the files that a job starts with. Later ones lie over earlier ones.
+
+    The context of a build counts as sent to the job's directory, although the Dockerfile may copy
+    only some of it there.
+    """
+    if build is None:
+        return tuple(files)
+    return (FileSource(set=build.set, source=build.context), *files)
 
 
 class Upload(msgspec.Struct, frozen=True, array_like=True):

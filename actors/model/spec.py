@@ -17,7 +17,7 @@ from actors.model.build import BuildKeys
 from actors.model.cache import Cache
 from actors.model.cache_lookup import CacheLookup
 from actors.model.gpu import GpuRequest
-from actors.model.job_files import Artifacts, FileSource, without_origins
+from actors.model.job_files import Artifacts, FileSource, start_files, without_origins
 from actors.model.key_facts import UNCACHED, CachePart, Requires
 from actors.model.notice import NOTICES_SCHEMA
 from actors.model.origin import ORIGIN_SCHEMA, Origin
@@ -294,7 +294,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     @property
     def starts_in_work(self) -> bool:
         """Whether a container needs a working directory, and not only folders of its own."""
-        paths = [source.target for source in self.files]
+        paths = [source.target for source in self.start_files]
         if self.artifacts is not None:
             paths += self.artifacts.paths
         return not all(path.startswith("/") for path in paths)
@@ -335,6 +335,11 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         return str(self.backend.get("image", ""))
 
     @property
+    def start_files(self) -> tuple[FileSource, ...]:
+        """The sources of the files that it starts with, whether they are sent or built."""
+        return start_files(self.files, self.build)
+
+    @property
     def needs_files(self) -> bool:
         """Whether its node has to fetch files, for its working directory or for its build."""
         return bool(self.files) or "build" in self.backend
@@ -342,10 +347,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     @property
     def file_sets(self) -> list[str]:
         """The digests of the sets that it names."""
-        digests = [source.set for source in self.files if source.set]
-        if (build := self.build) is not None:
-            digests.append(build.set)
-        return digests
+        return [source.set for source in self.start_files if source.set]
 
     @property
     def registry_secret(self) -> str:

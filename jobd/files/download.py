@@ -87,7 +87,7 @@ class Download:
         merge = Merge(entries, self._present, sent, received, inside, before, overwrite, renew)
         self._entries = sorted(merge.entries, key=lambda entry: entry.path)
         self.paths = [entry.path for entry in self._entries]
-        self._unseen, self._kept = merge.unseen, merge.kept
+        self._unseen, self._maybe_seen, self._kept = merge.unseen, merge.maybe_seen, merge.kept
         self.notices = list(merge.notices())
         if cut_off := Links(wanted).dangling().keys() - Links(listing).dangling().keys():
             text = f"these links lead to artifacts that you didn't ask for: {some_of(cut_off)}"
@@ -116,7 +116,7 @@ class Download:
         total = sum(size_bytes for _, size_bytes in missing)
         chunks = fetch_chunks(self._read_chunks, missing)
         skipped: list[str] = []
-        with setting_aside(self._received, self._unseen, self.notices.append):
+        with setting_aside(self._received, self._unseen, self.notices.append, self._maybe_seen):
             unpack(
                 entries,
                 present.directory,

@@ -12,7 +12,8 @@ Rules:
 - With a `Before`, nothing is written over or into local credentials or a folder such as `.git`,
   unless they were sent or downloaded. The job's version gets another name.
 - A file that the job didn't start with is set aside before it is replaced, because it may be the
-  only copy. That includes the downloads of other jobs.
+  only copy. That includes the downloads of other jobs, and the files of a build, whose Dockerfile
+  may not have copied them.
 
 The client's caches only ever allow it to replace a file, so losing them can't lose an edit.
 """
@@ -91,6 +92,7 @@ class Merge:
     ) -> None:
         self.entries: list[FileEntry] = []
         self.unseen: dict[str, Version] = {}  # the files to set aside
+        self.maybe_seen: set[str] = set()  # those of them that were sent to the job's build
         self.kept: list[str] = []  # the user's changes to files that the job left as they were
         self._present = present
         self._sent = sent
@@ -174,8 +176,15 @@ class Merge:
 
     def _add_in_place(self, entry: FileEntry) -> None:
         self.entries.append(entry)
-        if not self._has_job_seen(entry.path):
-            self.unseen[entry.path] = self._present.different[entry.path]
+        path = entry.path
+        if (job_id := self._received.job_of(path)) and self._sent.continues(job_id):
+            return
+        was_sent = self._was_sent(path)
+        if was_sent and not self._sent.is_built:  # so the job has replaced this version itself
+            return
+        self.unseen[path] = self._present.different[path]
+        if was_sent:
+            self.maybe_seen.add(path)
 
     def _is_behind_its_link(self, entry: FileEntry) -> bool:
         """Return whether an entry is at or below a link that is still as it was sent."""
@@ -198,10 +207,8 @@ class Merge:
             return self._has(original)
         return self._before.is_unchanged(path, version)
 
-    def _has_job_seen(self, path: str) -> bool:
-        """Return whether the job had the local version of a file, and so has replaced it itself."""
-        if (job_id := self._received.job_of(path)) and self._sent.continues(job_id):
-            return True
+    def _was_sent(self, path: str) -> bool:
+        """Return whether the local version of a file was sent, and no other file lay over it."""
         original = self._originals.entries.get(path)
         if original is None or self._sent.may_be_hidden:
             return False

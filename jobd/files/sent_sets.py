@@ -21,6 +21,8 @@ from actors.core.files.listing import FileEntry, is_digest, read_listing, select
 from actors.core.files.patterns import names_of
 from actors.errors import ActorUnavailable, JobdError
 from actors.folders.packing import Packed
+from actors.model.build import BuildKeys
+from actors.model.job_files import FileSource, start_files
 from jobd.files.cache_files import cache_of, name_for, save
 
 AskCluster = Callable[[str, str], bytes]  # returns a chunk of a set's listing; raises JobdError
@@ -55,7 +57,7 @@ class Tree:
 
 
 class Sent:
-    """The `files` of a job's stored spec, for a download into `folder`. Each part is found lazily.
+    """The files that a job started with, for a download into `folder`. Each part is found lazily.
 
     `spec` is None if the artifacts have outlived the job's record. A job that `is_retry` may have
     resumed another. `continues` says whether it has worked on in the folder of a given job.
@@ -71,21 +73,20 @@ class Sent:
         continues: Callable[[str], bool] = lambda _: False,
     ) -> None:
         self.continues = continues
-        self._has_other_files = any(
-            source.keys() & {"job", "url", "git"} for source in (spec or {}).get("files", ())
-        )
+        build = msgspec.convert((spec or {}).get("backend", {}).get("build"), BuildKeys | None)
+        sources = start_files(map(_source, (spec or {}).get("files", ())), build)
+        self._has_other_files = any(source.job or source.url or source.git for source in sources)
         # Other files may have taken the place of sent files, which the job then never saw.
         self.may_be_hidden = is_retry or self._has_other_files
+        self.is_built = build is not None  # its Dockerfile may have copied only some files
         self._has_spec = spec is not None
         self._folder = folder
         self._ask = ask
         self._sets = [
-            (source["set"], "/".join(names_of(source.get("target", ""))))
-            for source in (spec or {}).get("files", ())
-            if is_digest(source.get("set", ""))
-            and "dataset" not in source
-            and not source.get("job")
-            and not source.get("target", "").startswith("/")
+            (source.set, "/".join(names_of(source.target)))
+            for source in sources
+            if is_digest(source.set)
+            and not (source.dataset or source.job or source.target.startswith("/"))
         ]
 
     def may_have_got(self, path: str, job_id: str) -> bool:
@@ -135,6 +136,11 @@ def listing_sent_from(digest: str, folder: Path) -> list[FileEntry] | None:
     """Return a set's entries if this machine remembers sending it from a folder."""
     is_known = os.path.exists(_file_of(digest, folder))  # noqa: PTH110 - never raises
     return _cached_listing(digest) if is_known else None
+
+
+def _source(entry: Mapping[str, Any]) -> FileSource:
+    """Read an entry of `files`, to which a newer node may have added keys."""
+    return FileSource(**{key: entry[key] for key in FileSource.__struct_fields__ if key in entry})
 
 
 def _contents(entry: FileEntry | None) -> object:

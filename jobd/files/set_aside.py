@@ -26,9 +26,15 @@ _TIME: Final = "%Y-%m-%d-%H%M%S-"  # begins the name of each folder with replace
 
 @contextmanager
 def setting_aside(
-    received: Received, versions: Mapping[str, Version], warn: Callable[[Notice], None]
+    received: Received,
+    versions: Mapping[str, Version],
+    warn: Callable[[Notice], None],
+    sent: Collection[str] = (),
 ) -> Iterator[None]:
-    """Keep these files if the block replaces them, even if it then fails. Raises Conflict."""
+    """Keep these files if the block replaces them, even if it then fails. Raises Conflict.
+
+    You expect a job to replace the files that you have `sent`, so those get no warning.
+    """
     if not versions:
         yield
         return
@@ -46,7 +52,10 @@ def setting_aside(
         earlier = {path: downloads[path] for path in kept if path in downloads}
         if own:
             text = f"the job's files replace {some_of(own)}; your version is now in {place}"
-            warn(Notice("own_file_replaced", text, "copy it back if you need it"))
+            if all(path in sent for path in own):
+                mention(text)
+            else:
+                warn(Notice("own_file_replaced", text, "copy it back if you need it"))
         if earlier:  # only downloads are rotated, because the user's own work has no other copy
             mention(f"the previous download of {some_of(earlier)} is now in {place}")
             _rotate(received, place, earlier)

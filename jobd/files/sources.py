@@ -109,7 +109,7 @@ def with_sets(
     has_shared_files = isinstance(spec, dict) and bool(spec.get("files"))
     spec = map_jobs(spec, lambda job: _with_module(job, start, has_shared_files))
     map_sources(spec, lambda written, target: _locate(written, target, start))
-    spec = _with_contexts(spec, start, send)
+    spec = _with_contexts(spec, start, send, earlier)
     digests: dict[tuple[Source, frozenset[str]], str] = {}
 
     def replace(job: dict[str, Any], written: str, target: str | None) -> dict[str, str]:
@@ -177,7 +177,8 @@ def _unsent_folders(job: Any, start: Path, *, is_resume: bool) -> tuple[str, ...
     if (Path(os.path.realpath(start)), "") in sources:
         return ()
     has_own_directory = job.get("type") == "container" or job.get("cwd")
-    if has_own_directory and not sources:
+    starts_in_build = job.get("build") and not job.get("cwd")
+    if has_own_directory and not (sources or starts_in_build):
         return ()
     brought = Patterns(place for _, place in sources if place)
     return tuple(path for path in folders_for(job, start) if not brought.covers(path))
@@ -201,7 +202,9 @@ def _is_addition(job: dict[str, Any], path: Path, place: str, start: Path) -> bo
     return False
 
 
-def _with_contexts(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
+def _with_contexts(
+    spec: Any, start: Path, send: Callable[[Source], str], earlier: EarlierJobs
+) -> Any:
     """Return a spec in which each build has the set of its folder."""
     # Steps with the same folder must leave out the same downloads, or they couldn't share an image.
     artifacts = tuple(path for job in jobs_in(spec) for path in artifact_paths(job))
@@ -212,7 +215,10 @@ def _with_contexts(spec: Any, start: Path, send: Callable[[Source], str]) -> Any
             return job
         source, _ = _locate(build["context"], None, start)
         choices = BuildChoices(build.get("dockerfile", DOCKERFILE), artifacts)
-        return job | {"build": build | {"set": send_once(source._replace(name="", build=choices))}}
+        # The output folders are laid over the image, because the Dockerfile might not copy them.
+        outputs = outputs_in(source.path, "", spec, earlier)._replace(folders=())
+        source = source._replace(name="", build=choices, outputs=outputs)
+        return job | {"build": build | {"set": send_once(source)}}
 
     return map_jobs(spec, with_context)
 

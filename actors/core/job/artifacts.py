@@ -193,7 +193,7 @@ def may_return_its_input(spec: JobSpec, ending: Ending) -> bool:
     if spec.artifacts is None or ending.artifacts is None:
         return False
     has_matches = len(ending.artifacts.unmatched) < len(set(spec.artifacts.paths))
-    return has_matches and bool(spec.files) and "function" not in spec.backend
+    return has_matches and bool(spec.start_files) and "function" not in spec.backend
 
 
 def secret_places(spec: JobSpec) -> tuple[str, ...]:

@@ -68,7 +68,7 @@ def may_forget_artifacts(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bo
     if spec.artifacts is not None or not has_own_folder(spec):
         return False
     is_program = spec.type in ("command", "container", "python") and "function" not in spec.backend
-    may_have_files = bool(exit_.left_in) or (is_program and bool(spec.files))
+    may_have_files = bool(exit_.left_in) or (is_program and bool(spec.start_files))
     if not may_have_files or not exit_.started_ms:
         return False
     if ending.outcome not in ("succeeded", "cancelled"):  # a repetition writes them again
@@ -89,7 +89,7 @@ def _needs_a_look(spec: JobSpec, ending: Ending) -> bool:
         if ending.artifacts is None:
             return False
         # An output folder that was sent matches its pattern, even if the job wrote elsewhere.
-        has_only_folders = bool(spec.files) and not ending.artifacts.files
+        has_only_folders = bool(spec.start_files) and not ending.artifacts.files
         return has_only_folders or bool(ending.artifacts.unmatched)
     return ending.outcome in ("failed", "lost") or ending.reason == TOTAL_TIMEOUT
 

@@ -255,8 +255,11 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
             )
     elif saved(view, job_id):
         remedy = "To read its checkpoint, use --checkpoint instead of --folder."
-    elif JOB_TYPES[spec.type].files == "container" and not (spec.files or spec.artifacts):
-        remedy = "A container has a folder only if it has `files` or `artifacts` (--send or --get)."
+    elif JOB_TYPES[spec.type].files == "container" and not (spec.start_files or spec.artifacts):
+        remedy = (
+            "A container has a folder only if it has `files`, `build` or `artifacts` (--send, "
+            "--build or --get)."
+        )
     elif not has_own_folder(spec):
         remedy = "JavaScript jobs and commands with a `cwd` leave no folder."
         if spec.placement.pool is not None:

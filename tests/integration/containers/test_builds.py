@@ -13,6 +13,7 @@ from contextlib import suppress
 
 import pytest
 
+from actors.backends.job_supervisor.containers.docker.kept_volumes import EMPTY_IMAGE
 from actors.backends.job_supervisor.containers.images import Images
 from actors.backends.job_supervisor.containers.open_engine import open_engine
 from jobd.client import Client
@@ -277,7 +278,7 @@ def test_old_builds_go_even_if_they_have_the_same_layers(engine, node, tmp_path)
     for value, unused in ("a1", "a2", "b2"):
         project(tmp_path / "app", f"ENV A={value}", {"unused": unused})
         assert node.ended(submit(node, tmp_path / "app"))["state"] == "succeeded"
-    until(lambda: not engine.containers())
+    until(lambda: all(name.endswith(".folder") for name in engine.containers()))
     records = node.data / "containers" / "images"
     *old, newest = sorted(records.iterdir(), key=os.path.getmtime)
     for record in old:
@@ -286,7 +287,7 @@ def test_old_builds_go_even_if_they_have_the_same_layers(engine, node, tmp_path)
     built = {name for name in engine.images() if "jobd-build" in name}
     assert built - before == {newest.read_text()}
     Laptop(node, tmp_path)("node", "prune", node.call("GET", "/nodes")["items"][0]["name"], code=0)
-    assert set(engine.images()) <= before
+    assert set(engine.images()) <= {*before, EMPTY_IMAGE}
 
 
 @outside_ci

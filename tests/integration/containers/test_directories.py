@@ -105,7 +105,7 @@ def test_a_failure_keeps_the_written_files_although_the_supervisor_was_replaced(
     kill_node_and_supervisor(node)
     assert node.ended(job_id)["exit_code"] == 3
     assert artifacts(node, job_id) == {"model/base": b"image\n", "model/w": b"1\n"}
-    assert kept_files(node, job_id) == {"a/b/c": b"1\n"}
+    assert kept_files(node, job_id) == {"a/b/c": b"1\n", "model/w": b"1\n"}
 
 
 @reads_images

@@ -10,7 +10,6 @@ import re
 import shutil
 import threading
 from contextlib import contextmanager
-from subprocess import PIPE
 
 import pytest
 
@@ -23,6 +22,7 @@ from jobd.client.transfers import SetUploads
 from jobd.discovery.choice import Given
 from jobd.files.sources import Source, prepare
 from jobd.files.upload import upload
+from tests.integration.job_files.code_scenarios import CodeScenarios, Way
 from tests.support.jobctl import Laptop
 
 MIB = 1024 * 1024
@@ -40,48 +40,10 @@ def address(node, tmp_path, monkeypatch):
     return json.loads((node.data / "run" / "node.json").read_text())["cluster"]
 
 
-def test_results_of_a_failed_job_come_back_with_its_exit_code(laptop, tmp_path):
-    (tmp_path / "in.txt").write_text("data")
-    (tmp_path / ".env").write_text("SECRET=1")
-    script = "ls -A > seen.txt; echo other > in.txt; exit 3"
-    ran = laptop("run", "--send", ".", "--get", "seen.txt", "--get", "*.png", script, code=3)
-    assert (tmp_path / "seen.txt").read_text().split() == ["in.txt", "seen.txt"]
-    assert (tmp_path / "in.txt").read_text() == "data"
-    assert "left out (may contain credentials): .env" in ran.err
-    assert "no artifact matches *.png" in ran.err
-
-
-def test_get_keeps_an_edit_that_was_made_while_the_job_ran(laptop, tmp_path):
-    (tmp_path / "model").mkdir()
-    (net := tmp_path / "model/net.py").write_text("layers = 2")
-    train = f"echo started; until [ -e {tmp_path}/go ]; do sleep 0.05; done; echo w > model/w.pt"
-    arguments = ("run", "--name", "train", "--send", ".", "--get", "model/", "--", "sh", "-c")
-    with laptop.start(*arguments, train, stdout=PIPE, stderr=PIPE) as running:
-        assert running.stdout.readline() == b"started\n"
-        net.write_text("layers = 4")
-        (tmp_path / "go").touch()
-        said = running.communicate()[1].decode()
-    assert (running.returncode, net.read_text()) == (0, "layers = 4"), said
-    assert sorted(each.name for each in net.parent.iterdir()) == ["net.py", "w.pt"]
-    assert "didn't change: model/net.py" in said
-    for later in ([], ["--force"]):
-        laptop("job", "download", "train", *later, code=0)
-        assert net.read_text() == "layers = 4"
-    laptop("job", "download", "train", "--to", "other", code=0)
-    assert (tmp_path / "other/model/net.py").read_text() == "layers = 2"
-
-
-def test_force_keeps_edits_on_a_machine_that_does_not_know_the_upload(laptop, node, tmp_path):
-    (tmp_path / "net.py").write_text("sent")
-    arguments = ("--name", "forgotten", "--tasks", "2", "--send", ".", "--get", ".")
-    laptop("run", *arguments, "echo job > w", code=0)
-    shutil.rmtree(node.data.parent / "laptop-home/.cache")
-    for folder, more in ((tmp_path / "1", ()), (tmp_path, ("--task", "0"))):
-        for name in ("net.py", "w"):
-            (folder / name).write_text("mine")
-        ran = laptop("job", "download", "forgotten", "--force", *more)
-        assert [(folder / name).read_text() for name in ("net.py", "w")] == ["mine", "job\n"]
-        assert (ran.code, "didn't change" in ran.err) == (0, True), ran.err
+class TestSend(CodeScenarios):
+    @pytest.fixture
+    def way(self, node, tmp_path):
+        return Way("send", node, tmp_path, tmp_path.parent)
 
 
 @pytest.mark.parametrize(

@@ -39,9 +39,16 @@ class FolderScenarios:
     keys: dict[str, Any]
 
     def submit(self, node: NodeProcess, shell: str, resumes: str = "", **spec: Any) -> str:
-        key = "command" if "image" in self.keys else "shell"
+        key = "command" if self.keys["type"] == "container" else "shell"
         spec = {"name": "train", key: shell} | self.keys | spec
         return node.call("POST", "/jobs" + f"?resume={resumes}" * bool(resumes), spec)["id"]
+
+    def code(self, node: NodeProcess, files: dict[str, bytes]) -> dict[str, Any]:
+        """Return the keys with which a job starts among these files."""
+        return {"files": [upload(node, files)]}
+
+    def resume_warnings(self, job: dict[str, Any]) -> list[str]:
+        return job["file_warnings"]
 
     def test_the_newest_written_artifact_outlasts_interruptions(self, node):
         script = f"""cd model; test ! -e early || exit 9
@@ -50,8 +57,8 @@ class FolderScenarios:
         2) echo two >best; {WAITS};;
         3) echo old >last;;
         esac"""
-        sent = upload(node, {f"model/{name}": b"old\n" for name in ("best", "last", "config")})
-        job_id = self.submit(node, script, checkpoint={}, files=[sent], artifacts=["model"])
+        code = self.code(node, {f"model/{name}": b"old\n" for name in ("best", "last", "config")})
+        job_id = self.submit(node, script, checkpoint={}, artifacts=["model"], **code)
         for n in (1, 2):
             hold(node, job_id, n)
             assert kept_files(node, job_id, "artifacts=true")["model/early"] == b"one\n"
@@ -74,7 +81,7 @@ class FolderScenarios:
             assert written == ["now"]
 
     def test_a_job_that_writes_none_of_its_artifacts_has_a_warning(self, node):
-        spec = {"files": [upload(node, {"model/w": b"old\n"})], "artifacts": ["model"]}
+        spec = self.code(node, {"model/w": b"old\n"}) | {"artifacts": ["model"]}
         (warning,) = node.ended(self.submit(node, "false", **spec))["file_warnings"]
         assert "wrote none of its artifacts" in warning
         rewrites = "test $JOBD_ATTEMPT = 2 && echo old >model/w"
@@ -82,18 +89,18 @@ class FolderScenarios:
         assert not node.job(succeeded(node, job_id))["file_warnings"]
 
     def test_an_empty_output_folder_does_not_cost_the_files_beside_it(self, node):
-        spec = {"files": [upload(node, {"model/w": b""})], "artifacts": ["model"]}
+        spec = self.code(node, {"model/w": b""}) | {"artifacts": ["model"]}
         job_id = succeeded(node, self.submit(node, "rm model/w; echo new >w", **spec))
         assert kept_files(node, job_id) == {"w": b"new\n"}
 
     @pytest.mark.parametrize("is_cancelled", [False, True])
     def test_a_short_job_names_the_files_that_go_with_its_folder(self, node, is_cancelled):
-        self.check_discarded_files(node, is_cancelled, files=[upload(node, {"code": b""})])
+        self.check_discarded_files(node, is_cancelled, **self.code(node, {"code": b""}))
 
     def check_discarded_files(self, node, is_cancelled, **spec):
         job_id = self.submit(node, f"touch model .cache; {WAITS if is_cancelled else ''}", **spec)
         if is_cancelled:
-            until(lambda: log_of(node, job_id))
+            until(lambda: "up\n" in log_of(node, job_id))
             node.call("POST", f"/jobs/{job_id}/cancel")
         assert node.ended(job_id)["state"] == ("cancelled" if is_cancelled else "succeeded")
         (warning,) = node.job(job_id)["file_warnings"]
@@ -102,7 +109,7 @@ class FolderScenarios:
 
     def test_a_job_that_fails_only_for_its_output_keeps_its_folder(self, node):
         script = 'echo >model; truncate -s 65M "$JOBD_OUTPUT"'
-        job_id = self.submit(node, script, files=[upload(node, {"code": b""})])
+        job_id = self.submit(node, script, **self.code(node, {"code": b""}))
         assert node.ended(job_id)["reason"] == "output"
         assert kept_files(node, job_id)["model"] == b"\n"
 
@@ -124,7 +131,7 @@ class FolderScenarios:
 
     def test_a_success_leaves_its_uncollected_files_until_the_job_is_deleted(self, node):
         script = "echo >>$JOBD_CHECKPOINT/epochs; echo model >model; echo log >log"
-        spec = {"checkpoint": {}, "files": [upload(node, {"a": b"a"})], "artifacts": ["log"]}
+        spec = self.code(node, {"a": b"a"}) | {"checkpoint": {}, "artifacts": ["log"]}
         first = succeeded(node, self.submit(node, script, **spec))
         assert left(node, first) == {"folder": ["model"], "checkpoint": ["epochs"]}
         assert kept_files(node, first)["model"] == b"model\n"
@@ -143,8 +150,9 @@ class FolderScenarios:
         files = {"todo": b"", "config": b"one\n", "code": b"one", "old/gone": b""}
 
         def spec() -> dict[str, Any]:
-            sent = [upload(node, files), {"secret": "key"}]
-            return {"checkpoint": RESUMABLE, "files": sent, "artifacts": ["out"]}
+            code = self.code(node, files)
+            sent = [*code.get("files", ()), {"secret": "key"}]
+            return code | {"checkpoint": RESUMABLE, "files": sent, "artifacts": ["out"]}
 
         first = self.submit(node, script, **spec())
         hold(node, first)
@@ -156,7 +164,7 @@ class FolderScenarios:
 
         files = {"todo": b"", "config": b"two\n", "code": b"two", "out/new": b""}
         second = succeeded(node, self.submit(node, script, first, **spec()))
-        (warning,) = node.job(second)["file_warnings"]
+        (warning,) = self.resume_warnings(node.job(second))
         assert "the job's own config," in warning and warning in log_of(node, second)
         kept = kept_files(node, second)
         assert len(set(kept.pop("places").split())) == 1

@@ -8,12 +8,14 @@ from __future__ import annotations
 import posixpath
 import tarfile
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from itertools import filterfalse
 from pathlib import Path
 from typing import BinaryIO
 
 from actors.backends.job_supervisor.containers.engine import (
     COPY_ERRORS,
+    CopyError,
     Handle,
     Search,
     Written,
@@ -21,12 +23,13 @@ from actors.backends.job_supervisor.containers.engine import (
 from actors.backends.job_supervisor.containers.keeping import keep_container
 from actors.backends.job_supervisor.containers.places import (
     SYSTEM_FOLDERS,
+    code_directory,
     read_places,
     sent_stamps,
 )
 from actors.backends.job_supervisor.containers.work import WORK, is_within
 from actors.backends.job_supervisor.incoming import incoming_artifacts
-from actors.backends.sent_files import read_sent, stamp_of
+from actors.backends.sent_files import Stamp, note_unwritten, read_sent, stamp_of
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.launch import Work
 from actors.core.text.artifact_paths import as_collected, base_of, relative_only
@@ -49,6 +52,8 @@ class ContainerFiles:
         self._places = read_places(self.directory)
         self._works_in_folder = bool(folder) and self._places.work == WORK
         self._sent = sent_stamps(self.directory, self._places)
+        self.changed: frozenset[str] | None = None  # until a search needs them
+        self._unwritten: dict[str, Stamp] = {}  # among the artifacts from the image's directories
         # Whether artifacts may lie outside of the work volume, which outlasts the container.
         has_absolute = any(map(posixpath.isabs, work.artifacts))
         self._needs_container = has_absolute or not is_within(self._places.start, [WORK])
@@ -63,6 +68,8 @@ class ContainerFiles:
                 self._copy_relative(archive, relative_only(patterns))
                 self._copy_absolute(archive)
                 archive.write(TAR_END)
+                if self._unwritten:
+                    note_unwritten(self.directory, self._unwritten)
         except COPY_ERRORS as error:
             why = getattr(error, "strerror", None) or error
             return f"its artifacts can't be copied out of the container ({why}){self._remedy()}"
@@ -80,7 +87,7 @@ class ContainerFiles:
             unwritten = self._copy_all(archive, places.work, patterns)
         # A match that was only sent, such as the last run's model, must not hide the new result.
         for base in places.others:
-            unwritten = self._copy(archive, base, unwritten, self._written())
+            unwritten = self._copy(archive, base, unwritten, only_written=True)
 
     def _copy_absolute(self, archive: BinaryIO) -> None:
         by_base: dict[str, list[str]] = {}
@@ -95,14 +102,23 @@ class ContainerFiles:
             return self._copy(archive, base, patterns)
         broad = [pattern for pattern in patterns if Patterns([pattern]).roots() == [""]]
         narrow = [pattern for pattern in patterns if pattern not in broad]
-        written = self._written()._replace(ignored=Patterns(SYSTEM_FOLDERS))
-        return self._copy(archive, base, narrow) + self._copy(archive, base, broad, written)
+        unwritten = self._copy(archive, base, narrow)
+        return unwritten + self._copy(archive, base, broad, only_written=True, skip=SYSTEM_FOLDERS)
 
-    def _written(self) -> Written:
-        return Written(self._sent, (*self._places.chosen_volumes, *self._places.image_volumes))
+    def _written(self, ignored: Sequence[str]) -> Written:
+        if self.changed is None:
+            self.changed = self._handle.changes()
+        volumes = (*self._places.chosen_volumes, *self._places.image_volumes)
+        return Written(self._sent, volumes, Patterns(ignored), self.changed)
 
     def _copy(
-        self, archive: BinaryIO, base: str, patterns: Sequence[str], only: Written | None = None
+        self,
+        archive: BinaryIO,
+        base: str,
+        patterns: Sequence[str],
+        *,
+        only_written: bool = False,
+        skip: Sequence[str] = (),
     ) -> list[str]:
         """Append the matches in a folder. Return the patterns for which the job wrote no file."""
         if not patterns:
@@ -110,8 +126,13 @@ class ContainerFiles:
         if base != WORK:
             self._needs_container = True
         offset = archive.tell()
-        wanted = Patterns(map(as_collected, patterns))
-        self._handle.copy_artifacts(Search(base, wanted, self._places.hidden, only), archive)
+        search = Search(base, Patterns(map(as_collected, patterns)), self._places.hidden)
+        if only_written:
+            search = search._replace(written=self._written(skip))
+        elif self._may_have_code(base):
+            with suppress(CopyError):  # all matches then count as written
+                search = search._replace(written=self._written(skip), takes_unwritten=True)
+        self._unwritten |= self._handle.copy_artifacts(search, archive)
         unwritten = {pattern: Patterns([as_collected(pattern)]) for pattern in patterns}
         for member in _files_from(archive, offset):
             matched = [pattern for pattern, own in unwritten.items() if own.covers(member.name)]
@@ -120,6 +141,12 @@ class ContainerFiles:
                 for pattern in matched:
                     del unwritten[pattern]
         return list(unwritten)
+
+    def _may_have_code(self, base: str) -> bool:
+        """Return whether a folder may have files that came into the image with the job's code."""
+        if self._folder or not code_directory(self._places):
+            return False
+        return not is_within(base, [WORK, *self._places.chosen_volumes])
 
     def _is_in_folder(self, pattern: str) -> bool:
         """Return whether a resumable job has written a match in its folder."""

@@ -326,7 +326,13 @@ class Container:
         why = handle.loss(was_away=self._was_engine_away)
         ran_ms = found.ended_ms - found.started_ms
         if files is not None:  # the node decides whether they stay
-            self._is_removable = keep_files(self._engine, self.attempt.key, files.directory)
+            self._is_removable = keep_files(
+                self._engine,
+                self.attempt.key,
+                files.directory,
+                files.changed,
+                has_succeeded=not (found.code or why),
+            )
         elif self.is_continued and launch.container is None:  # it was killed without its launch
             self._is_removable = hand_over_folder(self._engine, self.attempt.key, self._work_root)
         if why:

@@ -86,6 +86,7 @@ class Written(NamedTuple):
     sent: Mapping[str, tuple[int, int]]  # sizes and times in seconds, by absolute path
     volumes: tuple[str, ...]  # in which only a file's time can tell
     ignored: Patterns = Patterns(())
+    changed: frozenset[str] | None = None  # the result of `Handle.changes`, if that is known
 
 
 class Search(NamedTuple):
@@ -94,7 +95,8 @@ class Search(NamedTuple):
     base: str
     patterns: Patterns
     hidden: tuple[str, ...] = ()  # absolute paths that are never taken
-    only: Written | None = None
+    written: Written | None = None  # with this, only the files that the job wrote are taken
+    takes_unwritten: bool = False  # despite `written`
 
 
 class ImageFolder(Unlocker, Protocol):
@@ -186,8 +188,14 @@ class Handle(Protocol):
         that is no readable file becomes a directory.
         """
 
-    def copy_artifacts(self, search: Search, archive: BinaryIO) -> None:
-        """Append a tar archive of the matches to a file. Raises `COPY_ERRORS`."""
+    def changes(self) -> frozenset[str]:
+        """Return the paths outside of volumes that differ from the image. Raises CopyError."""
+
+    def copy_artifacts(self, search: Search, archive: BinaryIO) -> dict[str, Stamp]:
+        """Append a tar archive of the matches to a file. Raises `COPY_ERRORS`.
+
+        Returns the unwritten files in that archive, if the search `takes_unwritten`.
+        """
 
 
 class OnPause(Protocol):
@@ -215,8 +223,11 @@ class Engine(Protocol):
     def clear(self, attempt: str) -> None:
         """Kill an attempt's container, and remove it with all that belongs to it alone."""
 
-    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> None:
-        """Add files of an attempt's container to its work volume. Raises `COPY_ERRORS`."""
+    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> bool:
+        """Add files of an attempt's container to its work volume. Raises `COPY_ERRORS`.
+
+        Returns False if there was nothing to copy.
+        """
 
     def keep_folder(self, attempt: str, directory: Path) -> bool:
         """Make an attempt's working directory outlast `clear`, for the node to read.

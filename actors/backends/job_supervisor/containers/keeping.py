@@ -14,6 +14,8 @@ from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.engine import COPY_ERRORS, Engine, Search, Written
 from actors.backends.job_supervisor.containers.places import (
     SYSTEM_FOLDERS,
+    Places,
+    code_directory,
     read_places,
     sent_stamps,
 )
@@ -23,16 +25,31 @@ from actors.core.files.work_port import ARCHIVE, IN_CONTAINER, IN_ENGINE, REPLAC
 from actors.core.text.artifact_paths import all_as_collected, as_collected, base_of, relative_only
 
 
-def keep_files(engine: Engine, attempt: str, directory: Path) -> bool:
-    """Like `Engine.keep_folder`, with the files outside the volume. Raises EngineAwayError."""
-    is_handed_over = any((directory / mark).exists() for mark in (IN_ENGINE, IN_CONTAINER))
-    if not is_handed_over:
-        try:
-            engine.copy_to_folder(attempt, directory, _searches(directory))
-        except COPY_ERRORS as error:
-            complain(f"the container of {attempt} stays for its files: {error}")
-            if not keep_container(directory):
-                return False  # the next sweep tries again
+def keep_files(
+    engine: Engine,
+    attempt: str,
+    directory: Path,
+    changed: frozenset[str] | None = None,
+    *,
+    has_succeeded: bool = False,
+) -> bool:
+    """Like `Engine.keep_folder`, with the files outside the volume. Raises EngineAwayError.
+
+    `changed` are the container's `changes`, if those are known.
+    """
+    if any((directory / mark).exists() for mark in (IN_ENGINE, IN_CONTAINER)):
+        return engine.keep_folder(attempt, directory)
+    places = read_places(directory)
+    searches = _searches(directory, places, changed, has_succeeded)
+    try:
+        has_copied = engine.copy_to_folder(attempt, directory, searches)
+    except COPY_ERRORS as error:
+        complain(f"the container of {attempt} stays for its files: {error}")
+        if not keep_container(directory):
+            return False  # the next sweep tries again
+    else:
+        if places.work != WORK and not (has_copied or places.artifacts):
+            return True  # the volume is empty, and keeping it would slow down a short job
     return engine.keep_folder(attempt, directory)
 
 
@@ -45,9 +62,10 @@ def keep_container(directory: Path) -> bool:
     return True
 
 
-def _searches(directory: Path) -> Iterator[Search]:
+def _searches(
+    directory: Path, places: Places, changed: frozenset[str] | None, has_succeeded: bool
+) -> Iterator[Search]:
     """Yield the searches for the written files that would go with the container."""
-    places = read_places(directory)
     sent = sent_stamps(directory, places)
     relative = relative_only(places.artifacts)
     is_collected = (directory / ARCHIVE).exists()
@@ -55,13 +73,14 @@ def _searches(directory: Path) -> Iterator[Search]:
     def written_in(base: str, patterns: tuple[str, ...], ignored: tuple[str, ...] = ()) -> Search:
         if base == "/":
             ignored += SYSTEM_FOLDERS
-        written = Written(sent, places.image_volumes, Patterns(ignored))
+        written = Written(sent, places.image_volumes, Patterns(ignored), changed)
         return Search(base, Patterns(patterns), (*places.hidden, *places.chosen_volumes), written)
 
-    if places.work != WORK:
-        in_work = [pattern for pattern in places.artifacts if base_of(pattern) in ("", places.work)]
-        saved = all_as_collected(in_work) if is_collected else ()
-        yield written_in(places.work, (".",), (*REPLACEABLE, *saved))
+    if code := code_directory(places):
+        in_code = [pattern for pattern in places.artifacts if base_of(pattern) in ("", code)]
+        # The artifacts of a failure stay too, because those of the next attempt take their place.
+        saved = all_as_collected(in_code) if is_collected and has_succeeded else ()
+        yield written_in(code, (".",), (*REPLACEABLE, *saved))
     if is_collected:
         return
     if relative and places.start != places.work:

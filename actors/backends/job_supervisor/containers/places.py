@@ -36,6 +36,12 @@ class Places(msgspec.Struct, frozen=True, kw_only=True):
     hidden: tuple[str, ...] = ()  # secrets, datasets and the node's own data
     chosen_volumes: tuple[str, ...] = ()
     image_volumes: tuple[str, ...] = ()
+    built: str = ""  # has a built job's code, if `work` doesn't
+
+
+def code_directory(places: Places) -> str:
+    """Return the directory of the image in which the job has its code, or ""."""
+    return places.work if places.work != WORK else places.built
 
 
 def save_places(work: Work, places: Places) -> None:

@@ -17,7 +17,7 @@ from actors.backends.job_supervisor.containers.volumes import (
     chosen_mounts,
     with_borrowed_moved,
 )
-from actors.backends.job_supervisor.containers.work import WORK, files_of, normal_path
+from actors.backends.job_supervisor.containers.work import WORK, files_of, is_within, normal_path
 from actors.core.supervisor.launch import Launch
 from actors.errors import JobdError
 
@@ -84,4 +84,16 @@ def _place(
         chosen_volumes=chosen_mounts(container),
         image_volumes=tuple(map(normal_path, image.volumes)),
     )
+    if container.build is not None and work == WORK and folder is None:
+        places = replace(places, built=_built_directory(image, places))
     return replace(launch, cwd=start.directory, container=container), places
+
+
+def _built_directory(image: Image, places: Places) -> str:
+    """Return where a built job works if it has a `cwd`, or "" if that is in a volume."""
+    if is_within(places.start, [WORK, *places.chosen_volumes]):
+        return ""
+    own_directory = normal_path(image.directory)
+    if own_directory != "/" and is_within(places.start, [own_directory]):
+        return own_directory
+    return places.start

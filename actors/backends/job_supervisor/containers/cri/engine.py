@@ -90,8 +90,9 @@ class CriEngine:
                 self._client.remove_sandbox(sandbox.id)
         self._site.directories.remove(attempt)
 
-    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> None:
-        """Do nothing, because CRI can't read a container."""
+    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> bool:
+        """Copy nothing, because CRI can't read a container."""
+        return False
 
     def keep_folder(self, attempt: str, directory: Path) -> bool:
         """Move an attempt's working directory into its directory on the node."""

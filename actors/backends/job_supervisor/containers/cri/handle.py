@@ -32,6 +32,7 @@ from actors.backends.job_supervisor.containers.problems import (
     cannot,
 )
 from actors.backends.job_supervisor.containers.work import WORK, is_within
+from actors.backends.sent_files import Stamp
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import STDERR
 from actors.folders.archives import TAR_END
@@ -174,7 +175,11 @@ class CriHandle:
         """Copy $JOBD_OUTPUT to a path."""
         fetch_output(self._places.disk, path, most)
 
-    def copy_artifacts(self, search: Search, archive: BinaryIO) -> None:
+    def changes(self) -> frozenset[str]:
+        """Return no paths, because CRI can't read a container."""
+        return frozenset()
+
+    def copy_artifacts(self, search: Search, archive: BinaryIO) -> dict[str, Stamp]:
         """Append a tar archive of the matches to a file."""
         launch = self._launch
         assert launch.work is not None, "a job with artifacts has a directory"
@@ -185,3 +190,4 @@ class CriHandle:
             write_artifacts(base, search.patterns, archive)
         else:
             archive.write(TAR_END)
+        return {}

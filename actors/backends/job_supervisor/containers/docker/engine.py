@@ -90,10 +90,10 @@ class DockerEngine:
         with self._client() as client:
             set_aside(client, client.inspect_container(container))
 
-    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> None:
+    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> bool:
         """Add files of an attempt's container to its work volume."""
         with self._client() as client:
-            fill_volume(client, self._daemon.owner, attempt, directory, searches)
+            return fill_volume(client, self._daemon.owner, attempt, directory, searches)
 
     def keep_folder(self, attempt: str, directory: Path) -> bool:
         """Pin an attempt's work volume with a container that never starts."""

@@ -30,7 +30,7 @@ from actors.backends.job_supervisor.containers.docker.kept_volumes import (
     temporary_reader,
 )
 from actors.backends.job_supervisor.containers.docker.names import is_set_aside, own_container
-from actors.backends.job_supervisor.containers.docker.search import Matches
+from actors.backends.job_supervisor.containers.docker.search import Matches, changes_of
 from actors.backends.job_supervisor.containers.docker.standby import Standby
 from actors.backends.job_supervisor.containers.docker.work import copy_in, lay_over
 from actors.backends.job_supervisor.containers.engine import (
@@ -53,6 +53,7 @@ from actors.backends.job_supervisor.containers.problems import (
 )
 from actors.backends.job_supervisor.containers.volumes import has_dataset_in_work
 from actors.backends.job_supervisor.containers.work import WORK
+from actors.backends.sent_files import Stamp
 from actors.core.job.leftovers import named_paths
 from actors.core.supervisor.launch import Launch
 from actors.model.notice import Notice
@@ -277,7 +278,12 @@ class DockerHandle:
             self._log.note(f"the container engine can't read $JOBD_OUTPUT: {error}")
             path.mkdir(exist_ok=True)
 
-    def copy_artifacts(self, search: Search, archive: BinaryIO) -> None:
+    def changes(self) -> frozenset[str]:
+        """Return the paths that differ from the image."""
+        with self._copying() as client:
+            return changes_of(client, self._id)
+
+    def copy_artifacts(self, search: Search, archive: BinaryIO) -> dict[str, Stamp]:
         """Append a tar archive of the matches to a file."""
         with self._copying() as client:
             if search.base == WORK and self._has_mounts_in_work_volume():
@@ -285,9 +291,8 @@ class DockerHandle:
                 with temporary_reader(
                     client, self._daemon.owner, self._attempt, self._found
                 ) as reader:
-                    Matches(client, reader, search._replace(hidden=())).write(archive)
-            else:
-                Matches(client, self._id, search).write(archive)
+                    return Matches(client, reader, search._replace(hidden=())).write(archive)
+            return Matches(client, self._id, search).write(archive)
 
     def _has_mounts_in_work_volume(self) -> bool:
         kinds = {mount["Destination"]: mount["Type"] for mount in self._found["Mounts"]}

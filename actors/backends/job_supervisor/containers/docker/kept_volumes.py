@@ -21,6 +21,7 @@ from typing import Any, Final
 
 from docker.api.client import APIClient
 from docker.errors import APIError
+from docker.errors import NotFound as NotInEngine
 from requests.exceptions import HTTPError
 
 from actors import limits
@@ -54,6 +55,7 @@ from actors.errors import NotFound, Unavailable
 from actors.folders.archives import TAR_END
 from actors.folders.tar_reader import Readable
 
+EMPTY_IMAGE: Final = "localhost/jobd-empty:1"
 _ATTEMPT_LABEL: Final = "jobd.folder_of"
 _DIRECTORIES_LABEL: Final = "jobd.folders_in"
 _PROCESS_LABEL: Final = "jobd.node_process"
@@ -70,18 +72,35 @@ def reader_request(image: str, mounts: Sequence[object], labels: dict[str, str])
     }
 
 
+def _create_empty(
+    client: APIClient, mount: object, labels: dict[str, str], name: str | None = None
+) -> str:
+    """Create a reader from an empty image, which is imported if the engine lacks it.
+
+    The job's own image may be gone, and a reader would keep that image from being deleted.
+    """
+    request = reader_request(EMPTY_IMAGE, [mount], labels)
+    with suppress(NotInEngine):
+        return str(client.create_container_from_config(request, name)["Id"])
+    repository, _, tag = EMPTY_IMAGE.partition(":")
+    client.import_image_from_data(open_folder("jobd", 0) + TAR_END, repository, tag)
+    return str(client.create_container_from_config(request, name)["Id"])
+
+
 def _create_directory_reader(client: APIClient, root: Path, directory: Path) -> str:
-    """Create a reader from any image, and remove those that a crash of the node has left."""
+    """Create a reader, and remove those that a crash of the node has left."""
     for each in client.containers(all=True, filters={"label": f"{_DIRECTORIES_LABEL}={root}"}):
         if each["Labels"].get(_PROCESS_LABEL) != _THIS_PROCESS:
             remove_if_possible(client.remove_container, each["Id"], v=True, force=True)
     mount = {"Type": "bind", "Source": str(directory), "Target": WORK}
     labels = {_DIRECTORIES_LABEL: str(root), _PROCESS_LABEL: _THIS_PROCESS}
-    for image in client.images(quiet=True):
-        with suppress(APIError):  # the image may be for another platform, or just deleted
-            request = reader_request(image, [mount], labels)
-            return str(client.create_container_from_config(request)["Id"])
-    raise Unavailable("the container engine can't create a container to read the job's folder")
+    try:
+        return _create_empty(client, mount, labels)
+    except APIError as error:
+        raise Unavailable(
+            "the container engine can't create a container to read the job's folder: "
+            f"{error.explanation}"
+        ) from None
 
 
 def _work_volume(container: dict[str, Any], attempt: str) -> str | None:
@@ -90,11 +109,11 @@ def _work_volume(container: dict[str, Any], attempt: str) -> str | None:
 
 
 def _create_reader(client: APIClient, owner: str, attempt: str, original: dict[str, Any]) -> None:
-    image, volume = original["Image"], _work_volume(original, attempt)
+    volume = _work_volume(original, attempt)
     mount = {"Type": "volume", "Source": volume, "Target": WORK, "VolumeOptions": {"NoCopy": True}}
-    request = reader_request(image, [mount], {FOLDER_OWNER_LABEL: owner, _ATTEMPT_LABEL: attempt})
+    labels = {FOLDER_OWNER_LABEL: owner, _ATTEMPT_LABEL: attempt}
     if inspect(client, reader_of(attempt)) is None:
-        client.create_container_from_config(request, reader_of(attempt))
+        _create_empty(client, mount, labels, reader_of(attempt))
 
 
 @contextmanager
@@ -111,15 +130,17 @@ def temporary_reader(
 
 def fill_volume(
     client: APIClient, owner: str, attempt: str, directory: Path, searches: Iterable[Search]
-) -> None:
-    """Copy files of an attempt's container into its work volume, if both exist."""
+) -> bool:
+    """Copy files of an attempt's container into its work volume, as `copy_to_folder` describes."""
     original = own_container(client, owner, attempt)
     if original is None or _work_volume(original, attempt) is None:
-        return
+        return False
+    has_copied = False
     try:
         for search in searches:
             matches = Matches(client, original["Id"], search)
             if matches.roots:
+                has_copied = True
                 with (
                     temporary_reader(client, owner, attempt, original) as reader,
                     closing(matches.pieces()) as pieces,
@@ -127,6 +148,7 @@ def fill_volume(
                     client.put_archive(reader, WORK, _while_there_is_room(directory, pieces))
     except HTTPError as error:
         raise CopyError(error) from None
+    return has_copied
 
 
 def _while_there_is_room(directory: Path, pieces: Iterable[bytes]) -> Iterator[bytes]:

@@ -29,6 +29,7 @@ from actors.backends.job_supervisor.containers.docker.files import (
 from actors.backends.job_supervisor.containers.engine import Search, Written
 from actors.backends.job_supervisor.containers.images import time_ms
 from actors.backends.job_supervisor.containers.work import WORK, is_within, normal_path
+from actors.backends.sent_files import Stamp
 from actors.core.files.patterns import names_of
 from actors.folders.archives import TAR_END
 from actors.folders.tar_reader import TarReader
@@ -38,6 +39,16 @@ _DELETED: Final = 2  # a kind of change
 _FEW_ROOTS: Final = 32  # for more paths, one archive of their folder is faster
 
 _Members = Iterator[tuple[tarfile.TarInfo, TarReader]]  # each with the reader of its data
+
+
+def changes_of(client: APIClient, container: str) -> frozenset[str]:
+    """Return the innermost paths that differ from the image. The engine doesn't look into volumes.
+
+    The engine examines every file of the image for this.
+    """
+    changes = client.diff(container) or ()
+    paths = {change["Path"] for change in changes if change["Kind"] != _DELETED}
+    return frozenset(paths - {posixpath.dirname(change["Path"]) for change in changes})
 
 
 class Matches:
@@ -56,15 +67,20 @@ class Matches:
         self._hidden = {*search.hidden, *real_hidden}
         self._links: dict[str, str] = {}  # whose targets are no matches
         self._changed: set[str] = set()
+        self._mounts: set[str] = set()
         self.roots = search.patterns.roots()
-        if search.only is not None:
-            started = client.inspect_container(container)["State"]["StartedAt"]
-            self._started_s = time_ms(started) // 1000
-            self._changed = self._changed_matches()
-            self.roots = self._written_roots(search.only)
+        self._unwritten: dict[str, Stamp] = {}
+        self._only = None if search.takes_unwritten else search.written
+        if search.written is not None:
+            found = client.inspect_container(container)
+            self._started_s = time_ms(found["State"]["StartedAt"]) // 1000
+            self._mounts = {normal_path(mount["Destination"]) for mount in found["Mounts"]}
+            self._changed = self._changed_matches(search.written)
+        if self._only is not None:
+            self.roots = self._written_roots(self._only)
 
-    def write(self, file: BinaryIO) -> None:
-        """Append the archive to a file."""
+    def write(self, file: BinaryIO) -> dict[str, Stamp]:
+        """Append the archive to a file, and return its files that the job hasn't written."""
         offset = file.tell()
         try:
             with closing(self.pieces()) as pieces:
@@ -74,6 +90,7 @@ class Matches:
             self.roots = [""]
             with closing(self.pieces()) as pieces:
                 file.writelines(pieces)
+        return self._unwritten
 
     def pieces(self) -> Generator[bytes, None, None]:
         """Yield the archive. The container is locked until the generator ends or is closed."""
@@ -86,11 +103,11 @@ class Matches:
 
     # -- the files that the job wrote
 
-    def _changed_matches(self) -> set[str]:
-        """Return the matches that differ from the image. The engine doesn't look into volumes."""
-        changes = self._client.diff(self._container) or ()
-        paths = {change["Path"] for change in changes if change["Kind"] != _DELETED}
-        paths -= {posixpath.dirname(change["Path"]) for change in changes}
+    def _changed_matches(self, written: Written) -> set[str]:
+        paths = written.changed
+        if paths is None:
+            paths = changes_of(self._client, self._container)
+        paths -= self._mounts  # the engine has created them, and a checkpoint may be large
         inside = (self._relative(path) for path in paths if is_within(path, [self._base]))
         return {path for path in inside if path and self._is_match(path)}
 
@@ -125,16 +142,25 @@ class Matches:
             return member.mtime >= self._started_s
         return member.name in self._changed
 
+    def _note_if_unwritten(self, member: tarfile.TarInfo) -> None:
+        written = self._search.written
+        if written is None or member.isdir() or self._is_written(member, written):
+            return
+        if is_within(self._absolute(member.name), self._mounts.difference(written.volumes)):
+            return  # it is in the checkpoint, for example
+        if len(self._unwritten) < FILE_SET_ENTRIES:  # the node refuses more
+            self._unwritten[member.name] = Stamp(member.size, int(member.mtime) * 10**9)
+
     # -- the archive
 
     def _is_match(self, path: str) -> bool:
-        written = self._search.only
+        written = self._only
         if written is not None and written.ignored.covers(path):
             return False
         return self._search.patterns.covers(path)
 
     def _matches_at(self, root: str) -> Iterator[bytes]:
-        patterns, written = self._search.patterns, self._search.only
+        patterns, written = self._search.patterns, self._only
         without_data: list[str] = []  # hard links whose data may have come with another name
         with self._members(root) as members:
             for member, source in members:
@@ -145,6 +171,7 @@ class Matches:
                     if len(without_data) <= FILE_SET_ENTRIES:  # enough for the node to refuse them
                         without_data.append(path)
                     continue
+                self._note_if_unwritten(member)
                 yield from member_pieces(member, source)
                 target = patterns.missed_target(path, member.linkname) if member.issym() else ""
                 if target and len(self._links) < FILE_SET_ENTRIES:  # the node refuses more

@@ -99,7 +99,7 @@ def lay_over(
     for entry in entries:
         path = moved_to(directory, f"/{entry.path}")
         if is_within(f"/{entry.path}", [WORK]) and is_within(path, volumes):
-            left_out.append(path)
+            left_out.append(replace(entry, path=path))
         elif entry.path != CONTAINER_WORK:
             moved.append(replace(entry, path=path[1:]))
     moved = _without_existing_tops(client, container, moved)
@@ -109,7 +109,8 @@ def lay_over(
     if not launch.folder:
         moved.append(FileEntry(CONTAINER_WORK, "link", target=directory))
     _put(client, container, work, moved, read, is_given_up)
-    return left_out
+    has_files = any(entry.kind != "directory" for entry in left_out)  # not only output folders
+    return [entry.path for entry in left_out] if has_files else []
 
 
 def _sent_to(top: Path) -> tuple[list[FileEntry], Read]:
