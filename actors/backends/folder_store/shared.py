@@ -13,18 +13,30 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
+
+from actors import limits
 from actors.backends.disk import refusing
 from actors.backends.engine_files import Connect, unlock
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
 from actors.backends.secret_files import delete_secret_files, write_secret_files
-from actors.backends.sent_files import SENT, SentFiles, read_sent, update
+from actors.backends.sent_files import (
+    SENT,
+    SentFiles,
+    commit,
+    folders_above,
+    read_sent,
+    stamp_of,
+    update,
+)
 from actors.backends.work_directories import WorkDirectories, hand_over
 from actors.backends.workspace_files import WorkspaceUpdate
 from actors.core.files.listing import Read
+from actors.core.files.patterns import Patterns
 from actors.core.files.sending import Sending
 from actors.core.files.times import as_arriving
-from actors.core.files.work_port import FILES, Check
+from actors.core.files.work_port import FILES, REPLACEABLE, Check
 from actors.core.job.leftovers import unreplaced_notice
 from actors.folders.access_lists import keep_deletable
 from actors.folders.packing import is_folder, walk
@@ -115,6 +127,36 @@ class JobDirectories:
                     target.mkdir(exist_ok=True)
                 else:
                     Path(found.source).replace(target)
+
+    @refusing(_WHAT)
+    def drop_image_packages(self, folder: str, check: Check) -> None:
+        """Delete the image's unchanged files in folders such as `.venv`.
+
+        They are recorded like an interrupted update, which the next attempt completes.
+        """
+        directory = self._work.path(folder)
+        sent, top = read_sent(directory), directory / FILES
+        image, replaceable = sent.image, Patterns(REPLACEABLE)
+        if image is None or len(image.files) >= limits.FILE_SET_ENTRIES:  # the list is incomplete
+            return
+        listed = set(filter(replaceable.covers, image.files.keys() - sent.files.keys()))
+        if not listed:
+            return
+        is_wanted = {*listed, *folders_above(listed)}.__contains__
+        unlock(top, self._connect, check, is_wanted)
+        unchanged = set()
+        for found in walk(top, keep=lambda path, _: is_wanted(path), skipped=[]):
+            check()
+            is_listed_file = found.path in listed and not is_folder(found.stat)
+            if is_listed_file and sent.find(found.path, stamp_of(found.stat)):
+                unchanged.add(found.path)
+        if not unchanged:
+            return
+        unfinished = replace(image, id="", arriving=image.arriving | unchanged)
+        commit(directory, replace(sent, image=unfinished))
+        for path in unchanged:
+            check()
+            (top / path).unlink()
 
     @contextmanager
     def _arriving(self, folder: str, check: Check) -> Iterator[Path]:

@@ -131,6 +131,9 @@ class JobFolderStore(Protocol):
     def carry(self, folder: str, write: Callable[[Path], None], check: Check) -> None:
         """Let `write` produce files, which replace the earlier files at their paths."""
 
+    def drop_image_packages(self, folder: str, check: Check) -> None:
+        """Delete the image's unchanged packages, which the next attempt gets from its image."""
+
 
 class AttemptFolders:
     """One per node."""
@@ -375,6 +378,7 @@ class AttemptFolders:
         folder = self.job_folder_of(attempt)
         if user_of(self._view, self.kept.node, folder) not in ("", attempt):
             return left
+        await self._drop_image_packages(folder, spec, ending)
         saves = await self._tally(Selection(folder, _ALL, checkpoint=folder), bool)
         has_state = spec.is_resumable or bool(saves)
         # After a success, the artifacts that the folder has carried are only duplicates.
@@ -399,6 +403,16 @@ class AttemptFolders:
         if ending.outcome == "succeeded" and not self.kept.keep_ms:
             return left
         return Leftovers((*left.files, *self._named(attempt, tallies)), left.warnings, has_state)
+
+    async def _drop_image_packages(self, folder: str, spec: JobSpec, ending: Ending) -> None:
+        is_interrupted = ending.outcome not in ("succeeded", "failed", "cancelled")
+        if spec.type != "container" or not spec.is_resumable or is_interrupted:
+            return
+        drop = partial(self.store.drop_image_packages, folder)
+        try:
+            await self._threads.run_long("disk", lambda worker: drop(worker.check))
+        except JobdError as error:
+            _log.warning("the image's packages stay in %s: %s", folder, error.message)
 
     async def _unsaved(self, attempt: str, spec: JobSpec, ending: Ending) -> Unsaved | None:
         """Describe an attempt's job folder, if that is known to hold no save."""

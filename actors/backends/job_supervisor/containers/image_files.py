@@ -9,7 +9,7 @@ from __future__ import annotations
 import heapq
 import time
 from collections.abc import Iterable, Iterator, Mapping
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Final
 
 from msgspec.structs import replace
@@ -24,6 +24,7 @@ from actors.backends.sent_files import (
     SentFiles,
     Stamp,
     commit,
+    folders_above,
     read_sent,
     remove_entry,
     stamp_at,
@@ -44,7 +45,7 @@ def update_from_image(
     earlier = sent.image or ImageFiles("", directory)
     new = source.stamps(check)
     changed = _changed_paths(earlier, new)
-    touched_folders = {*changed, *_folders_above(changed)}
+    touched_folders = {*changed, *folders_above(changed)}
     unlock(top, lambda: source, check, touched_folders.__contains__)
 
     replaceable = [path for path in changed if _is_replaceable(top, path, sent, earlier)]
@@ -78,10 +79,6 @@ def _changed_paths(earlier: ImageFiles, new: Mapping[str, Stamp]) -> list[str]:
     return sorted(paths)
 
 
-def _folders_above(paths: Iterable[str]) -> set[str]:
-    return {str(folder) for path in paths for folder in PurePosixPath(path).parents[:-1]}
-
-
 def _is_replaceable(top: Path, path: str, sent: SentFiles, earlier: ImageFiles) -> bool:
     if path in sent.files:
         return False
@@ -106,7 +103,7 @@ def _with_room(top: Path, paths: Iterable[str], new: Mapping[str, Stamp]) -> set
     for path in paths:
         if path not in new or stamp_at(top, path) is not None:
             continue
-        above = {folder: stamp_at(top, folder) for folder in _folders_above([path]) & new.keys()}
+        above = {folder: stamp_at(top, folder) for folder in folders_above([path]) & new.keys()}
         if set(above.values()) <= {None, FOLDER}:
             free.add(path)
             free.update(folder for folder, there in above.items() if there is None)
@@ -117,6 +114,8 @@ def _renewed(stamp: Stamp, earlier: Stamp | None) -> Stamp:
     """Give a file the present time, because `make` and Python's bytecode notice changes by it."""
     if stamp == FOLDER:
         return stamp
+    if earlier is not None and earlier.version == stamp.version:  # it is only restored
+        return stamp._replace(modified_ns=earlier.modified_ns)
     now_ns = int(time.time()) * _SECOND_NS
     if earlier is not None and earlier.modified_ns == now_ns:
         now_ns += _SECOND_NS
