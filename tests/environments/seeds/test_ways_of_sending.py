@@ -7,7 +7,7 @@ from typing import ClassVar
 import pytest
 
 from tests.integration.containers.conftest import engine, node, shared, started_engine  # noqa: F401
-from tests.integration.job_files.code_scenarios import DOCKERFILE, CodeScenarios, Way
+from tests.integration.job_files.code_scenarios import DOCKERFILE, CodeScenarios, PrintedWay, Way
 from tests.integration.job_files.conftest import upload
 from tests.integration.job_files.folder_scenarios import FolderScenarios
 
@@ -16,6 +16,12 @@ class TestWays(CodeScenarios):
     @pytest.fixture(params=["project", "image", "build"])
     def way(self, request, node, tmp_path, shared):  # noqa: F811
         return Way(request.param, node, tmp_path, shared)
+
+
+class TestPrinted(CodeScenarios):
+    @pytest.fixture(params=["send", "build"])
+    def way(self, request, node, tmp_path, shared):  # noqa: F811
+        return PrintedWay(request.param, node, tmp_path, shared)
 
 
 class TestBuiltFolders(FolderScenarios):

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import shutil
 import subprocess
+import uuid
 from pathlib import Path
 from typing import Any
 
@@ -34,7 +35,7 @@ class Way:
 
     def __init__(self, name: str, node: NodeProcess, folder: Path, shared: Path) -> None:
         self.node, self.folder, self.jobctl = node, folder, Laptop(node, folder)
-        self._name, self._shared = name, shared
+        self._name, self._shared, self.flags = name, shared, FLAGS[name]
         subprocess.run(["git", "init", "-q", folder], check=True)
         self.write({"Dockerfile": DOCKERFILE, "requirements.txt": ""})
 
@@ -50,7 +51,7 @@ class Way:
     def words(self, *words: str) -> tuple[str, ...]:
         """Return the arguments of jobctl that run a job, whose shell line is the last word."""
         *flags, line = words
-        return ("run", *FLAGS[self._name], *flags, f"set -e; {line}")
+        return ("run", *self.flags, *flags, f"set -e; {line}")
 
     def run(self, *words: str, code: int = 0) -> Ran:
         return self.jobctl(*self.words(*words), code=code)
@@ -73,6 +74,17 @@ class Way:
     @property
     def job(self) -> dict[str, Any]:
         return self.node.job(self.node.call("GET", "/jobs?limit=1")["items"][0]["id"])
+
+
+class PrintedWay(Way):
+    """Jobs run from a spec that was printed before the folder got its other files."""
+
+    def __init__(self, name: str, node: NodeProcess, folder: Path, shared: Path) -> None:
+        super().__init__(name, node, folder, shared)
+        saved, self._spec = f"saved-{uuid.uuid4().hex[:8]}", shared / f"{folder.name}.yaml"
+        self.jobctl("job", "create", saved, *FLAGS[name], "--set=trigger=manual", "true", code=0)
+        self._spec.write_text(self.jobctl("get", saved, "--spec", code=0).text)
+        self.flags = ("-f", str(self._spec))
 
 
 class CodeScenarios:
