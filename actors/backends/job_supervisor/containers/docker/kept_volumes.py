@@ -55,7 +55,7 @@ from actors.errors import NotFound, Unavailable
 from actors.folders.archives import TAR_END
 from actors.folders.tar_reader import Readable
 
-EMPTY_IMAGE: Final = "localhost/jobd-empty:1"
+EMPTY_IMAGE: Final = "localhost/jobd-empty:latest"  # Podman gives an import no other tag
 _ATTEMPT_LABEL: Final = "jobd.folder_of"
 _DIRECTORIES_LABEL: Final = "jobd.folders_in"
 _PROCESS_LABEL: Final = "jobd.node_process"
