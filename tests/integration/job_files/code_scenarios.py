@@ -35,7 +35,7 @@ class Way:
 
     def __init__(self, name: str, node: NodeProcess, folder: Path, shared: Path) -> None:
         self.node, self.folder, self.jobctl = node, folder, Laptop(node, folder)
-        self._name, self._shared, self.flags = name, shared, FLAGS[name]
+        self._name, self._shared = name, shared
         subprocess.run(["git", "init", "-q", folder], check=True)
         self.write({"Dockerfile": DOCKERFILE, "requirements.txt": ""})
 
@@ -51,7 +51,7 @@ class Way:
     def words(self, *words: str) -> tuple[str, ...]:
         """Return the arguments of jobctl that run a job, whose shell line is the last word."""
         *flags, line = words
-        return ("run", *self.flags, *flags, f"set -e; {line}")
+        return ("run", *FLAGS[self._name], *flags, f"set -e; {line}")
 
     def run(self, *words: str, code: int = 0) -> Ran:
         return self.jobctl(*self.words(*words), code=code)
@@ -82,9 +82,13 @@ class PrintedWay(Way):
     def __init__(self, name: str, node: NodeProcess, folder: Path, shared: Path) -> None:
         super().__init__(name, node, folder, shared)
         saved, self._spec = f"saved-{uuid.uuid4().hex[:8]}", shared / f"{folder.name}.yaml"
-        self.jobctl("job", "create", saved, *FLAGS[name], "--set=trigger=manual", "true", code=0)
+        line = 'eval "$LINE"'
+        self.jobctl("job", "create", saved, *FLAGS[name], "--set=trigger=manual", line, code=0)
         self._spec.write_text(self.jobctl("get", saved, "--spec", code=0).text)
-        self.flags = ("-f", str(self._spec))
+
+    def words(self, *words: str) -> tuple[str, ...]:
+        *flags, line = words
+        return ("run", "-f", str(self._spec), *flags, f"--env=LINE=set -e; {line}")
 
 
 class CodeScenarios:
