@@ -13,6 +13,7 @@ Rules:
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from itertools import pairwise
 from typing import Final
 
@@ -57,10 +58,9 @@ def join_line(view: View, job_id: str, job: Job, spec: JobSpec) -> Change:
     ahead, behind = line[:place], line[place:]
     if job.resumes:
         _check_newest(view, workspace, job.resumes, ahead)
-    _check_isolation(view, workspace, spec, behind)
+    _check_isolation(view, workspace, spec, ahead, behind)
     _check_fit(view, workspace, spec, ahead)
-    is_isolated = workspace.is_isolated or spec.isolated
-    joined = replace(workspace, line=(*ahead, job_id, *behind), is_isolated=is_isolated)
+    joined = replace(workspace, line=(*ahead, job_id, *behind))
     key = keys.workspace(job.workspace)
     return Change((at(key, entry.revision),), (put(key, joined),))
 
@@ -113,16 +113,31 @@ def isolation_refusal() -> Forbidden:
 
 
 def _check_isolation(
-    view: View, workspace: Workspace, spec: JobSpec, behind: tuple[str, ...]
+    view: View, workspace: Workspace, spec: JobSpec, ahead: tuple[str, ...], behind: tuple[str, ...]
 ) -> None:
-    if workspace.is_isolated and not spec.isolated:
+    """Let no plain run follow an isolated run. One that ends before its start leaves no mark."""
+    if spec.isolated:
+        for other in _unfinished(view, behind):
+            if not other.spec.isolated:
+                raise Conflict(
+                    f"job {other.job_id} isn't isolated, and would run later in the same workspace",
+                    remedy="cancel that job, or wait for it",
+                )
+        return
+    if workspace.is_isolated:
         raise isolation_refusal()
-    for other in filter(None, (load_job(view, job_id) for job_id in behind)):
-        if spec.isolated and not other.spec.isolated and is_unfinished(view, other.job_id):
-            raise Conflict(
-                f"job {other.job_id} isn't isolated, and would run later in the same workspace",
-                remedy="cancel that job, or wait for it",
+    for other in _unfinished(view, ahead):
+        if other.spec.isolated:
+            raise Forbidden(
+                f"job {other.job_id} is isolated, so only isolated runs may follow it in its "
+                "workspace",
+                remedy="Add --isolated, or cancel that job before it starts.",
             )
+
+
+def _unfinished(view: View, job_ids: tuple[str, ...]) -> Iterator[Work]:
+    unfinished = (job_id for job_id in job_ids if is_unfinished(view, job_id))
+    return filter(None, (load_job(view, job_id) for job_id in unfinished))
 
 
 def _check_fit(view: View, workspace: Workspace, spec: JobSpec, ahead: tuple[str, ...]) -> None:
@@ -130,9 +145,8 @@ def _check_fit(view: View, workspace: Workspace, spec: JobSpec, ahead: tuple[str
     if spec.placement.node:
         return
     node = workspace.node
-    for job_id in ahead:
-        work = load_job(view, job_id) if is_unfinished(view, job_id) else None
-        if work is not None and work.spec.placement.node:
+    for work in _unfinished(view, ahead):
+        if work.spec.placement.node:
             node = id_of(view, work.spec.placement.node)
     if node and (error := misfit(view, node, spec)):
         raise error
@@ -159,6 +173,7 @@ def take_turn(view: View, work: Work, now_ms: int) -> tuple[Change, str]:
         owner=work.job_id,
         claims=workspace.claims + 1,
         used_ms=now_ms,
+        is_isolated=workspace.is_isolated or work.spec.isolated,
     )
     key, failed = keys.workspace(work.job.workspace), work.job.after_failure
     if ahead and (before := view.get(keys.job(ahead[-1]))) and before.record.state != "succeeded":

@@ -232,11 +232,21 @@ def test_no_plain_run_follows_an_isolated_run(it):
         it.run(isolated=True)
     it.commit(job.cancel(it.state, tonight, "", it.now))
     isolated = it.run(isolated=True)
-    with pytest.raises(Forbidden, match="only isolated runs"):
+    with pytest.raises(Forbidden, match=f"job {isolated} is isolated"):
         it.run()
     child = JobSpec(name="child", type="command", **IN_WORKSPACE)
     with pytest.raises(Forbidden, match="workspace"):
         as_isolated_child(it.state, replace(child, isolated=True), isolated)
+
+
+def test_an_isolated_run_closes_the_workspace_only_once_it_starts(it):
+    it.commit(job.cancel(it.state, it.run(isolated=True), "", it.now))
+    tonight = it.run(isolated=True, trigger=Trigger(delay_ms=9000))
+    it.finish(it.claim(it.run()))
+    it.due(keys.job(tonight))
+    it.finish(it.claim(tonight))
+    with pytest.raises(Forbidden, match="only isolated runs"):
+        it.run()
 
 
 def test_a_low_disk_names_the_size_of_its_workspaces_and_the_largest(it):
