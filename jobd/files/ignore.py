@@ -204,7 +204,7 @@ def private_part(path: str) -> str:
     """Return the start of a path up to a name such as `.git` or `.env`, or an empty text."""
     names = path.split("/")
     for count, name in enumerate(names, 1):
-        if _HISTORY.fullmatch(name) or _CREDENTIALS.fullmatch(name):
+        if name == LOCAL_STATE or _HISTORY.fullmatch(name) or _CREDENTIALS.fullmatch(name):
             return "/".join(names[:count])
     return ""
 

@@ -20,11 +20,13 @@ from pathlib import Path
 from typing import Final, Literal, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.workspace_update import LOCAL_STATE
 from actors.errors import InvalidInput
+from actors.folders.packing import split
 from actors.folders.resuming import Version, status_of, version_of
 from actors.model.ids import is_id
 from actors.system.replace_file import replace_file
@@ -49,6 +51,8 @@ class Receipt(msgspec.Struct, frozen=True, array_like=True):
     job_id: str
     started_at: str
     is_deletion_reported: bool = False
+    was_edited: bool = False  # the workspace may have got that edit, so undoing it is an edit too
+    whole_folder: str = ""  # the outermost folder around it that was downloaded as a whole
 
 
 def contents_of(entry: FileEntry) -> str:
@@ -127,7 +131,37 @@ class LocalWorkspace:
         # Each run asks about every download, and building a Path would triple that time.
         if (status := status_of(f"{self.folder}/{path}")) is None:
             return "deleted"
-        return "unchanged" if version_of(status) == self.receipts[path].version else "edited"
+        receipt = self.receipts[path]
+        if receipt.was_edited or version_of(status) != receipt.version:
+            return "edited"
+        return "unchanged"
+
+    def review(self, path: str) -> Literal["unchanged", "edited", "deleted"]:
+        """Like `state_of`, but read a file that has only a new time, and update its receipt."""
+        state, receipt = self.state_of(path), self.receipts[path]
+        if state != "edited" or receipt.was_edited:
+            return state
+        # After a reported deletion, the workspace may lack the file that the user has restored.
+        if not receipt.is_deletion_reported and (version := self._version_if_same(path)):
+            self.receipts[path] = replace(receipt, version=version)
+            return "unchanged"
+        self.receipts[path] = replace(receipt, was_edited=True)
+        return "edited"
+
+    def _version_if_same(self, path: str) -> Version | None:
+        place, receipt = self.folder / path, self.receipts[path]
+        with suppress(OSError):
+            version = version_of(status := place.lstat())
+            if version[:2] != receipt.version[:2]:  # the type or the size
+                return None
+            if place.is_symlink():
+                entry = FileEntry(path, target=os.readlink(place))  # noqa: PTH115 - as it is written
+            else:
+                with place.open("rb") as file:
+                    chunks = split(file.read, status.st_size, None, None)
+                entry = FileEntry(path, chunks=chunks or ())
+            return version if contents_of(entry) == receipt.contents else None
+        return None
 
     def _read(self, name: str, kind: type[T]) -> T | None:
         with suppress(OSError, ValueError):

@@ -67,7 +67,11 @@ class WorkspaceDownload:
             ):
                 local.receipts.pop(entry.path, None)
                 local.receipts[entry.path] = Receipt(
-                    version_of(status), contents_of(entry), self._job_id, self._started_at
+                    version_of(status),
+                    contents_of(entry),
+                    self._job_id,
+                    self._started_at,
+                    whole_folder=self._whole_folder(entry.path, wanted),
                 )
         deleted = [path for path in local.receipts if self._is_deleted(path, listed, wanted)]
         try:
@@ -78,6 +82,12 @@ class WorkspaceDownload:
                 self._remove_emptied(path, listed)
         finally:
             local.save_receipts()
+
+    def _whole_folder(self, path: str, wanted: Patterns) -> str:
+        for folder in map(str, reversed(PurePosixPath(path).parents[:-1])):
+            if self._artifacts.covers(folder) and wanted.covers(folder):
+                return folder
+        return ""
 
     def _is_download(self, entry: FileEntry, listed: Container[str], received: Received) -> bool:
         """A file that has merely come back as it was sent is still the user's own."""

@@ -37,7 +37,8 @@ def with_workspace_sets(
     is_dry_run: bool,
 ) -> dict[str, Any]:
     """Like `with_sets`, for a job whose `project` is the local folder of its workspace."""
-    states = {path: local.state_of(path) for path in local.receipts}
+    receipts = dict(local.receipts)
+    states = {path: local.review(path) for path in receipts}
     unchanged = [path for path, state in states.items() if state == "unchanged"]
     deleted = [path for path, state in states.items() if state == "deleted"]
     unsent = [*unchanged, *deleted]  # a deleted download may have left an empty folder
@@ -47,6 +48,8 @@ def with_workspace_sets(
     )
     if is_dry_run:
         return sent
+    if local.receipts != receipts:
+        local.save_receipts()
     paths = Sent(sent, local.folder).originals.entries
     downloads = {*unchanged, *earlier_downloads(local.folder, ["."], among=paths)}
     edited = (path for path, state in states.items() if state == "edited" and path in paths)
@@ -86,7 +89,7 @@ def _entries_for(changes: LocalChanges, send: Callable[[Source], str]) -> list[d
 
 def _report_once(local: LocalWorkspace, deleted: list[str]) -> None:
     """Say that the workspace still has some deleted downloads, and note that."""
-    tops = sorted({_outermost_missing(local.folder, path) for path in deleted})
+    tops = sorted({_outermost_missing(local, path) for path in deleted})
     folder = "." if local.folder == Path.cwd() else str(local.folder)
     line = shlex.join(["jobctl", "run", "--workspace", folder, "--", "rm", "-rf", "--", *tops[:20]])
     text = f"you have deleted your download of {some_of(tops)}, but the workspace still has it"
@@ -96,6 +99,10 @@ def _report_once(local: LocalWorkspace, deleted: list[str]) -> None:
     local.save_receipts()
 
 
-def _outermost_missing(top: Path, path: str) -> str:
-    above = map(str, reversed(PurePosixPath(path).parents[:-1]))
-    return next((folder for folder in above if not os.path.lexists(top / folder)), path)
+def _outermost_missing(local: LocalWorkspace, path: str) -> str:
+    """A folder that was downloaded only in part has files of which the user knows nothing."""
+    whole = local.receipts[path].whole_folder or path
+    for folder in reversed(PurePosixPath(path).parents[:-1]):
+        if folder.is_relative_to(whole) and not os.path.lexists(local.folder / folder):
+            return str(folder)
+    return path

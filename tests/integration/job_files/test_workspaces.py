@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import shutil
 from pathlib import Path
 
@@ -106,6 +107,33 @@ def test_downloads_are_not_sent_back_but_an_undone_change_is(project, tmp_path):
     Path("model").unlink()
     assert "jobctl run --workspace . -- rm -rf -- model" in project.run("test -e model").err
     assert "warning" not in project.run("test -e model").err
+
+
+def test_a_new_time_makes_no_download_an_edit_but_an_undone_edit_stays_one(project):
+    project.run("echo 1 >model; ln -s old best", "--get", "model", "--get", "best")
+    project.run("echo 2 >model; ln -sfn new best")
+    for name in ("model", "best"):  # as after `cp -r` or `git checkout`
+        os.utime(name, (1e9, 1e9), follow_symlinks=False)
+    assert project.run("cat model; readlink best").text == "2\nnew\n"
+    Path("model").rename("backup")
+    project.write(model="3\n")
+    assert project.run("cat model").text == "3\n"
+    Path("backup").replace("model")
+    assert project.run("cat model").text == "1\n"
+
+
+def test_the_line_for_a_deleted_download_spares_folders_that_you_never_downloaded(project):
+    script = "mkdir -p runs/plots; echo 1 | tee runs/best runs/last runs/plots/loss"
+    project.run(script, "--get", "runs/best", "--get", "runs/plots")
+    shutil.rmtree("runs")
+    assert "rm -rf -- runs/best runs/plots`" in project.run("true").err
+
+
+def test_a_download_never_changes_which_workspace_a_folder_has(project):
+    project.run("true")
+    workspace_id = project.id
+    project.run("mkdir .jobd-workspace; echo x >.jobd-workspace/workspace.json", "--get", ".")
+    assert project.id == workspace_id
 
 
 def test_a_download_brings_the_changes_and_the_deletions(project):
