@@ -88,6 +88,7 @@ class PrintedWay(Way):
 
     def words(self, *words: str) -> tuple[str, ...]:
         *flags, line = words
+        flags.append("--set=trigger=null")  # or else `-d` would only save the job again
         return ("run", "-f", str(self._spec), *flags, f"--env=LINE=set -e; {line}")
 
 
