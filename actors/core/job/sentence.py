@@ -61,8 +61,13 @@ def sentence_of(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
     if job.state == "scheduled":
         return _scheduled(job, spec)
     if other := awaited_run(view, job_id, job):
-        return f"waiting for {named(view, other)} ({short_id(other)}) in its workspace"
+        return workspace_wait(view, other)
     return _interrupted(view, job) or f"queued{_for_what(view, spec)}"
+
+
+def workspace_wait(view: View, other: str) -> str:
+    """Return the sentence of a job that waits for another run in its workspace."""
+    return f"waiting for {named(view, other)} ({short_id(other)}) in its workspace"
 
 
 def handed_to(pool: str) -> str:

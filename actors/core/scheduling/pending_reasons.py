@@ -16,6 +16,7 @@ from actors.core.job.deployed import why_held
 from actors.core.job.displace import MACHINE_OWNER
 from actors.core.job.files import holders_for
 from actors.core.job.moves import can_send
+from actors.core.job.sentence import workspace_wait
 from actors.core.job.usual_node.choice import usual_wait
 from actors.core.job.usual_node.nodes import sole_node
 from actors.core.job.work import Work
@@ -47,8 +48,7 @@ def work_obstacles(
 ) -> Obstacles:
     """Return why a job or a task doesn't start. It may be bound to one node."""
     if other := awaited_run(view, work.job_id, work.job):
-        text = f"waiting for {job_names(view, [other])}, which comes first in their workspace"
-        return [new_reason("workspace", text, holders=[other])], []
+        return [new_reason("workspace", workspace_wait(view, other), holders=[other])], []
     bound = bound_to(view, work.job_id, work.job, work.task_index, work.record, work.spec)
     before = None if lends_on(view, work) else ahead(work.job_id, work.task_index)
     reasons, lacking = spec_obstacles(view, as_placed(view, work, now_ms), nodes, before)

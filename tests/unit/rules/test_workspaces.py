@@ -293,6 +293,7 @@ def test_a_job_names_its_workspace_and_the_job_ahead_once(jobctl, served):
     assert re.search(rf"workspace +{ID}", jobctl("job", "get", second, code=0).text)
     screen = on_terminal(jobctl, "job", "get", second)
     assert ID in screen and screen.count("waiting for job") == 1
+    assert jobctl("job", "why", second, code=0).text.count("waiting for job") == 1
 
 
 def test_a_node_refuses_a_workspace_in_any_definition(served):
