@@ -16,7 +16,15 @@ from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import Found, is_folder, walk
 from actors.model.notice import Notice
-from jobd.files.ignore import ENVIRONMENT, GITIGNORE, IGNORED, JOBDIGNORE, Above, IgnoreRules
+from jobd.files.ignore import (
+    ENVIRONMENT,
+    GITIGNORE,
+    IGNORED,
+    JOBDIGNORE,
+    Above,
+    IgnoreRules,
+    is_never_needed,
+)
 
 _NAMED: Final = 3  # of the largest folders, in an error
 # The files that keep an otherwise ignored folder in Git.
@@ -107,7 +115,7 @@ def select_modules(package: Path) -> Selection:
 def _select_named(folder: Path, is_addition: bool) -> Selection:
     """Select a folder, which the rules above it must not leave empty. Raises InvalidInput."""
     usual = _select(folder, "all")
-    if IGNORED not in usual.left_out:
+    if all(map(is_never_needed, usual.left_out.get(IGNORED, ()))):
         return usual
     if is_addition:
         whole = _select(folder, "none")

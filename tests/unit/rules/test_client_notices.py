@@ -317,3 +317,8 @@ def test_a_terminal_gets_each_success_in_one_style(jobctl, monkeypatch):
         "node cordon n1": "The node n1 is cordoned.",
     }.items():
         assert on_terminal(jobctl, *line.split()).startswith(f"✓ {sentence}")
+
+
+@pytest.mark.slow
+def test_a_workspace_may_begin_with_an_empty_folder(jobctl):
+    assert "warning" not in jobctl("run", "-d", "--workspace=.", "true", code=0).err
