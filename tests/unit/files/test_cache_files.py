@@ -5,10 +5,9 @@ import os
 from jobd.files import cache_files
 
 
-def test_the_oldest_files_of_a_kind_are_deleted(tmp_path, monkeypatch):
-    monkeypatch.setattr(cache_files, "_KEPT", 2)
+def test_the_oldest_files_of_a_kind_are_deleted(tmp_path):
     for number, name in enumerate("cab"):
-        cache_files.save(tmp_path / name, b"")
+        cache_files.save(tmp_path / name, b"", kept=2)
         os.utime(tmp_path / name, (number, number))
     assert sorted(each.name for each in tmp_path.iterdir()) == ["a", "b"]
 
