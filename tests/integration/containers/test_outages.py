@@ -46,7 +46,7 @@ def cut_power(engine, pc, job_ids):
 def check_loss_without_folder(pc, job_id):
     assert pc.ended(job_id)["reason"] == "node_lost"
     refusal = Laptop(pc, pc.data.parent)("job", "download", job_id, "--folder")
-    assert "(--send or --get)" in str(refusal.err)
+    assert "(--send, --build or --get)" in str(refusal.err)
 
 
 def test_the_files_outlast_a_power_cut(engine, pc, jobs, tmp_path):
