@@ -63,7 +63,6 @@ from jobd.cli.specs.file_notes import holding_file_notes
 from jobd.cli.specs.working_directory import settle_document
 from jobd.client.endpoints import Ops
 from jobd.files.local_paths import jobs_in
-from jobd.files.stored_copies import copies_in
 
 DIFFERENT: Final = 1
 _APPLIED: Final[tuple[Column, ...]] = (
@@ -329,6 +328,8 @@ def _settled(session: Session, marks: Applied, document: Document) -> Document:
 
 def _with_stored_labels(client: Client, document: Document) -> Document:
     """Only a printed spec, which has absolute paths, needs the stored definition."""
+    from jobd.files.stored_copies import copies_in  # it loads msgspec
+
     jobs = jobs_in(values_of(document)) if document.original else ()
     if not any(Path(copy.label).is_absolute() for job in jobs for copy in copies_in(job)):
         return document
