@@ -35,7 +35,7 @@ class History:
         return self.store.write(Batch(self.store.position(1 << 60), Position(upto), raws))
 
     def rows(self, sql: str) -> list[list[Any]]:
-        return self.sql.run(RunQuery(sql, [], 10.0, 1000)).rows
+        return self.sql.run(RunQuery(sql, [], 100.0, 1000)).rows
 
     def files(self) -> list[Path]:
         return sorted(self.file.parquet.glob("*/*/*.parquet"))
