@@ -53,7 +53,10 @@ def _with_paths(job: dict[str, Any], sendings: Sendings) -> dict[str, Any]:
 
 
 def _with_module(job: dict[str, Any], sendings: Sendings) -> dict[str, Any]:
-    """A module keeps its copy if its path would rename it, or add the pins of its lock again."""
+    """Replace a module's stored code by its path.
+
+    The code stays if that path would rename the module, or would add a lock file's pins again.
+    """
     if not (copy := code_copy(job)) or not (sending := sendings.of(copy)):
         return job
     file = Path(sending.path)
