@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import shutil
 from contextlib import suppress
-from itertools import combinations, product
+from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 
@@ -18,6 +18,7 @@ import pytest
 from actors.errors import Conflict
 from jobd.client import Client
 from tests.integration.client.conftest import cluster_of
+from tests.support.crossing import covering
 from tests.support.jobctl import InProcess
 from tests.unit.files.local_files import write
 
@@ -58,17 +59,7 @@ DIMENSIONS = Case(
 )
 
 
-def covering_cases():
-    """Return a few cases that have every accepted pair of values."""
-    accepted = filter(Case.is_accepted, map(Case._make, product(*DIMENSIONS)))
-    pairs = {case: set(combinations(enumerate(case), 2)) for case in accepted}
-    missing, cases = set().union(*pairs.values()), []
-    while missing:
-        wanted = min(missing)
-        candidates = (case for case, its_pairs in pairs.items() if wanted in its_pairs)
-        cases.append(max(candidates, key=lambda case: len(pairs[case] & missing)))
-        missing -= pairs[cases[-1]]
-    return cases
+CASES = covering(filter(Case.is_accepted, map(Case._make, product(*DIMENSIONS))))
 
 
 def files_in(folder):
@@ -157,7 +148,7 @@ def jobctl(node, tmp_path, monkeypatch, capfdbinary):
     return InProcess(capfdbinary)
 
 
-@pytest.mark.parametrize("case", covering_cases(), ids=", ".join)
+@pytest.mark.parametrize("case", CASES, ids=", ".join)
 def test_a_download_destroys_nothing_and_names_a_mixture(case, node, tmp_path, jobctl, caplog):
     laptop = Laptop(case, node, tmp_path, jobctl, caplog)
     first = laptop.first_run()

@@ -7,7 +7,6 @@ it in a command that runs it.
 
 from __future__ import annotations
 
-import os
 import re
 import shlex
 from datetime import UTC, date, datetime, timedelta
@@ -28,6 +27,8 @@ from actors.model.codec import SCHEMA, encode
 from actors.model.recurrence import Catchup, Overlap
 from actors.model.session import Session
 from jobd.node.telemetry.schedule_metrics import ScheduleMetrics
+from tests.support.crossing import covering
+from tests.support.seeds import chosen_seeds
 from tests.unit.memory.health import record_health
 from tests.unit.rules.work import JOB, open_tasks, set_level, settle
 
@@ -148,19 +149,8 @@ def named_in(text):
 
 def cases():
     """Every pair of values, or with `JOBD_TEST_SEEDS` every combination."""
-    dimensions = KINDS, get_args(Overlap), CATCHUPS, TROUBLES, UPGRADES
-    left = list(product(*dimensions))
-    if os.environ.get("JOBD_TEST_SEEDS"):
-        return left
-    chosen, covered = [], set()
-
-    def new_pairs(case):
-        return set(product(enumerate(case), repeat=2)) - covered
-
-    while new_pairs(best := max(left, key=lambda case: len(new_pairs(case)))):
-        covered |= new_pairs(best)
-        chosen.append(best)
-    return chosen
+    every = list(product(KINDS, get_args(Overlap), CATCHUPS, TROUBLES, UPGRADES))
+    return every if chosen_seeds() else covering(every)
 
 
 @pytest.mark.parametrize(("kind", "overlap", "catchup", "trouble", "upgrade"), cases())

@@ -11,7 +11,7 @@ import json
 import os
 import shutil
 from functools import partial
-from itertools import combinations, product
+from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 
@@ -22,6 +22,7 @@ from actors.core.files.listing import digest_of, read_listing
 from actors.model.codec import SCHEMA
 from jobd.client import Client
 from jobd.files.received import Received
+from tests.support.crossing import covering, pairs_of
 from tests.unit.memory.topics import topics_of
 from tests.unit.rules.work import on_terminal, open_tasks, set_level, settle
 
@@ -70,28 +71,16 @@ class Case(NamedTuple):
             return False
         return (self.files, self.saved_by) != ("script", "library")
 
-    @property
-    def pairs(self):
-        return set(combinations(enumerate(self), 2))
-
 
 def covering_cases():
     """Return cases with every pair of values, and with each command after each kind of edit."""
 
     def goals(case):
         is_noticed = case.is_edited and case.place != "another machine"
-        return case.pairs | ({(case.files, case.command)} if is_noticed else set())
+        return pairs_of(case) | ({(case.files, case.command)} if is_noticed else set())
 
     cases = [Case(*values) for values in product(*DIMENSIONS.values())]
-    missing = {case: goals(case) for case in cases if case.is_accepted}
-    chosen, covered = [], set()
-    for wanted in range(max(map(len, missing.values())), 0, -1):
-        for case, own in missing.items():
-            own -= covered
-            if len(own) >= wanted:
-                chosen.append(case)
-                covered |= own
-    return chosen
+    return covering((case for case in cases if case.is_accepted), goals)
 
 
 class Desk:
