@@ -93,6 +93,14 @@ def artifact_paths(job: dict[str, Any]) -> list[str]:
     return [as_collected(path) for path in paths if isinstance(path, str)]
 
 
+def entries_with(key: str, job: dict[str, Any]) -> list[dict[str, Any]]:
+    """Return the entries of a job's `files` that have some text under a key."""
+    files = job.get("files")
+    if not isinstance(files, list | tuple):
+        return []
+    return [entry for entry in files if isinstance(entry, dict) and isinstance(entry.get(key), str)]
+
+
 def jobs_in(spec: Any) -> list[dict[str, Any]]:
     """Return a spec itself, and the jobs or steps in it."""
     jobs = []

@@ -3,24 +3,20 @@
 from __future__ import annotations
 
 import os
-import posixpath
-import re
 import stat
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from pathlib import Path, PurePosixPath
 from typing import Any, Final, NamedTuple
 
-from actors.core.files.patterns import Patterns
 from actors.folders.packing import Found, is_folder
-from jobd.files.earlier_downloads import earlier_downloads, named_folders, named_results
-from jobd.files.ignore import private_part
-from jobd.files.local_paths import artifact_paths, jobs_in
-from jobd.files.received import Received, with_jobs
+from jobd.files.earlier_downloads import earlier_downloads, named_results
+from jobd.files.local_paths import artifact_paths, entries_with, jobs_in
+from jobd.files.output_folders import OutputFolders, output_folders
+from jobd.files.received import with_jobs
 from jobd.files.selection import Selection
 from jobd.notices import mention
 
 _SUPERSEDED: Final = "earlier downloads, in place of which the job gets artifacts"
-_CHECKPOINT: Final = re.compile(r".*(checkpoint|ckpt|epoch|step)[-_=]?\d+", re.IGNORECASE)
 # It dates from 2000, so that `make` doesn't take the empty folder for an up-to-date target.
 _EMPTY_FOLDER: Final = os.stat_result(
     (stat.S_IFDIR, *[0] * 9), {"st_mtime_ns": 946_684_800 * 10**9}
@@ -38,7 +34,7 @@ class EarlierJobs(NamedTuple):
 class Outputs(NamedTuple):
     """The parts of a local folder that are at the paths of artifacts."""
 
-    folders: tuple[str, ...] = ()  # they exist in the job, even if they are ignored
+    folders: OutputFolders = OutputFolders()
     downloads: tuple[tuple[str, str], ...] = ()  # with their jobs; sending them is mentioned
     superseded: tuple[str, ...] = ()  # downloads that would mix with another job's artifacts
     results: tuple[str, ...] = ()  # the existing paths that the artifacts name
@@ -55,7 +51,7 @@ def outputs_in(folder: Path, place: str, spec: dict[str, Any], earlier: EarlierJ
     """Return the outputs in a folder that a job, or each step of a pipeline, gets at `place`."""
     jobs = jobs_in(spec)
     artifacts = [path for job in jobs for path in artifact_paths(job)]
-    folders = _output_folders(folder, place, jobs)
+    folders = output_folders(folder, place, jobs)
     # A workspace has the files of its downloads anyway, and they may be very many.
     is_in_workspace = earlier.workspace is not None and folder.is_relative_to(earlier.workspace)
     downloads = {} if is_in_workspace else earlier_downloads(folder, artifacts, place)
@@ -64,11 +60,6 @@ def outputs_in(folder: Path, place: str, spec: dict[str, Any], earlier: EarlierJ
     superseded = earlier_downloads(folder, _incoming_artifacts(spec, earlier), place)
     results = named_results(folder, artifacts, place)
     return Outputs(folders, tuple(downloads.items()), tuple(superseded), tuple(results))
-
-
-def folders_for(job: dict[str, Any], start: Path) -> tuple[str, ...]:
-    """Return the folders for the artifacts of a job that isn't sent the folder around them."""
-    return _output_folders(start, "", [job])
 
 
 def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Selection:
@@ -80,11 +71,12 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
         selection.left_out[_SUPERSEDED] = superseded
     found = _without(found, (*outputs.superseded, *outputs.in_workspace))
     known = _folders_of(outputs.in_workspace)  # a job may have deleted them there since
-    for path in outputs.folders:
+    for path in outputs.folders.made:
         parent = path.rpartition("/")[0]
         is_in_real_folder = not parent or (parent in found and is_folder(found[parent].stat))
         if is_in_real_folder and path not in known:
             found.setdefault(path, Found(str(folder / path), path, _EMPTY_FOLDER))
+    selection.notices.extend(outputs.folders.notices(found))
     if sent := {path: job for path, job in outputs.downloads if path in found}:
         mention(f"the job starts with an earlier download of {with_jobs(sent)}")
     return selection._replace(found=list(found.values()))
@@ -108,48 +100,10 @@ def _folders_of(paths: Iterable[str]) -> set[str]:
     return parents | _folders_of(parents) if parents else set()
 
 
-def _output_folders(top: Path, place: str, jobs: list[dict[str, Any]]) -> tuple[str, ...]:
-    """Return the folders for artifacts that the user has made, each after its parent.
-
-    A job that has created a folder will do so again, and may take an empty one for its results.
-    """
-    artifacts = [path for job in jobs for path in artifact_paths(job)]
-    if not (named := named_folders(top, artifacts, place)):
-        return ()
-    received, patterns = Received(top), Patterns(artifacts)
-    folders = [path for path in named if not received.has_folder(path)]
-    for path in folders:  # the list grows
-        if patterns.covers(posixpath.join(place, path)):
-            folders += [inner for inner in _prepared_in(path, received) if inner not in named]
-    return _free_folders(folders, place, jobs)
-
-
-def _prepared_in(folder: str, received: Received) -> Iterator[str]:
-    """Yield the subfolders that the user has made."""
-    _, names, _ = next(os.walk(received.folder / folder), ("", [], []))
-    for path in sorted(f"{folder}/{name}" for name in names):
-        local = received.folder / path
-        if not (local.is_symlink() or received.has_folder(path) or _is_checkpoint(local)):
-            yield path
-
-
-def _is_checkpoint(folder: Path) -> bool:
-    """A trainer would try to continue from an empty `checkpoint-500`, and fail."""
-    return bool(_CHECKPOINT.fullmatch(folder.name)) and any(folder.glob("*"))
-
-
-def _free_folders(folders: list[str], place: str, jobs: list[dict[str, Any]]) -> tuple[str, ...]:
-    """Leave out the places of datasets, and folders such as `.git`, which must not seem sent."""
-    datasets = [entry for job in jobs for entry in _entries_with("dataset", job)]
-    taken = Patterns(str(entry.get("target") or entry["dataset"]) for entry in datasets)
-    free = (path for path in folders if not taken.covers(str(PurePosixPath(place, path))))
-    return tuple(path for path in free if not private_part(path))
-
-
 def _incoming_artifacts(job: dict[str, Any], earlier: EarlierJobs) -> list[str]:
     """Return the patterns of the paths at which a job gets the artifacts of other jobs."""
     patterns = []
-    for entry in _entries_with("job", job):
+    for entry in entries_with("job", job):
         target = str(entry.get("target") or "")
         if target.startswith("/"):  # it is outside a container's working directory
             continue
@@ -160,10 +114,3 @@ def _incoming_artifacts(job: dict[str, Any], earlier: EarlierJobs) -> list[str]:
         elif not target:
             patterns.append(str(entry["artifact"]))
     return patterns
-
-
-def _entries_with(key: str, job: dict[str, Any]) -> list[Mapping[str, Any]]:
-    files = job.get("files")
-    if not isinstance(files, list | tuple):
-        return []
-    return [entry for entry in files if isinstance(entry, dict) and isinstance(entry.get(key), str)]

@@ -39,7 +39,8 @@ from jobd.files.local_paths import (
     map_sources,
     unlisted_module,
 )
-from jobd.files.outputs import EarlierJobs, Outputs, folders_for, outputs_in, with_outputs
+from jobd.files.output_folders import OutputFolders, output_folders
+from jobd.files.outputs import EarlierJobs, Outputs, outputs_in, with_outputs
 from jobd.files.project import with_project
 from jobd.files.project_links import with_linked_files
 from jobd.files.selection import Selection, select_folder, select_modules
@@ -130,7 +131,7 @@ def with_sets(
 
     folders = _unsent_folders(spec, start, is_resume=bool(earlier.resumed))
     spec = map_jobs(spec, lambda job: map_files(job, partial(replace, job)))
-    if folders:
+    if folders.made:
         empty = Source(
             "the output folders", start, "", outputs=Outputs(folders), has_only_folders=True
         )
@@ -164,24 +165,24 @@ def _outputs(job: dict[str, Any], source: Source, place: str, earlier: EarlierJo
     return Outputs(downloads=((source.name, downloads[source.name]),))
 
 
-def _unsent_folders(job: Any, start: Path, *, is_resume: bool) -> tuple[str, ...]:
+def _unsent_folders(job: Any, start: Path, *, is_resume: bool) -> OutputFolders:
     """Return the local folders for a program's artifacts that none of its sources brings."""
     if not isinstance(job, dict) or "function" in job:
-        return ()
+        return OutputFolders()
     files = job.get("files") or ()
     if not isinstance(files, list | tuple):
-        return ()
+        return OutputFolders()
     if is_resume and any(isinstance(entry, dict) and "set" in entry for entry in files):
-        return ()  # it has inherited them with its other files
+        return OutputFolders()  # it has inherited them with its other files
     sources = [(path, place) for path, place in located(job, start) if not place.startswith("/")]
     if (Path(os.path.realpath(start)), "") in sources:
-        return ()
+        return OutputFolders()
     has_own_directory = job.get("type") == "container" or job.get("cwd")
     starts_in_build = job.get("build") and not job.get("cwd")
     if has_own_directory and not (sources or starts_in_build):
-        return ()
+        return OutputFolders()
     brought = Patterns(place for _, place in sources if place)
-    return tuple(path for path in folders_for(job, start) if not brought.covers(path))
+    return output_folders(start, "", [job]).without(brought)
 
 
 def _additions(job: dict[str, Any], top: Path, place: str, start: Path) -> tuple[str, ...]:
@@ -216,7 +217,7 @@ def _with_contexts(
         source, _ = _locate(build["context"], None, start)
         choices = BuildChoices(build.get("dockerfile", DOCKERFILE), artifacts)
         # The output folders are laid over the image, because the Dockerfile might not copy them.
-        outputs = outputs_in(source.path, "", spec, earlier)._replace(folders=())
+        outputs = outputs_in(source.path, "", spec, earlier)._replace(folders=OutputFolders())
         source = source._replace(name="", build=choices, outputs=outputs)
         return job | {"build": build | {"set": send_once(source)}}
 

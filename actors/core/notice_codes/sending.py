@@ -67,6 +67,10 @@ CODES: Final[dict[str, str]] = {
     "map_sends_local_code": (
         "`map` on a function of a deployed app runs your local code, and not the deployed version."
     ),
+    "missing_output_folder": (
+        "A job's script names a file in a [subfolder](files.md#output-folders-and-earlier-results) "
+        "that stays on your machine, and doesn't seem to create it."
+    ),
     "module_not_from_git": (
         "The job gets its files from Git, but its module comes from your machine."
     ),

@@ -61,7 +61,7 @@ def test_a_failure_on_an_ignored_download_names_its_job(jobctl, tmp_path):
 
 def test_a_folder_that_you_made_has_its_subfolders(jobctl, tmp_path):
     write(tmp_path, {".gitignore": b"out/*\ndata/*", "data/MNIST/x": b""})
-    write(tmp_path, {"out/models/mine.pt": b""})
+    write(tmp_path, {"out/models/.gitkeep": b""})
     for _ in range(2):
         ran = jobctl(
             "run", "--send=.", "--send=data", "--get=out/", "date +%N > out/models/w", code=0

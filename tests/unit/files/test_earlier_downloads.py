@@ -11,6 +11,7 @@ import pytest
 from actors.folders.resuming import version_of
 from jobd.files.cache_files import cache_of, name_for, save
 from jobd.files.earlier_downloads import earlier_downloads
+from jobd.files.output_folders import OutputFolders
 from jobd.files.outputs import EarlierJobs, Outputs, with_outputs
 from jobd.files.received import Received
 from jobd.files.selection import Selection
@@ -77,7 +78,7 @@ def send(top, spec, **earlier):
         ({"files": ["."], "artifacts": ["out/*/w", "../top", "/tmp", 1]}, {"out"}),
         (
             {"files": ["."], "artifacts": None, "jobs": {"a": {"artifacts": ["out"]}}},
-            {"out", "out/a", "out/b"},
+            {"out"},
         ),
         ({"files": [".", {"dataset": "out"}]}, set()),
         ({"cwd": "/srv"}, set()),
@@ -104,7 +105,7 @@ def test_a_folder_that_a_job_has_created_gets_no_empty_stand_in(top):
 
 
 def test_a_folder_that_you_made_has_the_subfolders_that_no_download_has_made(top):
-    write(top, {".gitignore": "out/", "out/a/b/.keep": "", "out/models/mine.pt": ""})
+    write(top, {".gitignore": "out/", "out/a/b/.keep": "", "out/models/.keep": ""})
     download(top, "A", "out/a/w", "out/run/w")
     with Received(top) as received:
         received.add("out/run", "A")
@@ -113,13 +114,35 @@ def test_a_folder_that_you_made_has_the_subfolders_that_no_download_has_made(top
 
 
 @pytest.mark.parametrize("files", [["."], [".gitignore"]])
-def test_an_ignored_checkpoint_of_yours_gets_no_empty_stand_in(top, files):
-    write(top, {".gitignore": "out/", "out/checkpoint-500/w": ""})
+def test_a_subfolder_that_is_full_here_is_never_empty_in_the_job(top, files):
+    write(top, {".gitignore": "out/", "out/checkpoint-500/w": "", "out/tokenized/train/0": ""})
     assert send(top, {"artifacts": ["out"], "files": files})[0] == {"out"}
 
 
+@pytest.mark.parametrize("files", [["."], ["train.py"]])
+@pytest.mark.parametrize(
+    ("keys", "script", "is_warned"),
+    [
+        ({}, "save(f'out/models/{name}.pt')", True),
+        ({"cmd": "python train.py --to=./out/models/w"}, "", True),
+        ({}, "os.makedirs('out/models/', exist_ok=True)", False),
+        ({}, "save_pretrained('out/models'); save('layout/models/w')", False),
+        ({"artifacts": ["out", "out/models/"]}, "save('out/models/w')", False),
+    ],
+)
+def test_a_job_that_seems_to_need_such_a_folder_is_warned(top, files, keys, script, is_warned):
+    write(top, {".gitignore": "out/", "out/models/mine.pt": "", "train.py": script})
+    spec = {"cmd": "python train.py", "artifacts": ["out"], "files": files} | keys
+    assert ("--get out/models/" in send(top, spec)[1]) == is_warned
+
+
+def test_a_subfolder_that_is_sent_gets_no_warning(top):
+    write(top, {"out/models/mine.pt": ""})
+    assert not send(top, {"cmd": "date >out/models/w", "artifacts": ["out"], "files": ["."]})[1]
+
+
 def test_a_workspace_gets_no_empty_stand_in_for_the_folder_of_a_download(top):
-    outputs = Outputs(folders=("logs", "step-9"), in_workspace=("step-9/w",))
+    outputs = Outputs(folders=OutputFolders(("logs", "step-9")), in_workspace=("step-9/w",))
     selection = with_outputs(top, Selection([], {}, []), outputs)
     assert [entry.path for entry in selection.found] == ["logs"]
 

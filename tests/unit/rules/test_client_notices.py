@@ -115,6 +115,10 @@ ROWS = {
     "lock_not_used": Sent({PYPROJECT: ABOUT, "pdm.lock": ""}, PROJECT),
     "machine_in_script": Sent({"a.sh": "rsync /srv/www nas:"}, SAVED | FOLDER | {"cmd": "./a.sh"}),
     "map_sends_local_code": "unit/python/test_handles.py",
+    "missing_output_folder": Sent(
+        {".gitignore": "out", "out/a/w": ""},
+        FOLDER | {"cmd": "date >out/a/w", "artifacts": ["out"]},
+    ),
     "module_not_from_git": "integration/job_files/test_git.py",
     "module_not_sent": "integration/python/test_snapshots.py",
     "node_ignores_project_files": "environments/upgrade/test_locks.py",
