@@ -58,7 +58,7 @@ from actors.core.spec.template import fill
 from actors.core.spec.unexpanded_values import unexpanded_values
 from actors.core.spec.unfilled_templates import may_have_templates, unfilled_in_job
 from actors.core.spec.upload_folders import upload_warnings
-from actors.core.text.workspace_refusals import FRESH_FOLDER, NOT_IN_DEFINITIONS
+from actors.core.text.workspace_refusals import FRESH_FOLDER, NOT_IN_DEFINITIONS, ONLY_COMMANDS
 from actors.errors import InvalidSpec, TooLarge
 from actors.limits import CODE_BYTES, DURATION_MS, ENV_BYTES, SPEC_BYTES
 from actors.model.codec import encode
@@ -79,6 +79,7 @@ _OWNERS: Final = {
 _ELSEWHERE: Final = {
     type_: JOB_HINTS
     | {k: f"{k} belongs to type {_OWNERS[k]}, not {type_}" for k in _ALL.keys() - keys.keys()}
+    | {"workspace": f"{ONLY_COMMANDS}; {FRESH_FOLDER}"}
     | JOB_TYPES[type_].hints
     for type_, keys in _KEYS.items()
 }

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 FRESH_FOLDER: Final = "to give each job a fresh folder, use `project` (--project) instead"
+ONLY_COMMANDS: Final = "only a command can use a workspace, and no container or other type of job"
 NOT_IN_DEFINITIONS: Final = (
     "only a job that you submit yourself can use a workspace, and no schedule, trigger, saved job, "
     "hook, pipeline or broadcast"
@@ -17,7 +18,7 @@ def workspace_refusal(job: Mapping[str, Any]) -> str:
     trigger, checkpoint = job.get("trigger"), _mapping(job, "checkpoint")
     is_once = all(key.startswith(("at", "delay")) for key in _mapping(job, "trigger"))
     if job.get("type") != "command":
-        return "only a command can use a workspace, and no container or other type of job"
+        return ONLY_COMMANDS
     if trigger and not (isinstance(trigger, Mapping) and is_once):
         return NOT_IN_DEFINITIONS
     if job.get("tasks") not in (None, 1):

@@ -30,7 +30,7 @@ from actors.core.supervisor.launch import Launch, Python
 from actors.model.spec import JobSpec
 from actors.model.type_keys import PythonKeys
 
-_OF_COMMANDS: Final = COMMAND.form.keys() - {"cmd", "args", "shell"}
+_OF_COMMANDS: Final = COMMAND.form.keys() - {"cmd", "args", "shell", "workspace"}
 _IMPORTED: Final = r"\w+(\.\w+)*:\w+(\.\w+)*"
 _METHODS: Final = {
     "threads": Field("threads", integer(1, 64), "how many calls run at once", "1"),
