@@ -6,9 +6,10 @@ import re
 from typing import Any, Final
 
 from actors.model.notice import Notice
+from jobd.cli.base.progress import lines_of
 from jobd.cli.jobs.follow import write_record
 
-_LINE: Final = r"\[jobd\] warning: (.*) \[([a-z0-9_]+)\]\n"
+_LINE: Final = r"warning: (.*) \[([a-z0-9_]+)\]"
 
 
 class LogWarnings:
@@ -22,10 +23,13 @@ class LogWarnings:
         self.take(record)
         write_record(record)
 
-    def take(self, record: dict[str, Any]) -> Notice | None:
-        """Note a record that is about to be printed, and return its warning if it is one."""
-        if record["stream"] != "jobd" or not (found := re.fullmatch(_LINE, record.get("text", ""))):
-            return None
-        message, code = found.groups()
-        self.codes.add(code)
-        return Notice(code, message)
+    def take(self, record: dict[str, Any]) -> None:
+        """Note a record that is about to be printed. It may have several lines."""
+        if record["stream"] == "jobd":
+            self.codes |= {each.code for each in map(warning_in, lines_of(record)) if each}
+
+
+def warning_in(line: str) -> Notice | None:
+    """Return the warning that one of JobD's own lines is, if any."""
+    found = re.fullmatch(_LINE, line)
+    return Notice(found[2], found[1]) if found else None

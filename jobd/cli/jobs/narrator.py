@@ -18,7 +18,7 @@ from jobd.cli.base.progress import lines_of
 from jobd.cli.base.remarks import is_watched, remark
 from jobd.cli.base.status_line import StatusLine
 from jobd.cli.jobs.follow import PAGE_LINES, end_open_line, write_record
-from jobd.cli.jobs.log_warnings import LogWarnings
+from jobd.cli.jobs.log_warnings import LogWarnings, warning_in
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
@@ -92,13 +92,14 @@ class Narrator:
             self._draw_progress(record)
             return
         self._held.clear()
-        if notice := self.warnings.take(record):
-            end_open_line()
-            warn(notice)
-        elif record["stream"] == "jobd":
+        self.warnings.take(record)
+        if record["stream"] == "jobd":
             end_open_line()
             for text in lines_of(record):
-                remark(capitalized(text))
+                if notice := warning_in(text):
+                    warn(notice)
+                else:
+                    remark(capitalized(text))
         else:
             self.line.clear()  # even if the output goes to a pipe
             write_record(record)
