@@ -101,7 +101,7 @@ def _used_by(jobs: list[dict[str, Any]], top: Path, folders: tuple[str, ...]) ->
 
 
 def _command_with_scripts(job: dict[str, Any], top: Path) -> str:
-    texts = [word for _, word in command_words(job)]
+    texts = [str(job.get("shell") or ""), *(word for _, word in command_words(job))]
     for name in _SCRIPT.findall(" ".join(texts)):
         with suppress(OSError):
             if (top / name).is_file():

@@ -125,6 +125,7 @@ def test_a_subfolder_that_is_full_here_is_never_empty_in_the_job(top, files):
     [
         ({}, "save(f'out/models/{name}.pt')", True),
         ({"cmd": "python train.py --to=./out/models/w"}, "", True),
+        ({"cmd": None, "shell": "python train.py"}, "save('out/models/w')", True),
         ({}, "os.makedirs('out/models/', exist_ok=True)", False),
         ({}, "save_pretrained('out/models'); save('layout/models/w')", False),
         ({"artifacts": ["out", "out/models/"]}, "save('out/models/w')", False),
