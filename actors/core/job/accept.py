@@ -34,7 +34,7 @@ from actors.core.job.run_date import inherited_date
 from actors.core.job.shared_code import share_code
 from actors.core.job.states import first
 from actors.core.job.work import Work, event, pipeline_of, put
-from actors.core.job.workspace_turns import join_line
+from actors.core.job.workspace_turns import join_line, repeated_run
 from actors.core.records import buckets
 from actors.core.records.content import Change, combined
 from actors.core.store.txn import Check, Op, Txn, absent, at
@@ -276,9 +276,10 @@ def retry_job(
         sent = msgspec.structs.replace(again, files=tuple(changed_files(again, again.changes)))
         check_inputs(view, job_id, old.record, sent)
     resumed = resumed_spec(view, job_id) if resume and not latest else None
+    again = resumed or msgspec.structs.replace(cache.refreshing(again), trigger=Trigger())
     txn = accept(
         view,
-        resumed or msgspec.structs.replace(cache.refreshing(again), trigger=Trigger()),
+        repeated_run(view, old.record, again) if old.record.workspace else again,
         new_id,
         now_ms=now_ms,
         principal=principal,

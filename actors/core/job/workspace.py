@@ -81,6 +81,11 @@ def awaited_run(view: View, job_id: str, job: Job) -> str:
     return next((other for other in reversed(ahead) if is_unfinished(view, other)), "")
 
 
+def attempts_that_ran(job: Job) -> list[int]:
+    """Return the numbers of a run's last attempts that may have started in its workspace."""
+    return [summary.n for summary in job.last if summary.reason not in ("spawn", "files")]
+
+
 def open_attempt(view: View, workspace: Workspace) -> str:
     """Return the attempt that may write to a workspace now, or ""."""
     attempts = view.scan(keys.attempts_of(workspace.owner)) if workspace.owner else ()

@@ -11,8 +11,10 @@ from msgspec.structs import replace
 from actors.core.job.artifact_records import keep_artifacts
 from actors.core.job.artifacts import has_record
 from actors.core.job.work import Work, load_job
+from actors.core.job.workspace import attempts_that_ran, find_workspace, is_lost
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
+from actors.errors import Conflict
 from actors.model import keys
 from actors.model.job import TERMINAL
 from actors.model.job_files import ArtifactRecord
@@ -24,11 +26,22 @@ def uncollected_run(view: View, job_id: str) -> Work | None:
     work = load_job(view, job_id)
     if work is None or work.job.state not in TERMINAL or work.spec.artifacts is None:
         return None
-    ran = [summary.n for summary in work.job.last if summary.reason not in ("spawn", "files")]
+    ran = attempts_that_ran(work.job)
     is_collected = any(
         has_record(view, keys.attempt(job_id, 0, n)) for n in (*ran[-1:], work.job.n)
     )
     return None if is_collected or not ran else work
+
+
+def check_collected(view: View, workspace_id: str) -> None:
+    """Raise Conflict if a run's artifacts would go with their workspace. Raises NotFound."""
+    workspace = find_workspace(view, workspace_id).record
+    if not is_lost(view, workspace) and (last := uncollected_run(view, workspace.owner)):
+        raise Conflict(
+            f"only the workspace has the uncollected artifacts of job {last.job_id}",
+            remedy="any further run in the workspace stores them first; to give them up, run "
+            f"`jobctl job delete {last.job_id}`",
+        )
 
 
 def keep_late_artifacts(

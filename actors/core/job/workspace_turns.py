@@ -24,11 +24,13 @@ from actors.core.cluster.node_names import id_of, name_of
 from actors.core.job.checkpoint_wait import lasting_obstacles
 from actors.core.job.work import Work, load_job, put
 from actors.core.job.workspace import (
+    attempts_that_ran,
     check_not_lost,
     find_workspace,
     is_unfinished,
     runs_ahead,
     unfinished_runs,
+    workspace_of,
 )
 from actors.core.records.content import Change
 from actors.core.store.txn import at
@@ -63,6 +65,18 @@ def join_line(view: View, job_id: str, job: Job, spec: JobSpec) -> Change:
     joined = replace(workspace, line=(*ahead, job_id, *behind))
     key = keys.workspace(job.workspace)
     return Change((at(key, entry.revision),), (put(key, joined),))
+
+
+def repeated_run(view: View, old: Job, spec: JobSpec) -> JobSpec:
+    """Return the spec of a retry, which repeats no move that has happened. Raises NotFound."""
+    if workspace_of(view, old.workspace) is None:
+        raise NotFound(
+            "the job's workspace has been deleted, or hasn't returned since a restore",
+            remedy="to run its command in a new workspace, use `jobctl run --workspace`",
+        )
+    if not attempts_that_ran(old):
+        return spec
+    return replace(spec, placement=replace(spec.placement, node=None))
 
 
 def _without_finished(view: View, line: tuple[str, ...]) -> tuple[str, ...]:

@@ -6,6 +6,7 @@ import asyncio
 from contextlib import suppress
 
 from actors.core.job import workspace_life
+from actors.core.job.workspace_artifacts import check_collected
 from actors.core.store.txn import Txn
 from actors.errors import JobdError
 from actors.execution.folder_service.keeper import SweepWorkspaces
@@ -37,7 +38,9 @@ class Workspaces:
         """Delete a workspace, and return the revision. Raises NotFound, Conflict."""
 
         def decide() -> Txn:
-            return workspace_life.delete(self._state, workspace_id, self._clock.now_ms())
+            txn = workspace_life.delete(self._state, workspace_id, self._clock.now_ms())
+            check_collected(self._state, workspace_id)
+            return txn
 
         async def sweep(node: str) -> None:
             with suppress(JobdError):  # a node that is away or slow catches up by itself

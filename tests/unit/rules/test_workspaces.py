@@ -1,6 +1,6 @@
 """A workspace is one lasting folder on one node, whatever else happens to its jobs and nodes.
 
-`tests/sim/jobs/workspace.py` has the races, and `tests/integration/job_files` the real folders.
+`tests/sim/jobs/workspace.py` has the races, and `tests/integration/week` the real folders.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from actors.core.job.checkpoint_wait import bound_to
 from actors.core.job.isolated_children import as_isolated_child
 from actors.core.job.workspace import workspace_of, workspaces_on
 from actors.core.retention.sole_copies import of_task, of_workspace
+from actors.core.spec.job_types import JOB_TYPES
 from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.level import not_yet
@@ -141,6 +142,19 @@ def test_a_run_for_another_node_waits_until_the_workspace_can_follow(it):
     assert not it.waits_for(moving, **it.elsewhere)
     it.lose_node()
     assert it.waits_for(moving, **it.elsewhere) == "checkpoint"
+
+
+def test_a_retry_repeats_only_a_move_that_never_happened(it):
+    def node_of_retry(job_id, new_id):
+        who = {"principal": "", "body_hash": ""}
+        it.commit(job.retry_job(it.state, job_id, new_id, now_ms=it.now, **who))
+        return it.state.get(keys.spec(new_id)).record.placement.node
+
+    started, cancelled = (it.run(placement=Placement(node=node)) for node in (NODE, OTHER))
+    it.finish(it.claim(started))
+    it.commit(job.cancel(it.state, cancelled, "", it.now))
+    assert node_of_retry(started, "1" * 26) is None
+    assert node_of_retry(cancelled, "2" * 26) == OTHER
 
 
 def test_a_run_that_can_never_fit_is_refused_unless_it_moves_the_workspace(it):
@@ -294,6 +308,13 @@ def test_a_job_names_its_workspace_and_the_job_ahead_once(jobctl, served):
     screen = on_terminal(jobctl, "job", "get", second)
     assert ID in screen and screen.count("waiting for job") == 1
     assert jobctl("job", "why", second, code=0).text.count("waiting for job") == 1
+
+
+@pytest.mark.parametrize("job_type", sorted(JOB_TYPES.keys() - {"command"}))
+def test_every_other_type_of_job_is_refused(served, job_type):
+    code = {"container": {"image": "alpine"}, "wasm": {"module": "a.wasm"}}.get(job_type)
+    spec = {"name": "j", "type": job_type, "workspace": {"id": ID}} | (code or {"code": "1"})
+    assert "--project" in str(served.api("POST", "/jobs", spec).json)
 
 
 def test_a_node_refuses_a_workspace_in_any_definition(served):
