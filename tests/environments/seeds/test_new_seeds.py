@@ -23,6 +23,7 @@ CAMPAIGNS = [
     f"env JOBD_TEST_SEEDS={FIRST}+100 scripts/test tests/integration/calling_apps",
     f"env JOBD_TEST_SEEDS={FIRST}+20 scripts/test tests/integration/week/test_week.py",
     f"env JOBD_TEST_SEEDS={FIRST}+100 scripts/test tests/integration/week/test_workspace_week.py",
+    "env JOBD_TEST_SEEDS=0+1 scripts/test tests/integration/week/test_folder_rule.py",
     f"env JOBD_TEST_SEEDS={FIRST}+100 scripts/test tests/unit/cli/test_apply_converges.py",
     f"env JOBD_TEST_SEEDS={FIRST}+1 scripts/test tests/unit/rules/test_scheduled_days.py",
     "env JOBD_TEST_SEEDS=0+1 scripts/test tests/environments/upgrade/test_rolling.py -k 0.4.0",

@@ -9,34 +9,11 @@ import re
 
 import pytest
 
-from tests.cluster.cluster import DEFAULTS, running
 from tests.docs.pages import ROOT
 from tests.integration.week.workspace_week import Difference, WorkspaceWeek
-from tests.support.jobctl import InProcess
 from tests.support.seeds import chosen_seeds
 
 _RICH_SEED = 19  # this week shows every difference, and queues runs behind each interruption
-
-
-@pytest.fixture(scope="module")
-def nodes(tmp_path_factory):
-    top = tmp_path_factory.mktemp("machines")
-    with (
-        running([top / "pc"], environment=DEFAULTS | {"HOME": str(top / "pc-home")}) as cluster,
-        cluster.worker("rented", environment={"HOME": str(top / "rented-home")}) as rented,
-    ):
-        yield cluster.nodes[0], rented
-
-
-@pytest.fixture
-def jobctl(nodes, tmp_path, monkeypatch, capfdbinary):
-    (folder := tmp_path / "laptop").mkdir()
-    monkeypatch.setenv("JOBD_DATA", str(nodes[0].data))
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
-    monkeypatch.chdir(folder)
-    yield InProcess(capfdbinary)
-    for job in nodes[0].call("GET", "/jobs?state=pending&state=running")["items"]:
-        nodes[0].call("POST", f"/jobs/{job['id']}/cancel")  # a failed week has left it
 
 
 @pytest.mark.parametrize("seed", chosen_seeds() or [_RICH_SEED])

@@ -1,0 +1,27 @@
+"""The fixtures of a voter, a worker, and a laptop with an empty project."""
+
+import pytest
+
+from tests.cluster.cluster import DEFAULTS, running
+from tests.support.jobctl import InProcess
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory):
+    top = tmp_path_factory.mktemp("machines")
+    with (
+        running([top / "pc"], environment=DEFAULTS | {"HOME": str(top / "pc-home")}) as cluster,
+        cluster.worker("rented", environment={"HOME": str(top / "rented-home")}) as rented,
+    ):
+        yield cluster.nodes[0], rented
+
+
+@pytest.fixture
+def jobctl(nodes, tmp_path, monkeypatch, capfdbinary):
+    (folder := tmp_path / "laptop").mkdir()
+    monkeypatch.setenv("JOBD_DATA", str(nodes[0].data))
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.chdir(folder)
+    yield InProcess(capfdbinary)
+    for job in nodes[0].call("GET", "/jobs?state=pending&state=running")["items"]:
+        nodes[0].call("POST", f"/jobs/{job['id']}/cancel")  # a failed test has left it
