@@ -148,7 +148,7 @@ class JobDownload:
                 received=received,
                 before=before,
                 overwrite=overwrite,
-                renew=self.renew,
+                renew=self.renew or workspace is not None,
                 workspace=workspace,
             )
 

@@ -60,7 +60,7 @@ def _with_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> 
         )
     workspace_id = mark.id if mark else make_id(time.time_ns() // 10**6, secrets.randbits(80))
     if mark is not None:
-        _greet(sender, mark)
+        _greet(sender, mark, spec.get("placement"))
     elif not sender.is_dry_run:
         _create(sender.call, local, workspace_id)
     job = spec | {
@@ -130,13 +130,16 @@ def _create(call: Call, local: LocalWorkspace, workspace_id: str) -> None:
     mention("the workspace is new")
 
 
-def _greet(sender: Sender, mark: Mark) -> None:
+def _greet(sender: Sender, mark: Mark, placement: object) -> None:
     """Say where a known workspace is, or raise NotFound before any file is sent."""
     with suppress(Forbidden):  # the submission decides what the token may do
         found = sender.call(Ops.get_workspace(mark.id, consistency="linearizable"))
         if found["folder"] != mark.folder and not sender.is_dry_run:  # or it would look abandoned
             sender.call(Ops.put_workspace(mark.id, body={"folder": mark.folder}))
-        if found["node"]:
+        wanted = placement.get("node") if isinstance(placement, dict) else None
+        if found["node"] and wanted not in (None, found["node"]):
+            mention(f"the workspace is on node {found['node']}, and this run takes it to {wanted}")
+        elif found["node"]:
             mention(f"continuing in the workspace on node {found['node']}")
         else:
             mention("continuing in the workspace" if found["runs"] else "the workspace is new")

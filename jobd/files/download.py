@@ -129,7 +129,8 @@ class Download:
         self._claim_identical_files()
         if self._workspace is not None:
             self._workspace.finish(entries, present.taken, self._patterns, self._received)
-        if mixture := self._mixture.notice(self._is_left_over):
+        in_workspace = self._workspace is not None
+        if mixture := self._mixture.notice(self._is_left_over, in_workspace=in_workspace):
             self.notices.append(mixture)
         if skipped:
             text = f"left out symbolic links that can't be created here: {some_of(skipped)}"

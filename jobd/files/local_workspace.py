@@ -13,7 +13,7 @@ from __future__ import annotations
 import os
 import platform
 import shutil
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
 from functools import cached_property
 from pathlib import Path
@@ -99,13 +99,20 @@ class LocalWorkspace:
         with self._writing(), suppress(FileNotFoundError):
             shutil.rmtree(self._state)
 
-    def note_sent(self, paths: Iterable[str]) -> list[str]:
-        """Add to the paths that were ever sent, and return those that are gone from the disk."""
-        before, now = self._read("sent", list[str]) or [], dict.fromkeys(paths)
-        others = [path for path in before if path not in now]
-        if (known := [*others, *now][-2 * limits.FILE_SET_ENTRIES :]) != before:
+    @cached_property
+    def sent(self) -> list[str]:
+        """The paths that have ever been sent to the workspace."""
+        return self._read("sent", list[str]) or []
+
+    def note_sent(self, paths: Collection[str]) -> None:
+        """Add to the paths that have ever been sent."""
+        others = [path for path in self.sent if path not in paths]
+        if (known := [*others, *paths][-2 * limits.FILE_SET_ENTRIES :]) != self.sent:
             self._write("sent", msgspec.msgpack.encode(known))
-        return [path for path in others if self._is_gone(path)]
+
+    def gone(self, paths: Collection[str]) -> list[str]:
+        """Return the paths that were once sent, and are neither among these nor on the disk."""
+        return [path for path in self.sent if path not in paths and self._is_gone(path)]
 
     def _is_gone(self, path: str) -> bool:
         try:

@@ -30,7 +30,7 @@ class Mixture:
             jobs = self._jobs_by_folder.setdefault(PurePosixPath(path).parent, set())
             jobs.add(received.last_job_of(path))
 
-    def notice(self, is_left_over: Callable[[str], bool]) -> Notice | None:
+    def notice(self, is_left_over: Callable[[str], bool], *, in_workspace: bool) -> Notice | None:
         """Name the downloads that have stayed where the runs meet.
 
         `is_left_over` says whether a path was asked for, but is missing from the new job's files.
@@ -42,10 +42,13 @@ class Mixture:
         }
         if not staying:
             return None
+        cure = "use --workspace, where each run sees the files of the earlier runs"
+        if in_workspace:
+            cure = "download an older job into another folder, with --to"
         return Notice(
             "mixed_downloads",
             f"these files of another run stay beside the new files: {with_jobs(staying)}",
-            "move them away, or use --workspace, where each run sees the files of the earlier runs",
+            f"move them away, or {cure}",
         )
 
     def _is_met(self, path: str) -> bool:

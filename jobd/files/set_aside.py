@@ -68,7 +68,7 @@ def set_aside_deleted(received: Received, jobs: Mapping[str, str]) -> None:
         with suppress(OSError):  # the file then merely stays
             (received.folder / path).unlink()
         received.forget(path)
-    mention(f"the job has deleted {some_of(jobs)}, so your download is now in {place}")
+    mention(f"the job has deleted {some_of(jobs)}, which you now find in {place}")
     _rotate(received, place, jobs)
 
 

@@ -42,24 +42,25 @@ def with_workspace_sets(
     unchanged = [path for path, state in states.items() if state == "unchanged"]
     deleted = [path for path, state in states.items() if state == "deleted"]
     unsent = [*unchanged, *deleted]  # a deleted download may have left an empty folder
-    earlier = earlier._replace(workspace=local.folder)
+    if local.sent:  # a new workspace starts with the downloads, like a fresh folder
+        earlier = earlier._replace(workspace=local.folder)
     sent: dict[str, Any] = with_sets(
         job, start, lambda source: send(_without(source, local.folder, unsent)), earlier
     )
-    if is_dry_run:
-        return sent
-    if local.receipts != receipts:
-        local.save_receipts()
     paths = Sent(sent, local.folder).originals.entries
     downloads = {*unchanged, *earlier_downloads(local.folder, ["."], among=paths)}
     edited = (path for path, state in states.items() if state == "edited" and path in paths)
     changes = LocalChanges(
-        gone=frozenset(local.note_sent(paths)),
+        gone=frozenset(local.gone(paths)),
         downloads=frozenset(downloads.intersection(paths)),
         edited_downloads={path: local.receipts[path].job_id for path in edited},
     )
-    if unreported := [path for path in deleted if not local.receipts[path].is_deletion_reported]:
-        _report_once(local, unreported)
+    if not is_dry_run:
+        local.note_sent(paths)
+        if local.receipts != receipts:
+            local.save_receipts()
+        if new := [path for path in deleted if not local.receipts[path].is_deletion_reported]:
+            _report_once(local, new)
     files = [entry for entry in sent["files"] if not _has_changes(entry)]  # of a resumed job
     return sent | {"files": files + _entries_for(changes, send)}
 
@@ -92,7 +93,10 @@ def _report_once(local: LocalWorkspace, deleted: list[str]) -> None:
     tops = sorted({_outermost_missing(local, path) for path in deleted})
     folder = "." if local.folder == Path.cwd() else str(local.folder)
     line = shlex.join(["jobctl", "run", "--workspace", folder, "--", "rm", "-rf", "--", *tops[:20]])
-    text = f"you have deleted your download of {some_of(tops)}, but the workspace still has it"
+    text = (
+        f"you have deleted your download of {some_of(tops)}, but the workspace still has it, and "
+        "--get would bring it back"
+    )
     report(Notice("workspace_keeps_download", text, f"to delete it there too, run `{line}`"))
     for path in deleted:
         local.receipts[path] = replace(local.receipts[path], is_deletion_reported=True)

@@ -123,8 +123,10 @@ def folder_advice(client: Client, job_id: str) -> Advice | None:
         return None
     until = _time(min(folder["expires_at"] for folder in folders))
     task = f" --task {folders[0]['task']}" if folders[0]["task"] else ""
+    kept = f"The job's folder is kept until {until}. To see its files:"
+    in_workspace = client.call(Ops.get_job(job_id))["spec"].get("workspace")
     return Advice(
-        f"The job's folder is kept until {until}. To see its files:",
+        "To see the workspace's files:" if in_workspace else kept,
         f"jobctl job files {hinted_id(client, job_id)} --folder{task}",
     )
 

@@ -274,3 +274,39 @@ def test_a_workspace_outlasts_a_restore_that_has_never_heard_of_it(project, node
         assert restored.call("GET", f"/workspaces/{project.id}")["folder"] == str(project.folder)
     finally:
         restored.end()
+
+
+def test_a_workspace_is_not_deleted_with_the_only_copy_of_a_jobs_artifacts(project, node):
+    held = project.start("echo night >model", "--get", "model")
+    project.jobctl("job", "hold", held, code=0)
+    until(lambda: node.job(held)["state"] == "pending")
+    project.jobctl("cancel", held, code=0)
+    assert held in project.jobctl("workspace", "delete", ".", code=None).err
+    project.run("true")
+    project.jobctl("workspace", "delete", ".", code=0)
+    project.jobctl("job", "download", held, code=0)
+    assert Path("model").read_text() == "night\n"
+    assert "workspace delete" not in project.jobctl("job", "retry", held).err
+
+
+def test_a_new_workspace_names_the_downloads_that_it_starts_with(project):
+    project.run("mkdir out; echo 1 >out/epoch", "--get", "out")
+    project.jobctl("workspace", "delete", ".", code=0)
+    assert "an earlier download of out/epoch" in project.run("date >out/epoch", "--get", "out").err
+
+
+def test_the_library_renews_its_downloads_and_diff_sees_no_change(project, node):
+    spec = {"name": "d", "type": "command", "shell": "echo $JOBD_JOB_ID >w", "workspace": "."}
+    project.write(**{"job.json": json.dumps(spec | {"artifacts": ["w"]}), "old": ""})
+    with Client(node.url, token=node.token) as client:
+        for _ in range(2):
+            client.wait(job := client.submit(spec | {"artifacts": ["w"]}))
+            client.download_files(job)
+            assert Path("w").read_text() == f"{job.id}\n"
+            Path("old").unlink(missing_ok=True)
+    project.jobctl("diff", "-f", "job.json", code=0)
+
+
+def test_a_run_without_its_artifacts_names_no_date_for_the_folder(project):
+    said = project.run("true", "--get", "missing", code=None).err
+    assert "--folder" in said and "kept until" not in said
