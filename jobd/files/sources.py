@@ -110,6 +110,7 @@ def with_sets(
     has_shared_files = isinstance(spec, dict) and bool(spec.get("files"))
     spec = map_jobs(spec, lambda job: _with_module(job, start, has_shared_files))
     map_sources(spec, lambda written, target: _locate(written, target, start))
+    folders = _unsent_folders(spec, start, is_resume=bool(earlier.resumed))
     spec = _with_contexts(spec, start, send, earlier)
     digests: dict[tuple[Source, frozenset[str]], str] = {}
 
@@ -129,7 +130,6 @@ def with_sets(
             digests[key] = send(source)
         return {"set": digests[key], "source": written} | ({"target": folder} if folder else {})
 
-    folders = _unsent_folders(spec, start, is_resume=bool(earlier.resumed))
     spec = map_jobs(spec, lambda job: map_files(job, partial(replace, job)))
     if folders.made:
         empty = Source(
@@ -182,7 +182,10 @@ def _unsent_folders(job: Any, start: Path, *, is_resume: bool) -> OutputFolders:
     if has_own_directory and not (sources or starts_in_build):
         return OutputFolders()
     brought = Patterns(place for _, place in sources if place)
-    return output_folders(start, "", [job]).without(brought)
+    folders = output_folders(start, "", [job])
+    if not folders.made and (build := local_build(job)):  # a printed spec may lie anywhere
+        folders = output_folders(_locate(build["context"], None, start)[0].path, "", [job])
+    return folders.without(brought)
 
 
 def _additions(job: dict[str, Any], top: Path, place: str, start: Path) -> tuple[str, ...]:

@@ -137,6 +137,13 @@ def test_a_job_that_seems_to_need_such_a_folder_is_warned(top, files, keys, scri
     assert ("--get out/models/" in send(top, spec)[1]) == is_warned
 
 
+def test_a_build_brings_its_folders_wherever_its_spec_is(top):
+    (top / "app/out/models").mkdir(parents=True)
+    write(top, {"app/Dockerfile": "FROM scratch"})
+    spec = {"type": "container", "build": str(top / "app"), "artifacts": ["out"]}
+    assert send(top, spec)[0] == {"out", "out/models"}
+
+
 def test_a_subfolder_that_is_sent_gets_no_warning(top):
     write(top, {"out/models/mine.pt": ""})
     assert not send(top, {"cmd": "date >out/models/w", "artifacts": ["out"], "files": ["."]})[1]
