@@ -43,7 +43,7 @@ from jobd.api.views.summary_views import (
 from jobd.client.durations import with_durations
 from jobd.client.endpoints import Ops
 from jobd.client.event_pages import event_pages
-from jobd.client.flow import Flow, Items, Work, pages, until
+from jobd.client.flow import Flow, Items, pages, until
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
 from jobd.client.lost_data import expired_log
@@ -260,10 +260,9 @@ class JobVerbs(Verbs[C]):
         else:
             raise InvalidInput("`spec` needs `resume=True`; to start from scratch, call submit()")
         if spec is None or changes is not None:
-            from jobd.client.started_files import check_started_files
+            from jobd.client.started_files import compare_started
 
-            occasion: Final = "resume" if resume else "retry"
-            yield Work(lambda call: check_started_files(call, "job", accepted.id, occasion))
+            yield from compare_started("job", accepted.id, "resume" if resume else "retry")
         return accepted
 
     @verb

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any, Literal, TypeVar
 
 from actors.model.run import RUN_TERMINAL
 from jobd.api.base.problem import places_of
@@ -80,15 +80,10 @@ class Pipelines(Section[C]):
         *,
         idempotency_key: str | None = None,
         no_cache: bool = False,
-    ) -> Operation[RunBegun]:
+    ) -> Flow[RunBegun]:
         """Start a run. With `no_cache`, cached steps run too. Raises NotFound, InvalidInput."""
-        return (
-            Ops.trigger_pipeline(
-                name, body=json_of({"inputs": dict(inputs or {})} | _chosen(no_cache=no_cache))
-            )
-            .with_key(idempotency_key)
-            .into(RunBegun)
-        )
+        body = json_of({"inputs": dict(inputs or {})} | _chosen(no_cache=no_cache))
+        return _begun(Ops.trigger_pipeline(name, body=body).with_key(idempotency_key), "start")
 
 
 class Runs(Section[C]):
@@ -137,14 +132,14 @@ class Runs(Section[C]):
         no_cache: bool = False,
         resume: bool = False,
         latest: bool = False,
-    ) -> Operation[RunBegun]:
+    ) -> Flow[RunBegun]:
         """Repeat a finished run from `failed`, `start` or a step. Raises NotFound, Conflict.
 
         With `resume`, steps that did not succeed continue from their checkpoints. With `latest`,
         the run has the pipeline's current definition, and changed steps run again too.
         """
         body = json_of({"from": since} | _chosen(no_cache=no_cache, resume=resume, latest=latest))
-        return Ops.rerun(_id(run), body=body).with_key(idempotency_key).into(RunBegun)
+        return _begun(Ops.rerun(_id(run), body=body).with_key(idempotency_key), "retry")
 
     @verb
     def plan_rerun(
@@ -180,6 +175,14 @@ class Runs(Section[C]):
 
 def _id(run: JobLike | RunBegun) -> str:
     return run.run_id if isinstance(run, RunBegun) else id_of(run)
+
+
+def _begun(start: Operation[Any], occasion: Literal["start", "retry"]) -> Flow[RunBegun]:
+    from jobd.client.started_files import compare_started
+
+    begun: RunBegun = yield start.into(RunBegun)
+    yield from compare_started("run", begun.run_id, occasion)
+    return begun
 
 
 def _chosen(**options: bool) -> dict[str, Any]:

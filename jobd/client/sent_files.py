@@ -12,6 +12,7 @@ from typing import Any, Final, TypeVar
 from actors.errors import Conflict, Forbidden, InvalidSpec, TooLarge
 from actors.limits import SPEC_BYTES
 from actors.model.spec_warning import SpecWarning
+from jobd.api.views.schedule_views import Fired
 from jobd.client.durations import with_durations
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Work
@@ -71,14 +72,19 @@ def check_takes_run_files() -> Flow[None]:
         )
 
 
-def with_run_changes(operation: Operation[T], files: Sequence[Any], **changes: Any) -> Flow[T]:
+def with_run_changes(
+    operation: Operation[Fired], files: Sequence[Any], **changes: Any
+) -> Flow[Fired]:
     """Start a definition with changes for one run. `files` has local paths, as in a spec."""
+    from jobd.client.started_files import compare_started
+
     if files:
         yield from check_takes_run_files()
         sent = yield from sent_values({"type": "command", "files": files})
         changes["files"] = sent["files"]
-    result: T = yield operation.with_body(json_fields(**changes))
-    return result
+    fired: Fired = yield operation.with_body(json_fields(**changes))
+    yield from compare_started("", fired.id, "start")
+    return fired
 
 
 def with_origin(operation: Operation[T], values: Any, start: Path = Path()) -> Flow[Operation[T]]:

@@ -6,9 +6,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from actors.errors import JobdError
+from actors.errors import JobdError, NotFound
 from jobd.client.endpoints import Ops
-from jobd.client.flow import Call
+from jobd.client.flow import Call, Flow, Work
+from jobd.files.cache_files import has_sent_files
 from jobd.files.stored_copies import has_copies
 
 if TYPE_CHECKING:
@@ -23,10 +24,18 @@ def check_spec_files(call: Call, spec: dict[str, Any], start: Path) -> None:
         warn_of_stored_copies(call, spec, start)
 
 
-def check_started_files(call: Call, kind: str, id_: str, occasion: Occasion) -> None:
-    """Warn if a new job or run has copies of files that you have edited. It raises no JobdError."""
+def compare_started(kind: str, id_: str, occasion: Occasion) -> Flow[None]:
+    """Warn if new work has copies of files that you have edited. It raises no JobdError.
+
+    `kind` is "job", "run", or "" if you don't know which of them has started.
+    """
+    if has_sent_files():  # otherwise, spare the node a request for each start
+        yield Work(lambda call: _compare(call, kind, id_, occasion))
+
+
+def _compare(call: Call, kind: str, id_: str, occasion: Occasion) -> None:
     with suppress(JobdError):  # the work has begun, and the token may be narrow
-        work = call(Ops.get_job(id_) if kind == "job" else Ops.get_run_definition(id_))
+        work = _started(call, kind, id_)
         if occasion == "retry" and work.get("outdated"):
             return  # the node has recommended --latest
         if has_copies(work.get("spec")):
@@ -34,3 +43,10 @@ def check_started_files(call: Call, kind: str, id_: str, occasion: Occasion) -> 
 
             origin = (work.get("origin") or {}).get("folder", "")
             warn_of_edits(call, work["spec"], origin, occasion)
+
+
+def _started(call: Call, kind: str, id_: str) -> Any:
+    if kind != "run":
+        with suppress(NotFound):
+            return call(Ops.get_job(id_))
+    return call(Ops.get_run_definition(id_))

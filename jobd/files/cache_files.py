@@ -19,6 +19,11 @@ def cache_of(kind: str) -> Path:
     return cache_folder(os.environ) / kind
 
 
+def has_sent_files() -> bool:
+    """Return whether this machine remembers any files that it has sent."""
+    return any(os.path.isdir(cache_of(kind)) for kind in ("sent", "sendings"))  # noqa: PTH112 - never raises
+
+
 def name_for(folder: Path) -> str:
     """Return a name that stands for a local folder."""
     return digest_of(os.fsencode(os.path.normcase(os.path.realpath(folder))))[:16]

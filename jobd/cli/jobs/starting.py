@@ -21,6 +21,7 @@ from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.jobs.narrator import Narrator
 from jobd.cli.jobs.seen import mark_seen
 from jobd.client.endpoints import Ops
+from jobd.client.flow import run_flow
 from jobd.client.retry import without_waiting
 
 if TYPE_CHECKING:
@@ -45,10 +46,10 @@ def after_job_start(
 
 def check_files(client: Client, kind: str, id_: str, occasion: Occasion) -> None:
     """Warn if a new job or run gets stored copies of files that you have edited."""
-    from jobd.client.started_files import check_started_files  # a plain `run` needn't load it
+    from jobd.client.started_files import compare_started  # a plain `run` needn't load it
 
     with without_waiting():  # the work has begun, so its id must be printed
-        check_started_files(client.call, kind, id_, occasion)
+        run_flow(compare_started(kind, id_, occasion), client.call)
 
 
 def stay_with_job(

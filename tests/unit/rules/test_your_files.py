@@ -2,7 +2,8 @@
 and JobD says when yours differ.
 
 The oracle knows only that rule: which version of `main.py` the cluster has, and whether jobctl
-has named that file.
+has named that file. Clients compare the files, so a job's node, a drain or a reboot can't matter.
+`tests/environments/upgrade/test_apply.py` has the definitions of a real older release.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ import pytest
 import yaml
 
 from actors.core.files.listing import digest_of, read_listing
+from actors.core.spec.job_types import JOB_TYPES
 from actors.model.codec import SCHEMA
 from jobd.client import Client
 from jobd.files.received import Received
@@ -30,13 +32,17 @@ pytestmark = pytest.mark.slow
 
 OLD, NEW = "print('old')\n", "print('new')\n"  # of the same size
 COMMAND = {"type": "command", "cmd": "true"}
+FOLDER = {"files": ["."]}
 # The flags that send `main.py`, and the keys that do the same.
 FILES = {
     "file": ("--send main.py -- true", COMMAND | {"files": ["main.py"]}),
-    "folder": ("--send . -- true", COMMAND | {"files": ["."]}),
+    "folder": ("--send . -- true", COMMAND | FOLDER),
     "project": ("--project . -- true", COMMAND | {"project": "."}),
     "build": ("--build .", {"type": "container", "build": "."}),
     "script": ("-t python main.py", {"type": "python", "module": "main.py"}),
+    "image": ("--image alpine --send . -- true", {"type": "container", "image": "alpine"} | FOLDER),
+    "js": ("-t js --module job.js --send .", {"type": "js", "module": "job.js"} | FOLDER),
+    "wasm": ("--send . -t wasm tool.wasm", {"type": "wasm", "module": "tool.wasm"} | FOLDER),
 }
 KINDS = {
     "saved job": "manual",
@@ -69,7 +75,7 @@ class Case(NamedTuple):
             return False
         if self.kind == "consumer" and self.command in ("start", "retry"):  # records start it
             return False
-        return (self.files, self.saved_by) != ("script", "library")
+        return self.saved_by != "library" or self.files not in ("script", "js")
 
 
 def covering_cases():
@@ -94,6 +100,8 @@ class Desk:
             folder.mkdir()
         for name, text in {
             "main.py": OLD,
+            "job.js": "export default () => 1",
+            "tool.wasm": "\0asm\1\0\0\0",
             "Dockerfile": "FROM alpine\nCOPY . .\n",
             "requirements.txt": "six==1.16.0\n",
             ".python-version": "3.11\n",
@@ -167,9 +175,9 @@ class Desk:
         """Return the text of `main.py` in the stored spec at a path of the API."""
         spec = self.served.api("GET", path).json["spec"]
         job = spec["jobs"]["a"] if "jobs" in spec else spec | spec.get("backend", {})
-        if "code" in job:
+        if job.get("code") in (OLD, NEW):
             return job["code"]
-        digest = (job.get("build") or job["files"][0])["set"]
+        digest = (job.get("build") or job["files"][-1 if job["type"] == "wasm" else 0])["set"]
         listing = read_listing(digest, partial(self._chunk, digest))
         (chunks,) = (entry.chunks for entry in listing if entry.path == "main.py")
         return next(text for text in (OLD, NEW) if chunks == (digest_of(text.encode()),))
@@ -243,7 +251,11 @@ def test_the_rule(desk, case):
         assert_warning(ran, case.is_edited and has_path_and_copy)
 
 
-@pytest.mark.parametrize("files", FILES)
+def test_every_type_of_job_has_cases():
+    assert {keys["type"] for _, keys in FILES.values()} == JOB_TYPES.keys()
+
+
+@pytest.mark.parametrize("files", ["file", "folder", "project", "build", "script"])
 def test_a_file_with_a_path_and_a_stored_copy_names_the_key_to_delete(desk, files, caplog):
     desk.save(files)
     file = desk.top / "project" / "frozen.log"
@@ -302,7 +314,6 @@ def test_a_printed_spec_is_unchanged_and_names_no_copy(desk, flags):
         "run.sh": "true",
         "job.js": "import {a} from './lib.js'; export default () => a",
         "lib.js": "export const a = 1",
-        "tool.wasm": "\0asm\1\0\0\0",
     }.items():
         Path(name).parent.mkdir(exist_ok=True)
         Path(name).write_text(text)
@@ -433,6 +444,20 @@ def test_the_library_warns_of_a_retry_unless_the_spec_ignores_that(desk, caplog)
             desk.edit()
             client.retry(job)
         assert caplog.text.count("[edited_files]") == (0 if ignored else 1)
+
+
+@pytest.mark.parametrize("kind", ["saved job", "schedule", "trigger", "pipeline", "rerun"])
+def test_the_library_warns_when_it_starts_a_definition(desk, kind, caplog):
+    desk.save(saved_by="spec file", kind="pipeline" if kind == "rerun" else kind)
+    failed = desk.fail(desk.start())
+    (desk.project / f"{kind}.py").touch()  # the library logs each warning only once
+    with desk.client() as client:
+        if kind == "rerun":
+            client.runs.rerun(failed)
+        else:
+            starts = {"pipeline": client.pipelines.trigger, "schedule": client.schedules.fire}
+            starts.get(kind, client.triggers.fire)("work")
+    assert f"yours differ: {kind}.py" in caplog.text
 
 
 @pytest.mark.parametrize("kind", ["saved job", "pipeline"])
