@@ -33,10 +33,10 @@ SPECS = (
 
 
 class Site:
-    """A node of 0.6.0, a folder of specs, and the jobctl of both versions."""
+    """A node of a release, a folder of specs, and the jobctl of both versions."""
 
-    def __init__(self, place):
-        release = checkout_of("0.6.0")
+    def __init__(self, place, version):
+        release = checkout_of(version)
         self.installation = Installation(place / "python", release)
         self.node, self.folder = NodeProcess(place / "data"), place / "jobs"
         self.node.use_python(self.installation.python)
@@ -65,8 +65,8 @@ class Site:
 
 
 @pytest.fixture
-def site(tmp_path):
-    site = Site(tmp_path)
+def site(tmp_path, request):
+    site = Site(tmp_path, getattr(request, "param", "0.6.0"))
     try:
         site.node.start()
         yield site
@@ -119,3 +119,25 @@ def test_this_jobctl_applies_to_a_node_of_0_6_0(site):
 def test_other_files_for_one_run_ask_for_an_upgrade(site):
     site.old("apply", "-f", "saved.yaml", code=0)
     assert "Upgrade the node" in site.new("start", "saved", "--send", "data.txt", code=76).err
+
+
+@pytest.mark.parametrize("site", ["0.7.0"], indirect=True)
+def test_an_edit_is_noticed_in_a_definition_that_0_7_0_has_saved_and_printed(site):
+    script, frozen, printed = (
+        site.folder / name for name in ("run.sh", "../old.yml", "../new.yml")
+    )
+    script.write_text("echo old")
+    site.old("job", "create", "a", "--set=trigger=manual", "--send=run.sh", "sh run.sh", code=0)
+    frozen.write_text(site.old("get", "a", "--spec", code=0).text)
+    for is_upgraded in (False, True):
+        if is_upgraded:
+            site.upgrade()
+        script.write_text("echo old")
+        assert "warning" not in site.new("start", "a", "--wait", code=0).err
+        script.write_text("echo new")
+        started = site.new("start", "a", "--follow", code=0)
+        assert started.text == "old\n" and "yours differ: run.sh" in started.err
+        assert "[stored_copy_differs]" in site.new("diff", "-f", frozen).err
+    printed.write_text(site.new("get", "a", "--spec", code=0).text)
+    site.new("apply", "-f", printed, code=0)
+    assert site.old("start", "a", "--follow", code=0).text == "new\n"
