@@ -14,6 +14,7 @@ FOREVER_MS: Final = 1 << 62  # later than every deadline
 
 ResultKind = Literal["artifacts", "folder", "checkpoint", "logs", "output"]
 Reason = Literal["age", "share", "limit", "disk", "replaced", "pruned", "record"]
+FolderId = tuple[int, int]  # the task and the attempt, which is 0 for a job folder
 
 
 class Keep(msgspec.Struct, frozen=True, array_like=True):
@@ -26,7 +27,8 @@ class Keep(msgspec.Struct, frozen=True, array_like=True):
 class Deletion(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """deleted/<job>/<kind>: the latest deletion of a costly result. It outlives the job's record.
 
-    `node` is the id of the node that lacked room or had the files, or "".
+    `node` is the id of the node that lacked room or had the files, or "". `folders` are all that
+    the job has lost, or empty if that is unknown. They need no schema for that reason.
     """
 
     kind: ResultKind
@@ -36,6 +38,7 @@ class Deletion(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     node: str = ""
     was_promised: bool = False
     is_for_new_files: bool = False  # the node lacked room in its share for files, not on its disk
+    folders: tuple[FolderId, ...] = ()
 
 
 class Uptime(msgspec.Struct, frozen=True, array_like=True):

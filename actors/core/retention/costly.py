@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from actors.core.job.artifact_records import name_and_cost
 from actors.core.job.checkpoint import awaits_resume
-from actors.core.job.leftovers import left_files
 from actors.core.job.saves import has_only_sent_files
 from actors.core.job.work import Work, load
+from actors.core.retention.remaining import possible_files
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord
@@ -38,8 +38,8 @@ def on_nodes(view: View, work: Work) -> Iterator[CostlyResult]:
     if awaits_resume(view, work.job_id) and not has_only_sent_files(view, work):
         yield CostlyResult(work.job_id, work.job.name, "checkpoint")
         return
-    left = [e for task in tasks_of(view, work) for e, _ in left_files(view, task) if e.stays_longer]
-    if left:
+    found = (files for task in tasks_of(view, work) for files in possible_files(view, task))
+    if left := [files for files in found if files.stays_longer]:
         size_bytes = sum(files.size_bytes for files in left)
         yield CostlyResult(work.job_id, work.job.name, left[0].place, size_bytes)
 

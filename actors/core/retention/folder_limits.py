@@ -23,6 +23,7 @@ from actors.core.job.moves import is_outdated
 from actors.core.job.saves import are_cheap
 from actors.core.job.work import Work, is_costly_run, load, load_job
 from actors.core.records.retention_policy import policy_of, stays_when_overdue
+from actors.core.retention.remaining import deleted_folders, with_earlier
 from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View
 from actors.core.worth import Result, Worth, beyond, breaks_promise, worth_of
@@ -30,7 +31,7 @@ from actors.errors import Conflict
 from actors.model import keys
 from actors.model.ids import id_time_ms
 from actors.model.job import TERMINAL, Job
-from actors.model.keeping import FOREVER_MS, Deletion, Reason
+from actors.model.keeping import FOREVER_MS, Deletion, FolderId, Reason
 
 Limit = Literal["failed", "left", ""]  # `KEPT_FOLDERS`, `LEFT_FOLDERS`, or neither
 
@@ -59,6 +60,11 @@ class FolderGroup(NamedTuple):
     def kind(self) -> Literal["checkpoint", "folder"]:
         """The word for the group in events and in the record of its deletion."""
         return "checkpoint" if is_job_folder(self.folders[0].attempt) else "folder"
+
+    @property
+    def ids(self) -> list[FolderId]:
+        """The folders, as the record of their deletion names them."""
+        return [keys.attempt_parts(folder.attempt)[1:] for folder in self.folders]
 
     @property
     def listed_kind(self) -> Literal["checkpoint", "folder"]:
@@ -174,7 +180,7 @@ def surplus(
     for group in groups:
         worth = worth_of(group.result, now_ms)
         if worth == Worth.EXPIRED:
-            going.append((group, "age" if _job(view, group.job_id) else "record"))
+            going.append((group, _why_expired(view, group.job_id, now_ms)))
         elif worth < Worth.KEPT:
             counted[group.limit].append(group.result)
     excess = beyond(counted["failed"], now_ms, count=limits.KEPT_FOLDERS)
@@ -238,8 +244,8 @@ def before_deletion(
     folders, job_id, result = group.folders, group.job_id, group.result
     if reason != "pruned" and folders_kept_until_ms(view, job_id) > now_ms:
         raise Conflict("its job has just been kept")
-    if reason == "record" and _has_reached_admins_age(view, job_id, now_ms):
-        reason = "age"
+    if reason != "pruned" and worth_of(result, now_ms) == Worth.EXPIRED:  # a low disk came first
+        reason = _why_expired(view, job_id, now_ms)
     parts = []
     if any(_offers_resume(view, node, folder) for folder in folders):
         if owner_of(view, folders[0]) != job_id:
@@ -257,19 +263,25 @@ def before_deletion(
             size_bytes=result.size_bytes,
             node=node,
             was_promised=breaks_promise(result, now_ms),
+            folders=with_earlier(view, job_id, group.kind, group.ids),
         )
         parts.append(record_deletion(view, job_id, deletion))
     return merged(now_ms, *parts) if parts else None
 
 
-def _has_reached_admins_age(view: View, job_id: str, now_ms: int) -> bool:
+def _why_expired(view: View, job_id: str, now_ms: int) -> Reason:
+    if _job(view, job_id) is not None:
+        return "age"
     policy, submitted_ms = policy_of(view), id_time_ms(job_id)
     is_old = now_ms >= submitted_ms + policy.finished_ms
-    return is_old and not stays_when_overdue(policy, "finished_ms", submitted_ms)
+    is_asked = is_old and not stays_when_overdue(policy, "finished_ms", submitted_ms)
+    return "age" if is_asked else "record"
 
 
 def _has_moved(view: View, node: str, group: FolderGroup) -> bool:
     """Return whether another node has taken the folders over, and these are only left behind."""
+    if _job(view, group.job_id) is None:  # then both copies go, and only the first is recorded
+        return set(group.ids) <= set(deleted_folders(view, group.job_id, group.kind))
     if group.kind == "folder":
         left = own_folder(view, group.result.key)
         return left is not None and left.node != node

@@ -9,9 +9,9 @@ import msgspec
 
 from actors.core.job.artifacts import recorded_work
 from actors.core.job.checkpoint import awaits_resume
-from actors.core.job.leftovers import left_files, unsettled_folders
 from actors.core.job.work import load
 from actors.core.retention.outputs import results_of_task
+from actors.core.retention.remaining import possible_files, remaining_files
 from actors.core.retention.uptime import promised_ms
 from actors.core.store.state import State
 from actors.core.store.view import View, walk
@@ -45,11 +45,7 @@ def has_costly_files(view: View, job_id: str, index: int, now_ms: int) -> bool:
         if result.is_costly and worth_of(result, now_ms) != Worth.EXPIRED:
             return True
     work = load(view, job_id, index)
-    if work is None:
-        return False
-    if any(left.stays_longer for left, _ in left_files(view, work)):
-        return True
-    return any(left.stays_longer for left in unsettled_folders(view, work))
+    return work is not None and any(left.stays_longer for left in possible_files(view, work))
 
 
 def _last_promise_ms(view: View, job_id: str, index: int, now_ms: int) -> int:
@@ -61,7 +57,7 @@ def _last_promise_ms(view: View, job_id: str, index: int, now_ms: int) -> int:
         dates.append(promised_ms(view, work.record, ended_ms, "logs_ms", now_ms))
     if has_costly_files(view, job_id, index, now_ms):
         dates.append(promised_ms(view, work.record, ended_ms, "finished_ms", now_ms))
-        dates += (until_ms or 0 for _, until_ms in left_files(view, work))
+        dates += (until_ms or 0 for _, until_ms in remaining_files(view, work))
         dates += (result.until_ms for result in results_of_task(view, job_id, index, now_ms))
     return max(dates)
 

@@ -18,7 +18,6 @@ from actors.core.job.checkpoint import custody_of, directory_of, resumed_by, sav
 from actors.core.job.copies import copies_of, copy_every_ms
 from actors.core.job.display_name import display_name
 from actors.core.job.finish import adoption_note
-from actors.core.job.leftovers import left_files
 from actors.core.job.moves import keeps_copies, where_earlier
 from actors.core.job.notices import job_notices, record_notices
 from actors.core.job.run_changes import changed_files
@@ -28,6 +27,7 @@ from actors.core.job.sentence import sentence_of
 from actors.core.job.starter import starter_of
 from actors.core.job.work import Work, load, load_job
 from actors.core.python.unset_fields import without_marks
+from actors.core.retention.remaining import remaining_files
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.job_types.job_type import SUMMARY_CHARS
 from actors.core.spec.quantity import duration_text
@@ -126,7 +126,7 @@ def _leftover_fields(view: View, job_id: str, job: Job) -> dict[str, Any]:
     files: list[LeftFilesView] = []
     warnings: list[str] = []
     for work in _with_leftovers(view, job_id, job):
-        files += [_left_view(work, left, until_ms) for left, until_ms in left_files(view, work)]
+        files += [_left_view(work, *each) for each in remaining_files(view, work)]
         warnings += _file_warnings(work)
     return {"left_files": files, "file_warnings": warnings}
 

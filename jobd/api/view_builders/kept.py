@@ -15,13 +15,13 @@ from actors.core.files.references import holders_of, is_lost
 from actors.core.job.artifact_records import records_of
 from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.keeping import kept_until_ms
-from actors.core.job.leftovers import left_files
 from actors.core.job.saves import has_only_sent_files
 from actors.core.job.work import Work, load, load_job
 from actors.core.records.retention_policy import Age, policy_of, stays_when_overdue
 from actors.core.retention.artifacts import result_of
 from actors.core.retention.gone import Gone, artifacts_gone, file_until_ms, output_gone, recorded
 from actors.core.retention.outputs import pending_result
+from actors.core.retention.remaining import deleted_folders, remaining_files
 from actors.core.retention.uptime import promised_ms
 from actors.core.store.view import View
 from actors.model import keys
@@ -30,7 +30,7 @@ from actors.model.job_files import ArtifactRecord
 from actors.model.keeping import FOREVER_MS, ResultKind
 from actors.model.keys import Key
 from jobd.api.base.stamp import stamp
-from jobd.api.views.job_views import DeletedView, JobDetail, KeptKind, KeptView
+from jobd.api.views.job_views import DeletedView, JobDetail, KeptKind, KeptView, LeftFilesView
 
 _TASKS: Final = 100  # whose results are looked at
 _EXPLAINED: Final[dict[ResultKind, Callable[..., Gone | None]]] = {
@@ -85,10 +85,16 @@ def _with_deleted(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDet
     """Add the recorded deletion of each kind, or else explain the first result that is gone."""
     kinds = (entry.record.kind for _, entry in view.scan(keys.deletion(job.id)))
     found = {kind: recorded(view, job.id, kind) for kind in kinds}
+    lost = Gone(now_ms, "pruned", "lost with a node that was removed")
     for _, record in islice(records_of(view, job.id), _TASKS):
         if is_lost(view, record.set):
-            lost = Gone(now_ms, "pruned", "lost with a node that was removed")
             found["output" if record.is_output else "artifacts"] = lost
+    left = [each for each in job.left_files if not _is_deleted(view, job.id, each)]
+    if not job.copies:  # from which it could continue
+        found |= {each.place: lost for each in left if not is_member(view, each.node)}
+    job = replace(job, left_files=[each for each in left if is_member(view, each.node)])
+    if (first := found.get("folder")) and any(each.place == "folder" for each in job.left_files):
+        found["folder"] = first._replace(detail=f"{first.detail}; other folders remain")
     tasks = range(min(job.tasks, _TASKS) if job.state in TERMINAL else 0)
     for kind, explain in _EXPLAINED.items():
         explanations = (explain(view, jobs, job.id, task, now_ms) for task in tasks)
@@ -102,6 +108,16 @@ def _with_deleted(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDet
         else:
             job = replace(job, deleted=[*job.deleted, DeletedView(kind, *facts)])
     return job
+
+
+def _is_deleted(view: View, job_id: str, left: LeftFilesView) -> bool:
+    """The history has the files that a job has left, but only the store knows their deletion."""
+    if view.get(keys.job(job_id)) is not None:
+        return False
+    if left.place == "folder" and deleted_folders(view, job_id, "folder"):
+        return (left.task, left.attempt) in deleted_folders(view, job_id, "folder")
+    # The working directory of a resumable job goes as a part of its checkpoint.
+    return any(view.get(keys.deletion(job_id, kind)) for kind in (left.place, "checkpoint"))
 
 
 def _sets(view: View, prefix: Key[ArtifactRecord], now_ms: int) -> Iterator[_Kept]:
@@ -133,7 +149,7 @@ def _on_nodes(view: View, work: Work, job: JobDetail, now_ms: int) -> Iterator[_
     tasks = (load(view, job.id, index) for index in {each.task for each in job.left_files})
     expiring = []
     for task in filter(None, tasks):
-        expiring += [files for files, until_ms in left_files(view, task) if until_ms]
+        expiring += [files for files, until_ms in remaining_files(view, task) if until_ms]
     if awaits_resume(view, job.id) and not work.job.workspace:  # which has no date
         nodes = [each.node for each in job.checkpoints]
         is_costly = not has_only_sent_files(view, work)

@@ -20,6 +20,8 @@ from actors.model import keys
 from actors.model.checkpoint import Custody
 from actors.model.leftovers import LeftFiles, Leftovers
 from actors.model.spec import Checkpoint
+from jobd.api.view_builders.jobs import detail_of
+from jobd.api.view_builders.kept import with_kept
 from tests.unit.jobs.file_sets import evict
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST
@@ -48,6 +50,10 @@ class Trained(Given):
 
     def nodes(self):
         return [left.node for left, _ in left_files(self.state, load(self.state, self.id, 0))]
+
+    def shown(self):
+        detail = detail_of(self.state, self.id, self.state.get(keys.job(self.id)))
+        return with_kept(self.state, self.state, detail, self.now)
 
     def delete(self, node, name, reason="disk"):
         """Delete a folder and return whether `job get` says so."""
@@ -83,6 +89,19 @@ def test_the_deletion_of_one_folder_ends_neither_another_nor_the_jobs_record():
     given.delete(NODE, given.attempt)
     assert 2 in [item.n for item in of_task(given.state, NODE, given.id, 0, given.now)]
     assert has_costly_files(given.state, given.id, 0, given.now)
+    shown = given.shown()
+    assert [left.attempt for left in shown.left_files] == [2] and shown.kept[0].kind == "folder"
+    assert shown.deleted[0].detail.endswith("; other folders remain")
+    given.delete(NODE, keys.attempt(given.id, 0, 2))
+    assert not given.shown().left_files and "remain" not in given.shown().deleted[0].detail
+    assert not has_costly_files(given.state, given.id, 0, given.now)
+
+
+def test_a_folder_on_a_removed_node_is_shown_as_lost():
+    given = Trained()
+    given.commit(Txn((), ((keys.node(NODE), None), (keys.session(NODE), None))))
+    shown = given.shown()
+    assert not shown.left_files and "node that was removed" in shown.deleted[0].detail
 
 
 def test_an_evacuated_folder_ends_with_its_new_copy():
@@ -104,7 +123,17 @@ def test_a_moved_checkpoint_ends_with_its_new_copy(has_record):
     assert given.delete(TAKER, job_folder(given.id, 0))
 
 
-def test_a_folder_that_a_shorter_age_has_deleted_is_no_loss_when_the_age_is_raised_again():
+def test_an_evacuated_folder_that_goes_with_its_jobs_record_is_reported_once():
+    given = Trained()
+    given.commit(given.try_record(TAKER))
+    evict(given, given.id)
+    given.delete(TAKER, given.attempt, "record")
+    given.delete(NODE, given.attempt, "record")
+    assert given.state.get(keys.deletion(given.id, "folder")).record.node == TAKER
+
+
+@pytest.mark.parametrize("reason", ["record", "disk"])
+def test_a_folder_that_a_shorter_age_has_deleted_is_no_loss_when_the_age_is_raised_again(reason):
     def set_age(days):
         policy = changed_policy(given.state, {"finished_ms": days * DAY_MS}, given.now)
         given.commit(Txn((), (put(keys.RETENTION, policy),)))
@@ -113,7 +142,7 @@ def test_a_folder_that_a_shorter_age_has_deleted_is_no_loss_when_the_age_is_rais
     set_age(3)
     given.now += 3 * DAY_MS
     evict(given, given.id)
-    assert given.delete(NODE, given.attempt, "record")
+    assert given.delete(NODE, given.attempt, reason)
     set_age(14)
     assert assess_losses(given.state, given.now) is None
 
