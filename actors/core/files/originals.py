@@ -11,14 +11,10 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final
 
-from msgspec.structs import replace
-
 from actors.core.cluster.node_state import is_draining
 from actors.core.files.references import holders_of
-from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.codec import encode
 from actors.model.job_files import ArtifactRecord
 from actors.model.keys import Key
 
@@ -27,7 +23,7 @@ _MOST_RECORDS: Final = 64  # thousands of jobs may leave the same files
 
 def makers_of(view: View, digest: str) -> set[str]:
     """Return the nodes on which jobs have left a set as artifacts, or that have taken it over."""
-    entries = map(view.get, _records(view, digest))
+    entries = map(view.get, records_of_set(view, digest))
     return {entry.record.node for entry in entries if entry is not None}
 
 
@@ -52,7 +48,8 @@ def keepers_of(view: View, digest: str) -> list[str]:
     entry = view.get(keys.file_set(digest))
     if entry is None or entry.record.copies == "majority":  # a user has sent these files
         return []
-    if any(_may_lose_its_machine(view, keys.task_parts(key)[0]) for key in _records(view, digest)):
+    job_ids = (keys.task_parts(key)[0] for key in records_of_set(view, digest))
+    if any(_may_lose_its_machine(view, job_id) for job_id in job_ids):
         return []
     holding = makers_of(view, digest).intersection(holders_of(view, digest))
     return [node for node in holding if not is_draining(view, node)]
@@ -67,19 +64,6 @@ def has_only_original(view: View, digest: str, node: str) -> bool:
     return node in holding and all(is_draining(view, other) for other in holding - {node})
 
 
-def hand_over(view: View, digest: str, taker: str, now_ms: int) -> Txn | None:
-    """Return the transaction that makes a holder's copy the original, or None if it is that."""
-    ops = tuple(
-        (key, encode(replace(entry.record, node=taker)))
-        for key in _records(view, digest)
-        if (entry := view.get(key)) is not None and entry.record.node != taker
-    )
-    if not ops or taker not in holders_of(view, digest):
-        return None
-    checks = (as_read(view, keys.file_set(digest)), *(as_read(view, key) for key, _ in ops))
-    return Txn(checks, ops, now_ms=now_ms)
-
-
 def _may_lose_its_machine(view: View, job_id: str) -> bool:
     entry = view.get(keys.spec(job_id))
     if entry is None:
@@ -90,7 +74,7 @@ def _may_lose_its_machine(view: View, job_id: str) -> bool:
     return spec.checkpoint is not None and bool(spec.checkpoint.copy_every_ms)
 
 
-def _records(view: View, digest: str) -> Iterator[Key[ArtifactRecord]]:
+def records_of_set(view: View, digest: str) -> Iterator[Key[ArtifactRecord]]:
     """Yield the keys of the first results that are a set."""
     prefix = keys.file_references_of(digest)
     references = view.scan(keys.file_reference(digest, keys.ARTIFACTS))

@@ -57,7 +57,8 @@ def result_of(
         # The default age passes only while a node that has the artifacts is up. Afterwards, they
         # stay until such a node wants the room (`room.py`).
         holders = holders_of(view, record.set)
-        until_ms = postponed_ms(view, holders, record.created_ms, until_ms, now_ms)
+        since_ms, due_ms = record.created_ms + record.away_ms, until_ms + record.away_ms
+        until_ms = postponed_ms(view, holders, since_ms, due_ms, now_ms)
     return Result(
         key=key,
         name=name,
@@ -156,6 +157,8 @@ def deletion(
     result = result_of(view, key, record, Reuses(), now_ms)
     if is_lost(view, record.set):  # an admin has removed its node
         reason = "pruned"
+    elif worth_of(result, now_ms) == Worth.EXPIRED:  # a low disk or a limit came first
+        reason = "age"
     if result.is_costly or (record.has_own_keep and reason != "age"):
         gone = Deletion(
             kind="output" if record.is_output else "artifacts",

@@ -12,15 +12,20 @@ from actors.core.cluster.absence import obstacles
 from actors.core.cluster.node_state import is_draining
 from actors.core.files.datasets import dataset_of
 from actors.core.files.holders import record_of
-from actors.core.files.originals import has_only_original
+from actors.core.files.originals import has_only_original, records_of_set
 from actors.core.files.references import holders_of, is_referenced
 from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_of_task
-from actors.core.job.leftovers import left_files, own_folder, unsettled_folders
+from actors.core.job.leftovers import own_folder
 from actors.core.job.moves import earlier_move
 from actors.core.job.work import Work, load, load_job
 from actors.core.job.workspace import unfinished_runs, workspace_of
+from actors.core.retention.remaining import possible_files
+from actors.core.retention.uptime import away_ms
+from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.codec import encode
+from actors.model.job_files import ArtifactRecord
 from actors.model.spec import JobSpec
 
 Kind = Literal[
@@ -95,7 +100,7 @@ def _folders(view: View, work: Work, now_ms: int) -> Iterator[SoleCopy]:
     """Yield the folders with files of costly work, or with artifacts that weren't collected."""
     record, since_ms = work.record, now_ms - limits.UNCOLLECTED_KEEP_S * 1000
     sizes = {e.n: 0 for e in record.last if e.reason == "artifacts" and e.ended_ms > since_ms}
-    known = [*(left for left, _ in left_files(view, work)), *unsettled_folders(view, work)]
+    known = possible_files(view, work)
     sizes |= {left.attempt: left.size_bytes for left in known if left.place == "folder"}
     for n, size_bytes in sizes.items():
         yield SoleCopy("folder", work.job_id, size_bytes, task=work.task_index, n=n)
@@ -147,3 +152,26 @@ def by_room(view: View, item: SoleCopy, rooms: Mapping[str, int]) -> list[str]:
         return rooms[node] if node in holders else rooms[node] - item.size_bytes
 
     return sorted(sorted(rooms), key=room_left, reverse=True)
+
+
+def hand_over(
+    view: View, digest: str, taker: str, earlier: Sequence[str], now_ms: int
+) -> Txn | None:
+    """Return the transaction that makes a holder's copy the original, or None if it is that.
+
+    The `earlier` holders had the set before the evacuation.
+    """
+
+    def taken(record: ArtifactRecord) -> ArtifactRecord:
+        # The taker may have been up while nobody could fetch the set, which uses up no promise.
+        return replace(record, node=taker, away_ms=away_ms(view, record, earlier, now_ms))
+
+    ops = tuple(
+        (key, encode(taken(entry.record)))
+        for key in records_of_set(view, digest)
+        if (entry := view.get(key)) is not None and entry.record.node != taker
+    )
+    if not ops or taker not in holders_of(view, digest):
+        return None
+    checks = (as_read(view, keys.file_set(digest)), *(as_read(view, key) for key, _ in ops))
+    return Txn(checks, ops, now_ms=now_ms)

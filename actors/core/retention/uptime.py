@@ -16,6 +16,7 @@ from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import Job, Task
+from actors.model.job_files import ArtifactRecord
 from actors.model.keeping import Uptime
 
 HOUR_MS: Final = 3_600_000
@@ -35,6 +36,15 @@ def postponed_ms(view: View, nodes: Iterable[str], since_ms: int, due_ms: int, n
     if left_ms <= 0:
         return due_ms
     return max(due_ms, now_ms + max(1, left_ms - 2 * HOUR_MS))  # the first and the current hour
+
+
+def away_ms(view: View, record: ArtifactRecord, nodes: Iterable[str], now_ms: int) -> int:
+    """Return for how long some nodes have been away with artifacts that are still promised."""
+    since_ms = record.created_ms + record.away_ms
+    up_ms = max((_up_since_ms(view, node, since_ms) for node in nodes), default=0)
+    if up_ms >= limits.ARTIFACT_KEEP_S * 1000:
+        return record.away_ms
+    return record.away_ms + max(0, now_ms - since_ms - up_ms - 2 * HOUR_MS)
 
 
 def promised_ms(view: View, record: Job | Task, ended_ms: int, age: Age, now_ms: int) -> int:

@@ -9,7 +9,7 @@ Results go to the node with the most room. An original goes even if another node
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from contextlib import suppress
 from itertools import islice
 from typing import Any, Final
@@ -21,7 +21,8 @@ from actors.core.cluster.node_names import name_of
 from actors.core.cluster.node_state import is_draining, running_on
 from actors.core.cluster.peers import Peers
 from actors.core.files.holders import awaits_copy
-from actors.core.files.originals import hand_over, makers_of
+from actors.core.files.originals import makers_of
+from actors.core.files.references import holders_of
 from actors.core.job.checkpoint_wait import way_out
 from actors.core.job.copies import copies_of
 from actors.core.job.display_name import named
@@ -32,6 +33,7 @@ from actors.core.retention.room import Room
 from actors.core.retention.sole_copies import (
     SoleCopy,
     by_room,
+    hand_over,
     may_have_folder,
     of_set,
     of_task,
@@ -213,9 +215,10 @@ class Evacuations:
     async def _move_original(self, node: str, item: SoleCopy) -> str:
         """Give artifacts to the node with the most room. Return why no node took them, or ""."""
         problems = []
+        earlier = holders_of(self._view, item.digest)
         for taker in await self._staying(node, item):
             if not (problem := await self._offer(node, item.digest, taker)):
-                return await self._hand_over(item.digest, taker)
+                return await self._hand_over(item.digest, taker, earlier)
             problems.append(problem)
         return "; ".join(problems) or NO_TAKER
 
@@ -240,11 +243,12 @@ class Evacuations:
             return f"node {name} has to be upgraded first, or it may delete these overdue files"
         return await self._folders.offer([taker], CopySet(digest), addresses.FILES)
 
-    async def _hand_over(self, digest: str, taker: str) -> str:
+    async def _hand_over(self, digest: str, taker: str, earlier: Sequence[str]) -> str:
         view = self._view
 
         def decide() -> Txn | int:
-            return hand_over(view, digest, taker, self._host.clock.now_ms()) or view.revision
+            now_ms = self._host.clock.now_ms()
+            return hand_over(view, digest, taker, earlier, now_ms) or view.revision
 
         try:
             await self._writer.barrier()  # this node's view may not show the taker's copy yet

@@ -6,7 +6,7 @@ from actors.core.cluster.node_state import drain
 from actors.core.cluster.session import open_session
 from actors.core.dag.reuses import Reuses
 from actors.core.files import holders
-from actors.core.files.originals import hand_over, is_cache
+from actors.core.files.originals import is_cache
 from actors.core.files.port import ChunkUsage
 from actors.core.health.losses import assess_losses
 from actors.core.job.keeping import why_deleted
@@ -14,7 +14,7 @@ from actors.core.job.work import put
 from actors.core.retention.artifacts import expire, trimming
 from actors.core.retention.backed_up import lacked_by
 from actors.core.retention.room import Room
-from actors.core.retention.sole_copies import by_room, of_set, to_evacuate
+from actors.core.retention.sole_copies import by_room, hand_over, of_set, to_evacuate
 from actors.core.retention.uptime import HOUR_MS, add_hours
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -116,10 +116,20 @@ def test_an_original_needs_evacuating_until_a_node_that_stays_has_taken_it_over(
     PROTECTIONS["drained"](given)
     assert not [*of_set(given.state, NODE, A)]
     assert [item.name for item in to_evacuate(given.state, NODE, A)] == [given.job_id]
-    assert hand_over(given.state, A, "a node without a copy", given.now) is None
-    given.commit(hand_over(given.state, A, VOTER, given.now))
+    assert hand_over(given.state, A, "a node without a copy", [NODE], given.now) is None
+    given.commit(hand_over(given.state, A, VOTER, [NODE], given.now))
     assert not [*to_evacuate(given.state, NODE, A)]
     assert is_cache(given.state, A, NODE) and given.release(VOTER) is None
+
+
+@pytest.mark.parametrize("was_away", [True, False])
+def test_an_evacuation_neither_uses_up_a_promise_nor_renews_it(was_away):
+    given = Copied()
+    given.now += 8 * 24 * HOUR_MS
+    given.commit(add_hours(given.state, VOTER, 8 * 24, given.now))
+    given.commit(add_hours(given.state, NODE, 1 if was_away else 8 * 24, given.now))
+    given.commit(hand_over(given.state, A, VOTER, [NODE], given.now))
+    assert (Room(given.state, VOTER, given.now).result(A) is None) == was_away
 
 
 def lose_with_its_node(given):
