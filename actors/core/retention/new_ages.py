@@ -7,6 +7,7 @@ from typing import get_args
 
 from msgspec.structs import replace
 
+from actors import limits
 from actors.core.dag.reuses import Reuses
 from actors.core.job.artifact_records import name_and_cost, runs_of
 from actors.core.job.artifacts import recorded_work
@@ -19,7 +20,9 @@ from actors.core.records.retention_policy import (
 )
 from actors.core.retention.artifacts import expiry_of
 from actors.core.retention.costly import CostlyResult, of_record, on_nodes, tasks_of
+from actors.core.retention.folder_limits import folders_kept_until_ms
 from actors.core.retention.keep import kept_records
+from actors.core.retention.remaining import remaining_files
 from actors.core.store.extension import ViewAfter
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
@@ -78,6 +81,23 @@ def doomed_by(view: View, policy: RetentionPolicy, now_ms: int) -> Iterator[Cost
                 yield CostlyResult(work.job_id, job.record.name, "logs")
             if (ended_ms := _unit_ended_ms(view, work)) and ends("finished_ms", ended_ms):
                 yield from on_nodes(view, work)
+        yield None
+
+
+def doomed_on(view: View, node: str, keep_ms: int, now_ms: int) -> Iterator[CostlyResult | None]:
+    """Like `doomed_by`, for a node's `storage.failed_folders.keep`.
+
+    A folder keeps its date, so an age below the default deletes only the overdue ones at once.
+    """
+    for key, _ in walk(view, keys.JOBS) if keep_ms < limits.FOLDER_KEEP_S * 1000 else ():
+        work = load_job(view, keys.last(key))
+        if work is not None and folders_kept_until_ms(view, work.job_id) <= now_ms:
+            found = (each for task in tasks_of(view, work) for each in remaining_files(view, task))
+            yield from [
+                CostlyResult(work.job_id, work.job.name, left.place, left.size_bytes)
+                for left, until_ms in found
+                if left.node == node and until_ms is not None and until_ms <= now_ms
+            ]
         yield None
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import chain
 from typing import Annotated, Final
 
 import msgspec
@@ -10,7 +11,7 @@ from msgspec.structs import asdict
 
 from actors import limits
 from actors.core.records.retention_policy import policy_of
-from actors.core.retention.new_ages import changed_policy, doomed_by
+from actors.core.retention.new_ages import changed_policy, doomed_by, doomed_on
 from actors.core.spec.quantity import (
     DURATION_PATTERN,
     SIZE_PATTERN,
@@ -23,7 +24,7 @@ from jobd.api.base.pacing import paced
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
-from jobd.api.routing.query import ChangeQuery, ReadQuery
+from jobd.api.routing.query import ChangeQuery, NodeId, ReadQuery
 from jobd.api.views.cluster_views import DoomedResult, DoomedResults, RetentionView
 
 _Age = Annotated[str, Meta(max_length=32, extra_json_schema={"pattern": DURATION_PATTERN})]
@@ -42,11 +43,13 @@ class RetentionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class NewAges(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """The ages that you are about to set."""
+    """The ages that you are about to set. `folders` is `storage.failed_folders.keep` of `node`."""
 
     finished: _Age | None = None
     logs: _Age | None = None
     artifacts: _Age | None = None
+    folders: _Age | None = None
+    node: NodeId | None = None
 
 
 @ROUTES.add(
@@ -71,7 +74,12 @@ async def preview_retention(call: Call[NewAges, None]) -> Reply:
     """List the results of costly work that these ages would delete at once."""
     view, query, now_ms = call.gateway.view, call.query, call.clock()
     policy = changed_policy(view, _ages_ms(query), now_ms)
-    found = [result async for result in paced(doomed_by(view, policy, now_ms)) if result]
+    doomed = doomed_by(view, policy, now_ms)
+    if query.folders is not None:
+        if query.node is None or (keep_ms := duration_ms(query.folders)) is None:
+            raise InvalidInput("`folders` must be an age such as 12h, and needs a `node`")
+        doomed = chain(doomed, doomed_on(view, query.node, keep_ms, now_ms))
+    found = [result async for result in paced(doomed) if result]
     found.sort(key=lambda result: -result.size_bytes)
     items = [
         DoomedResult(job=job_id, name=name, kind=kind, size_bytes=size_bytes or None)

@@ -22,6 +22,7 @@ from jobd.cli.base.output import aligned, note, output_option, print_lines, prin
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
+from jobd.cli.cluster.retention import confirm_folder_age
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 
@@ -102,6 +103,8 @@ def config(
     """
     settings = dict(map(_setting, assignments))
     node = _Node(session, reference)
+    if age := settings.get("storage.failed_folders.keep"):
+        confirm_folder_age(session, node.id, str(age))
     if settings or unset:
         body = {"set": settings, "unset": unset}
         node.change("config", Ops.configure_node(node.id, body=body), form)

@@ -60,6 +60,14 @@ def retention(session: Session, /, form: str, **settings: str | None) -> None:
         print_one(form, body, name="cluster/retention")
 
 
+def confirm_folder_age(session: Session, node_id: str, age: str) -> None:
+    """Like `_confirm`, for a node's `storage.failed_folders.keep`. The node rejects a bad age."""
+    from actors.core.spec.quantity import duration_ms  # see `_lines`
+
+    if duration_ms(age) is not None:
+        _confirm(session, {"folders": age, "node": node_id})
+
+
 def _confirm(session: Session, ages: dict[str, str]) -> None:
     """Name the costly results that some ages would delete. On a terminal, ask whether to go on."""
     if not ages:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import io
 import json
 import re
 import zipfile
@@ -13,10 +14,12 @@ import pytest
 from msgspec.structs import replace
 
 from actors.core.cluster.node_state import describe
+from actors.core.job.finish import Ending
 from actors.core.store.txn import Txn
 from actors.errors import ActorUnavailable, NodeUnreachable, NotFound
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
+from actors.model.leftovers import LeftFiles, Leftovers
 from actors.model.level import Level
 from actors.model.node import NodeRecord
 from actors.model.session import Session
@@ -297,3 +300,20 @@ def test_an_upgrade_from_a_file_outlasts_a_short_absence(
     monkeypatch.setattr(machine, "status", fail_once)
     ran = jobctl("node", "upgrade", "n1", str(release(tmp_path)))
     assert (ran.code, len(machine.begun)) == (0, 1), ran.err
+
+
+def test_a_shorter_age_for_folders_names_the_overdue_ones_and_asks(
+    served: Facade, jobctl: InProcess, machine: MemoryMachine, monkeypatch
+) -> None:
+    def set_age(age: str) -> Any:
+        return jobctl("node", "config", "n1", "--set", f"storage.failed_folders.keep={age}")
+
+    node = served.node
+    job_id = jobctl("run", "--detach", "--name", "train", "--", "true").text.strip()
+    left = LeftFiles("folder", 1, "n1", ("model",), 1, 9, node.clock.now_ms(), stays_longer=True)
+    ending = Ending("succeeded", "exit", left=Leftovers((left,)))
+    served.do(node.end, served.do(node.start, job_id), ending)
+    monkeypatch.setattr("jobd.cli.cluster.retention.is_attended", lambda: True)
+    monkeypatch.setattr("sys.stdin", io.StringIO("n\n"))
+    assert f"{job_id}  the folder of train" in set_age("1h").err and not machine.begun
+    assert job_id not in set_age("2d").err and machine.begun
