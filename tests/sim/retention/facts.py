@@ -20,7 +20,6 @@ class Job:
     has_checkpoint: bool
     has_copy_every: bool
     has_succeeded: bool = False
-    attempts: int = 0
     ended_ms: int = 0
     is_kept: bool = False
     has_record: bool = True
@@ -45,7 +44,6 @@ class Files:
     born_ms: int = 0
     fetchable_ms: int = 0
     up_ms: dict[str, int] = field(default_factory=dict)
-    up_at_birth_ms: Counter = field(default_factory=Counter)
 
     def __repr__(self) -> str:
         return f"<{self.kind} of {self.job.name} {self.job.id}, {self.size} bytes on {self.nodes}>"
@@ -111,7 +109,7 @@ class Facts:
         self.drained: set[str] = set()
         self.up_ms = Counter()
         self.days = dict(DEFAULT_DAYS)
-        self.changed_ms = dict.fromkeys(DEFAULT_DAYS, 0)
+        self.raised_ms = dict.fromkeys(DEFAULT_DAYS, 0)  # since when an age exceeds its default
         self.jobs: dict[str, Job] = {}  # those in the store
         self.files: list[Files] = []
         self.latest_costly_run: dict[tuple[str, str], Job] = {}  # by name and node
@@ -127,7 +125,10 @@ class Facts:
                 job.asked_ages.discard(age)
             elif days < self.days[age]:
                 job.asked_ages.add(age)
-        self.days[age], self.changed_ms[age] = days, self.now_ms
+        if min(days, self.days[age]) <= DEFAULT_DAYS[age]:
+            is_raised = self.days[age] == DEFAULT_DAYS[age] < days
+            self.raised_ms[age] = self.now_ms if is_raised else 0
+        self.days[age] = days
 
     def evict(self, job_ids: list[str]) -> None:
         aged_ms = self.now_ms - self.days["finished"] * DAY_MS
@@ -139,11 +140,11 @@ class Facts:
     def add(self, files: Files, node: str) -> None:
         if not files.nodes:
             files.maker, files.origin, files.born_ms = node, node, self.now_ms
-            files.up_at_birth_ms = self.up_ms.copy()
             self.files.append(files)
-        elif files.is_set:  # JobD doesn't record when a node got its copy
-            up_ms = self.up_ms[node] - files.up_at_birth_ms[node]
-            files.fetchable_ms = max(files.fetchable_ms, up_ms)
+        elif files.job.is_costly and not files.is_set:  # an evacuation brings its run to the node
+            latest = self.latest_costly_run.setdefault((files.job.name, node), files.job)
+            if latest.submitted_ms < files.job.submitted_ms:
+                self.latest_costly_run[files.job.name, node] = files.job
         files.nodes.add(node)
         files.up_ms[node] = self.up_ms[node]
 

@@ -125,7 +125,6 @@ class Run:
         cluster, machine, program = self._cluster, self._machine, self._program
         attempt = cluster.claim(self.job.id, node=machine.name, session_revision=machine.session)
         started_ms = cluster.now
-        self.job.attempts += 1
         cluster.wait(program.hours * HOUR_MS + 1000)
         machine.disk.folders.by_name[attempt] = Folder()
         await self._write("folder", attempt, UNNAMED, program.unnamed)

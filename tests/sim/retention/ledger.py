@@ -13,7 +13,8 @@ from actors import limits
 from tests.sim.retention.facts import DAY_MS, DEFAULT_DAYS, HOUR_MS, Facts, Files, Job, Step
 from tests.sim.violation import need
 
-_ROUNDING_MS = 3 * HOUR_MS  # a node counts its uptime in whole hours
+_PARTIAL_HOURS_MS = 2 * HOUR_MS  # the first and the current one; only whole hours count
+_IN_FOLDERS = ("folder", "checkpoint")
 
 
 class Class(IntEnum):
@@ -46,21 +47,19 @@ class Ledger:
         if job.is_kept:
             return Class.NEEDED
         age = _age_of(files)
-        if age == "finished" and job.is_evicted_on_request and not surely:
-            return Class.EXPIRED  # restoring the age brings no job back
         age_ms = (files.keep_days or facts.days.get(age, 1)) * DAY_MS
         has_date_passed = facts.now_ms - files.born_ms >= age_ms
-        if surely and files.kind == "checkpoint":  # on each node, it gets a folder's day too
-            has_date_passed = has_date_passed and self._is_over(files, node, DAY_MS)
         if files.keep_days or (job.is_costly and age in job.asked_ages):
             return Class.EXPIRED if has_date_passed else self._promised_class(files, node)
-        is_forgotten = files.kind == "logs" and not job.has_record  # which alone knows its cost
-        if not job.is_costly or is_forgotten:
-            is_over = self._is_over(files, node, age_ms) if surely else has_date_passed
-            return Class.EXPIRED if is_over else Class.CHEAP
-        default_ms = DEFAULT_DAYS.get(age, 1) * DAY_MS
-        is_over = self._is_over(files, node, age_ms) if surely else files.fetchable_ms >= default_ms
-        if is_over and has_date_passed:
+        if files.kind in _IN_FOLDERS and (surely or node != files.maker):
+            has_date_passed = self._up_ms(files, node) >= age_ms  # an evacuation restarts it
+        if not job.is_costly or (files.kind == "logs" and not job.has_record):
+            return Class.EXPIRED if has_date_passed else Class.CHEAP
+        if not surely:
+            is_over = files.fetchable_ms >= DEFAULT_DAYS.get(age, 1) * DAY_MS
+        else:
+            is_over = self._up_ms(files, node) >= age_ms + _PARTIAL_HOURS_MS
+        if (is_over or (surely and files.kind in _IN_FOLDERS)) and has_date_passed:
             return Class.OVERDUE if job.has_record or files.is_set else Class.EXPIRED
         return self._promised_class(files, node)
 
@@ -68,7 +67,7 @@ class Ledger:
         job = files.job
         latest = self._facts.latest_costly_run.get((job.name, node), job)
         has_successor = job.name == "night" and latest is not job
-        if has_successor and files.kind in ("folder", "checkpoint"):
+        if has_successor and files.kind in _IN_FOLDERS:
             return Class.SUPERSEDED
         return Class.PROMISED
 
@@ -82,8 +81,9 @@ class Ledger:
             return False
         return origin in files.nodes and origin in facts.up and origin not in facts.drained
 
-    def _is_over(self, files: Files, node: str, age_ms: int) -> bool:
-        return self._facts.up_ms[node] - files.up_ms[node] - _ROUNDING_MS >= age_ms
+    def _up_ms(self, files: Files, node: str) -> int:
+        """Return for how long a node has been up since it got some files."""
+        return self._facts.up_ms[node] - files.up_ms[node]
 
     def _input_class(self, job: Job, node: str) -> Class:
         facts = self._facts
@@ -218,13 +218,13 @@ class Ledger:
         """Check a job whose record has left the store."""
         need(not job.is_kept, "job keep", f"{job} lost its record")
         is_old = self._facts.now_ms - job.ended_ms >= self._facts.days["finished"] * DAY_MS
-        need(is_old or not job.is_costly, "rule 1", f"{job} lost its record")
+        need(is_old, "rule 1", f"{job} lost its record")
 
 
 def _age_of(files: Files) -> str:
     """Return the name of the cluster's age for some files, if it has one."""
-    if files.kind == "checkpoint" and not files.job.has_succeeded:
-        return "finished"
+    if files.kind == "checkpoint" and files.job.has_record and not files.job.has_succeeded:
+        return "finished"  # without the record, it has only a folder's day
     return "artifacts" if files.kind == "output" else files.kind
 
 

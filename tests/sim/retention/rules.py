@@ -23,35 +23,30 @@ class Rules:
         self._facts, self._screens = facts, screens
         self._named_limits: dict[Files, set[str]] = {}
         self._untold: set[tuple[str, str]] = set()  # the job and the kind of each loss
-        self._may_be_told = False  # of a deletion that needs no alert
         self._alerted_ms = 0
         self.seen = Counter()
 
     def read_limits(self, files: Files) -> None:
         """Note the limits that `job get` names now. The owner reads them after each change."""
-        if not files.is_costly_result:
-            return
-        earlier = self._named_limits.get(files, set()) if _shares_its_line(files) else set()
-        self._named_limits[files] = earlier | self._screens.limits_of(files)
+        if files.is_costly_result:
+            self._named_limits[files] = self._screens.limits_of(files)
 
     def judge(self, step: Step, gone: list[tuple[Files, str]]) -> None:
         """Check the copies that a step has deleted, which the facts still have."""
         for files in dict.fromkeys(files for files, _ in gone):
             remaining = files.copies - {node for other, node in gone if other is files}
             if not files.is_costly_result:
-                goes_early = files.keep_days and not (remaining or self._is_asked(files))
-                self._may_be_told |= bool(goes_early)  # before its `keep` has ended
+                if files.keep_days and not (remaining or self._is_asked(files)):
+                    self._check_report(files)  # they went before their `keep` had ended
             elif not files.copies:  # an evacuation has left them behind
-                self._may_be_told = True
-            elif remaining:
-                self._check_still_kept(files, step)
+                continue
+            elif remaining and (files.is_set or files.job.has_record):
+                is_deleted = self._screens.is_shown_as_deleted(files)
+                need(not is_deleted, "job get", f"it says that {files} went in {step}")
             else:
                 self._check_last_copy(files, step)
-
-    def _check_still_kept(self, files: Files, step: Step) -> None:
-        if not (_shares_its_line(files) or self._is_asked(files)):
-            is_deleted = self._screens.is_shown_as_deleted(files)
-            need(not is_deleted, "job get", f"it says that {files} went with one copy in {step}")
+                if remaining:  # a folder goes with its job's record, and is reported once
+                    files.origin = ""
 
     def _check_last_copy(self, files: Files, step: Step) -> None:
         is_asked, constraint = self._is_asked(files), self._constraint(files, step)
@@ -60,20 +55,24 @@ class Rules:
         is_allowed = (is_asked or bool(constraint)) and not files.job.is_kept
         need(is_allowed, rule, f"the last copy of {files} went in {step}")
         need(self._screens.is_shown_as_deleted(files), "job get", f"it omits that {files} went")
-        if not is_asked:
-            need(self._screens.status_reports(files), "status", f"it omits that {files} went")
-            self._untold.add((files.job.id, files.kind))
-        elif constraint or self._is_older_than_its_age(files):
-            self._may_be_told = True
+        if not self._has_reached_owners_age(files):
+            self._check_report(files)
 
-    def _is_older_than_its_age(self, files: Files) -> bool:
-        """Once a job's record is gone, JobD can't tell which of two ages has ended it."""
-        return not files.is_set and files.job.submitted_ms <= self._facts.changed_ms["finished"]
+    def _check_report(self, files: Files) -> None:
+        need(self._screens.status_reports(files), "status", f"it omits that {files} went")
+        self._untold.add((files.job.id, files.kind))
 
     def _is_asked(self, files: Files) -> bool:
+        goes_with_record = not files.is_set and files.job.is_evicted_on_request
+        return goes_with_record or self._has_reached_owners_age(files)
+
+    def _has_reached_owners_age(self, files: Files) -> bool:
+        """Only the present age spares a report. For a folder, it counts from the submission."""
         facts, job = self._facts, files.job
-        if not files.is_set:  # they go with their job's record
-            return job.is_evicted_on_request
+        if not files.is_set:
+            is_old = facts.now_ms - job.submitted_ms >= facts.days["finished"] * DAY_MS
+            is_earlier = job.submitted_ms <= facts.raised_ms["finished"]
+            return is_old and "finished" in job.asked_ages and not (is_earlier or job.has_record)
         days = files.keep_days or (
             facts.days["artifacts"] if "artifacts" in job.asked_ages else inf
         )
@@ -122,12 +121,10 @@ class Rules:
             return
         (text,) = messages
         told = self._screens.count_of_results(text)
-        need(told >= len(self._untold), "alert", f"{text!r} doesn't tell of all {self._untold}")
+        need(told == len(self._untold), "alert", f"{text!r} should tell of {self._untold}")
         need("jobctl job keep" in text, "alert", f"{text!r} has no remedy")
-        is_true = bool(self._untold) or self._may_be_told or "the logs of" in text
-        need(is_true, "alert", f"{text!r} is a false alarm")
         self.seen["alert"] += 1
-        self._untold, self._may_be_told, self._alerted_ms = set(), False, now_ms
+        self._untold, self._alerted_ms = set(), now_ms
 
     # -- the owner's commands
 
@@ -156,23 +153,21 @@ class Rules:
             if files.copies == {node}:
                 self.seen["last copy", files.kind, "removed"] += 1
                 need(files.job.id in listed, "removal", f"it silently takes {files}")
+                is_shown = self._screens.is_shown_as_deleted(files)
+                need(is_shown, "job get", f"it omits that {files} went with their node")
         self._facts.drop([(files, node) for files in self._facts.on(node)])
 
     def _wanted_on(self, node: str) -> list[Files]:
-        """Leave out the folders of the jobs that an age of the owner's has already deleted."""
+        """A folder goes with its job's record, so a shorter age has asked for its deletion too."""
         costly = (files for files in self._facts.on(node) if files.is_costly_result)
         return [files for files in costly if files.is_set or not self._is_asked(files)]
 
     def check_records(self) -> None:
-        """A result's record ends with its last copy."""
+        """A result's record ends with its last copy, and not with another folder of its job."""
         for files in list(self._named_limits):
             if not files.copies:
                 del self._named_limits[files]
-                if not _shares_its_line(files):
-                    is_kept = self._screens.is_shown_as_kept(files)
-                    need(not is_kept, "job get", f"it still promises {files}")
-
-
-def _shares_its_line(files: Files) -> bool:
-    """`job get` has one line for all folders of a job, so it can't tell which of them remain."""
-    return files.kind == "folder" and files.job.attempts > 1
+                is_kept = self._screens.is_shown_as_kept(files)
+                need(not is_kept, "job get", f"it still promises {files}")
+            elif files.kind == "folder" and files.job.has_record:
+                need(self._screens.is_shown_as_kept(files), "job get", f"it omits {files}")

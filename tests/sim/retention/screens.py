@@ -40,11 +40,13 @@ class Screens:
 
     def is_shown_as_kept(self, files: Files) -> bool:
         job = self._job(files)
-        return _has_part(files, job.kept, job.output_kept)
+        is_listed = files.kind != "folder" or _lists_folder(files, job)
+        return is_listed and _has_part(files, job.kept, job.output_kept)
 
     def is_shown_as_deleted(self, files: Files) -> bool:
         job = self._job(files)
-        return _has_part(files, job.deleted, job.output_deleted)
+        is_listed = files.kind == "folder" and _lists_folder(files, job)
+        return not is_listed and _has_part(files, job.deleted, job.output_deleted)
 
     def status_reports(self, files: Files) -> bool:
         """Return whether this loss alone makes an item with a reason and a remedy."""
@@ -66,6 +68,11 @@ class Screens:
     def count_of_results(self, alert: str) -> int:
         others = re.search(r"and (\d+) more", alert)
         return alert.count("deleted on") + (int(others[1]) if others else 0)
+
+
+def _lists_folder(files: Files, job: JobDetail) -> bool:
+    n = keys.attempt_parts(files.key)[2]
+    return any((left.place, left.attempt) == ("folder", n) for left in job.left_files)
 
 
 def _has_part(files: Files, parts, output) -> bool:

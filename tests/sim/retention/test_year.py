@@ -69,5 +69,5 @@ BUGS = {
 @pytest.mark.parametrize("bug", BUGS)
 def test_the_oracles_find_a_planted_bug(monkeypatch, bug) -> None:
     monkeypatch.setattr(*BUGS[bug])
-    with pytest.raises(ViolationError, match=r"^(rule|status|alert|evacuation)"):
+    with pytest.raises(ViolationError, match=r"^(rule|job get|status|alert|evacuation)"):
         live(6)
