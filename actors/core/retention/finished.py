@@ -3,7 +3,8 @@
 A record passes through these stages:
 
     recent   for `TERMINAL_KEEP_S`, or less if there are too many of its kind
-    kept     until the policy's age, within its budget (`kept.py`), if it can be run again
+    kept     until the policy's age, within its budget (`kept.py`), if it can be run again, or
+             has a costly folder or checkpoint
     overdue  beyond that age, while it has a costly result
     held     while it is a run that an unfinished or failed rerun reuses
     leaving  until the history has it, and its eviction commits
@@ -26,12 +27,13 @@ from actors import limits
 from actors.core import broadcast, dag, job
 from actors.core.dag.evict import has_lost_steps
 from actors.core.dag.reuses import Reuses
+from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.evict import is_partly_evicted
 from actors.core.job.work import part_of
 from actors.core.records.retention_policy import policy_of, same_policy
 from actors.core.retention.keep import kept_records
 from actors.core.retention.kept import Kept
-from actors.core.retention.unit import Unit, measure_job, measure_run
+from actors.core.retention.unit import Unit, has_costly_folders, measure_job, measure_run
 from actors.core.store.state import State
 from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import walk
@@ -256,9 +258,12 @@ class Finished:
 
 
 def _stands_alone(state: State, job_id: str, record: Job) -> bool:
-    """Return whether a job is a whole unit of its own that can be retried."""
-    if is_partly_evicted(state, job_id, record):
+    """Return whether a job is a whole unit of its own, which a retry or its folders need."""
+    if record.run or is_partly_evicted(state, job_id, record):
         return False
     spec = state.peek(keys.spec(job_id))
     assert spec is not None, "a job has its spec"
-    return not part_of(record) and spec.record.batch is None and spec.record.server is None
+    if not part_of(record) and spec.record.batch is None and spec.record.server is None:
+        return True
+    folders = (has_costly_folders(state, job_id, index) for index in range(record.tasks))
+    return any(folders) or awaits_resume(state, job_id)

@@ -44,6 +44,11 @@ def has_costly_files(view: View, job_id: str, index: int, now_ms: int) -> bool:
     for result in results_of_task(view, job_id, index, now_ms):
         if result.is_costly and worth_of(result, now_ms) != Worth.EXPIRED:
             return True
+    return has_costly_folders(view, job_id, index)
+
+
+def has_costly_folders(view: View, job_id: str, index: int) -> bool:
+    """Return whether a task has files on its node that would go with its job's record."""
     work = load(view, job_id, index)
     return work is not None and any(left.stays_longer for left in possible_files(view, work))
 
