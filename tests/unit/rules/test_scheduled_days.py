@@ -2,7 +2,8 @@
 
 A daily schedule lives through three bad days. The oracle knows only the calendar, the dates of the
 jobs that ran, and the text of `jobctl status` and the alerts: each day has either run, or both name
-it in a command that runs it.
+it in a command that runs it. Each client shows the same. The UI reads that through HTTP, and the
+Python client has no such list. A job's files don't matter: a schedule decides without them.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 import re
 import shlex
 from datetime import UTC, date, datetime, timedelta
+from functools import partial
 from itertools import product
 from typing import get_args, get_type_hints
 from zoneinfo import ZoneInfo
@@ -17,11 +19,13 @@ from zoneinfo import ZoneInfo
 import pytest
 from prometheus_client import CollectorRegistry
 
-from actors.core import schedule
+from actors.core import job, schedule
 from actors.core.alert.announce import sent_together
 from actors.core.alert.message import message_of
+from actors.core.cluster import node_state
 from actors.core.store.txn import Txn
 from actors.core.trigger import Sent, sent
+from actors.homes.deploys import DeployHome
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.recurrence import Catchup, Overlap
@@ -30,22 +34,25 @@ from jobd.node.telemetry.schedule_metrics import ScheduleMetrics
 from tests.support.crossing import covering
 from tests.support.seeds import chosen_seeds
 from tests.unit.memory.health import record_health
-from tests.unit.rules.work import JOB, open_tasks, set_level, settle
+from tests.unit.rules.work import JOB, on_terminal, open_tasks, set_level, settle
 
 pytestmark = pytest.mark.slow
 ZONE = "Pacific/Auckland"  # where the run's day isn't that of UTC
 HOUR_MS = 3_600_000
 COMMAND = re.compile(r"`jobctl (schedule backfill etl --from (\S+) --to (\S+))`")
 
-KINDS = ("job", "pipeline")
+KINDS = ("job", "pipeline", "function", "deployed function")
+FUNCTION = {"name": "etl", "type": "python", "code": "def f(): ...", "function": "f"}
 CATCHUPS = get_args(get_type_hints(Catchup)["mode"])
 # Whether the controllers decide, whether jobs run, and whether the node counts as up.
 TROUBLES = {
     "worker away": (True, False, False),
     "worker's disk full": (True, False, True),
+    "worker drained": (True, False, True),
     "voter down, or its disk full": (False, False, True),
 }
 UPGRADES = ("never", "before", "after")  # of the last node of 0.7.0, relative to the trouble
+CLIENTS = ("pipe", "terminal", "HTTP")
 
 
 class Cluster:
@@ -57,16 +64,34 @@ class Cluster:
         set_level(served, SCHEMA)
         self.call("PUT", "/secrets/url", b"json://phone.invalid")
         self.call("PUT", "/hooks/phone", {"alert": {"to": {"secret": "url"}}})
-        when = {"cron": "0 3 * * *", "timezone": ZONE} | policies
-        if kind == "job":
-            self.call("POST", "/jobs", JOB | {"name": "etl", "trigger": when})
-        else:
-            self.call(
-                "PUT", "/pipelines/etl", {"name": "etl", "schedule": when, "jobs": {"a": JOB}}
-            )
+        self._kind, self._when = kind, {"cron": "0 3 * * *", "timezone": ZONE} | policies
+        self.define("1")
         self.node.clock.time_ms = self.node.state.get(keys.schedule("etl")).record.next_ms
         self.first = self.today
         self.pass_hours(12)
+
+    def define(self, version):
+        own, saved = {"environment": {"VERSION": version}}, {"name": "etl", "trigger": self._when}
+        match self._kind:
+            case "pipeline":
+                pipeline = {"name": "etl", "schedule": self._when, "jobs": {"a": JOB | own}}
+                self.call("PUT", "/pipelines/etl", pipeline)
+            case "deployed function":
+                call = {"type": "python", "deployed": "shop/f", "labels": {"jobd.app": "shop"}}
+                app = {"bases": [FUNCTION | own], "functions": {"f": {}}, "now": True}
+                self.call("PUT", "/apps/shop/deploy", app | {"definitions": [call | saved]})
+                self.served.do(self._activate)
+            case kind:
+                self.call("POST", "/jobs", (JOB if kind == "job" else FUNCTION) | own | saved)
+
+    def _activate(self):
+        node = self.node
+        home = DeployHome(node.state, node.peers, node.gateway.rooms)
+        while txn := home.due(keys.deploy("shop"), node.clock.time_ms):
+            node.commit(txn)
+        for key, _ in list(node.state.scan(keys.JOBS)):  # queued calls get the new version
+            if txn := job.due(node.state, key, now_ms=node.clock.time_ms, rand=0):
+                node.commit(txn)
 
     def call(self, method, path, body=None):
         headers = {"Content-Type": "application/octet-stream"} if isinstance(body, bytes) else {}
@@ -94,8 +119,16 @@ class Cluster:
             lost = Session("lost", 1, self.node.clock.time_ms, self.node.name)
             put = keys.session(self.node.name), encode(lost)
             self.served.do(self.node.commit, Txn((), (put,)))
+        if is_drained := trouble == "worker drained":
+            self._change_node(partial(node_state.drain, mode="finish", by_ms=0))
         self.pass_hours(24 * days, decides=decides, runs=runs)
+        if is_drained:
+            self._change_node(node_state.uncordon)
         self.served.do(self.node.open_session)
+
+    def _change_node(self, change):
+        txn = change(self.node.state, self.node.name, now_ms=self.node.clock.time_ms)
+        self.served.do(self.node.commit, txn)
 
     def look(self, *, runs=True):
         while True:
@@ -124,7 +157,12 @@ class Cluster:
                     self.node.commit(sent(state, part, Sent(200, "", 1), now_ms=now_ms))
                 self.alerts.append(" ".join(message_of(parts.values()).lines))
 
-    def status(self):
+    def status(self, client="pipe"):
+        match client:
+            case "terminal":
+                return on_terminal(self.jobctl, "status", "-o", "wide")
+            case "HTTP":
+                return str(self.call("GET", "/attention")["items"])
         return self.jobctl("status", "-o", "wide", code=0).text
 
     def without_a_run(self):
@@ -149,23 +187,28 @@ def named_in(text):
 
 def cases():
     """Every pair of values, or with `JOBD_TEST_SEEDS` every combination."""
-    every = list(product(KINDS, get_args(Overlap), CATCHUPS, TROUBLES, UPGRADES))
+    every = list(product(KINDS, get_args(Overlap), CATCHUPS, TROUBLES, UPGRADES, (False, True)))
     return every if chosen_seeds() else covering(every)
 
 
-@pytest.mark.parametrize(("kind", "overlap", "catchup", "trouble", "upgrade"), cases())
+@pytest.mark.parametrize(("kind", "overlap", "catchup", "trouble", "upgrade", "is_edited"), cases())
 def test_each_day_runs_or_is_named_with_its_backfill(
-    served, jobctl, kind, overlap, catchup, trouble, upgrade
+    served, jobctl, kind, overlap, catchup, trouble, upgrade, is_edited
 ):
     cluster = Cluster(served, jobctl, kind, overlap=overlap, catchup={"mode": catchup})
     set_level(served, SCHEMA if upgrade == "before" else 10)
     cluster.suffer(trouble)
     if upgrade == "after":
         set_level(served, SCHEMA)
+    if is_edited:
+        cluster.look(runs=False)
+        cluster.define("2")
     cluster.look()
     skipped, status = cluster.without_a_run(), cluster.status()
 
-    assert named_in(status) == skipped
+    assert {each: named_in(cluster.status(each)) for each in CLIENTS} == dict.fromkeys(
+        CLIENTS, skipped
+    )
     assert status.count("/etl ") == bool(skipped), "one cause has one row"
     if upgrade != "never":  # older nodes can't store who has been told
         assert [named_in(alert) for alert in cluster.alerts if named_in(alert)] == [skipped] * bool(
