@@ -216,7 +216,7 @@ def after_attempt(
 ) -> Job | Task:
     """Return the record after an attempt ended."""
     record, spec = work.record, work.spec
-    last = _summaries(record, summary)
+    last = _summaries(work, summary)
     why: dict[str, Any] = {"reason": summary.reason, "detail": summary.detail, "last": last}
     if summary.outcome == "succeeded":
         return move(record, "succeed", "succeeded", now_ms=now_ms, **why)
@@ -262,9 +262,17 @@ def after_attempt(
     return move(record, "fail", "failed", now_ms=now_ms, fails=fails, **why)
 
 
-def _summaries(record: Job | Task, newest: Summary) -> tuple[Summary, ...]:
-    """Add a summary. The earlier ones give up their notices, so that the record stays small."""
-    earlier = (replace(summary, notices=()) for summary in record.last)
+def _summaries(work: Work, newest: Summary) -> tuple[Summary, ...]:
+    """Add a summary. Only the newest has notices, so that the record stays small.
+
+    An attempt that continues the work of the previous attempt inherits its notices.
+    """
+    last = work.record.last
+    if last and last[-1].notices and (work.spec.checkpoint or work.spec.durable):
+        codes = {notice.code for notice in newest.notices}
+        inherited = (notice for notice in last[-1].notices if notice.code not in codes)
+        newest = replace(newest, notices=(*newest.notices, *inherited)[: limits.ATTEMPT_NOTICES])
+    earlier = (replace(summary, notices=()) for summary in last)
     return (*earlier, newest)[-limits.ATTEMPT_SUMMARIES :]
 
 
@@ -316,7 +324,7 @@ def _end(
         extra = (*extra, at(keys.pool(attempt.pool), lease_of(view, attempt).revision))
     ops: list[Op] = [(attempt_key, None), *((permit, None) for permit in attempt.permits)]
     if ending.awaits and not work.stopping:
-        why = {"reason": SUSPENDED, "last": _summaries(work.record, summary)}
+        why = {"reason": SUSPENDED, "last": _summaries(work, summary)}
         record, awaited = calls.suspend(view, work, ending.awaits, now_ms=now_ms, **why)
         ops.append(awaited)
     else:

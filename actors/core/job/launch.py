@@ -315,6 +315,8 @@ def _is_success(exit_: ExitRecord) -> bool:
 def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Ending:
     """Return the ending that an exit implies. `filed` is the file made from its output."""
     found = _ending(exit_, spec, filed)
+    if exit_.notices:  # even if the attempt was lost
+        found = replace(found, notices=(*exit_.notices, *found.notices))
     return replace(found, lacks_state=True) if exit_.lacks_state and spec.checkpoint else found
 
 
@@ -331,7 +333,6 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
         max_rss_bytes=exit_.max_rss_bytes,
         used_image=(exit_.used_image or UsedImage(exit_.image)) if exit_.image else None,
         has_saved=exit_.has_saved,
-        notices=exit_.notices,
         ran_ms=max(exit_.ended_ms - exit_.started_ms, 0) if spec.placement.pool else None,
     )
     if exit_.reason == "lost":
