@@ -17,8 +17,10 @@ from actors.model import keys
 from actors.model.call import CallRecord
 from actors.model.job import TERMINAL
 from actors.model.spec import JobSpec
+from jobd.api.base.problem import Place, places_of
 from jobd.api.base.stamp import stamp
 from jobd.api.history.past_jobs import view_of
+from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import EXAMPLE
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
@@ -85,30 +87,36 @@ async def record_call(call: Call[ChangeQuery, CallBody]) -> Reply:
             f"only attempt {body.attempt} of job {job_id} can record its calls",
             remedy="use the token that JobD gives to the job, and don't set JOBD_TOKEN or JOBD_URL",
         )
-    action = await _action(call)
+    action, warnings = await _action(call)
     await gateway.jobs.record_call(attempt, body.number, body.digest, body.options, action)
     made = _find(gateway.view, job_id, body.number)
-    return Reply(_view(gateway.view, job_id, body.number, made, call.clock(), outputs=True))
+    shown = _view(gateway.view, job_id, body.number, made, call.clock(), outputs=True)
+    return Reply(replace(shown, warnings=warnings))
 
 
-async def _action(call: Call[ChangeQuery, CallBody]) -> JobSpec | CallRecord | int:
+async def _action(
+    call: Call[ChangeQuery, CallBody],
+) -> tuple[JobSpec | CallRecord | int, list[Place]]:
     body = call.body
     if isinstance(body.action, str):
         step = CallRecord(body.action, body.digest, options=body.options)
-        return replace(step, outcome=body.outcome, has_raised=body.has_raised)
-    return body.action if isinstance(body.action, int) else await _child(call, body.action)
+        return replace(step, outcome=body.outcome, has_raised=body.has_raised), []
+    return (body.action, []) if isinstance(body.action, int) else await _child(call, body.action)
 
 
-async def _child(call: Call[Any, Any], written: dict[str, Any]) -> JobSpec:
+async def _child(call: Call[Any, Any], written: dict[str, Any]) -> tuple[JobSpec, list[Place]]:
     body = msgspec.json.encode(written)
-    spec = (await call.gateway.jobs.specs.read(call.principal.token_id, body, call.clock())).spec
+    spec, found, *_ = await call.gateway.jobs.specs.read(
+        call.principal.token_id, body, call.clock()
+    )
     if spec.trigger.defines:
         text = "a call of a durable function can't create a schedule or a trigger"
         raise InvalidSpec([Problem("$.trigger", 0, 0, text)])
     if spec.idempotency_key is not None:
         text = "a durable function already submits each child once; to share results, use cache"
         raise InvalidSpec([Problem("$.idempotency", 0, 0, text)])
-    return permitted(call, spec)
+    spec = permitted(call, spec)
+    return spec, places_of(found + fit_warnings(call.gateway, spec), spec.ignore)
 
 
 @ROUTES.add(

@@ -372,7 +372,8 @@ class CallView(msgspec.Struct, frozen=True, kw_only=True):
 
     `state` is null once the child has moved to the history. `output_json` is the text of the
     child's output, unless the child has several tasks or only its node has the output.
-    `options` has the digests that a replay compares besides `digest`.
+    `options` has the digests that a replay compares besides `digest`. `warnings` are about the
+    child's spec, and only the response that records the call has them.
     """
 
     number: int
@@ -384,6 +385,7 @@ class CallView(msgspec.Struct, frozen=True, kw_only=True):
     output_bytes: int = 0
     output_json: str | None = None
     options: dict[str, str] = {}
+    warnings: list[Place] = []
 
 
 class CallPage(Page[CallView], frozen=True):
