@@ -35,7 +35,7 @@ class WithCode:
         """Upload the code of a task that has an `id`."""
         _check_options(self._usual)
         definition = self._definition
-        spec = definition.call_spec(definition.signature.input_of((), call, definition.form))
+        spec = definition.call_spec(definition.input_of((), call))
         definition.prepared(spec)
 
         def send(key: str | None) -> str:

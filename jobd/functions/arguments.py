@@ -7,6 +7,7 @@ import re
 from typing import Any, Final
 
 from actors.core.python.conversion import Conversion, mismatch
+from actors.core.python.notice_warning import showing_notices
 from actors.core.python.plain_json import NotJson
 from actors.core.python.unset_fields import Form
 from actors.core.python.variables import ARGUMENT_FILES
@@ -14,6 +15,7 @@ from actors.core.spec.json_text import INTEGERS
 from actors.limits import CONTENT_BYTES, INLINE_VALUE_BYTES, SPEC_VALUES
 from actors.values.tagging import has_tags, moved_to_file, to_tagged_json
 from actors.values.value_files import ValueFiles
+from jobd.notices import report_once
 
 _LONG_NUMBER: Final = re.compile(r"[0-9]{19}")
 
@@ -29,7 +31,8 @@ class Arguments(dict[str, Any]):
 
     def add(self, key: str, value: Any, name: str, conversion: Conversion, form: Form) -> str:
         """Set an argument, and return its JSON. Raises NotJson, which mentions `name`."""
-        value = conversion.encode(value, name, form)
+        with showing_notices(report_once):
+            value = conversion.encode(value, name, form)
         text = to_tagged_json(value, name, self.files)
         size = self._sizes[key] = len(key) + 4 + len(text if text.isascii() else text.encode())
         if size > INLINE_VALUE_BYTES and (has_tags(text) or self._is_too_large(value)):

@@ -193,7 +193,7 @@ class DeployedFunction(Generic[R]):
         if running.attempt is not None:
             running.attempt.warn_of_repeat(self._name, "call it from a child or a step")
         if self._imported is not None:
-            return 0, self._imported.signature.input_of(args, kwargs, self._imported.form)
+            return 0, self._imported.input_of(args, kwargs)
         arguments = Arguments()
         for name, each in (*((f"#{i}", each) for i, each in enumerate(args, 1)), *kwargs.items()):
             subject = f"the argument {name}"

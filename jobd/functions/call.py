@@ -213,7 +213,7 @@ def call_of(definition: Definition, job: str | Accepted) -> Call[Any]:
 
 def submit(definition: Definition, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Call[Any]:
     """Submit a call. Raises TypeError for its arguments, and the errors of `Client.submit`."""
-    spec = definition.call_spec(definition.signature.input_of(args, kwargs, definition.form))
+    spec = definition.call_spec(definition.input_of(args, kwargs))
     return submit_spec(definition, spec)
 
 

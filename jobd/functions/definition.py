@@ -158,6 +158,11 @@ class Definition:
         source = str(file_with(self.code, self._file))
         return self._keys | {"files": [*files, module | {"source": source}]}
 
+    def input_of(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Arguments:
+        """Return the arguments of a call as its job's input. Raises TypeError."""
+        with ignoring(self.options):
+            return self.signature.input_of(args, kwargs, self.form)
+
     def call_spec(self, arguments: Arguments, keys: dict[str, Any] | None = None) -> dict[str, Any]:
         """Return the spec of a call. `keys` are those of `keys()`, if they are prepared already."""
         named: dict[str, Any] = self._for_cache(arguments) if self._keys.get("cache") else arguments
@@ -192,7 +197,7 @@ class Definition:
         trigger = self._keys.get("trigger") or ()
         is_scheduled = not {"cron", "every"}.isdisjoint(trigger)
         if args or kwargs or (is_scheduled and self.key_arguments):
-            return self.call_spec(self.signature.input_of(args, kwargs, self.form))
+            return self.call_spec(self.input_of(args, kwargs))
         is_supplied = not self.signature.accepts() and "stream" not in trigger
         schema = self.signature.input_schema(accepts_whole=True) if is_supplied else None
         return _given(**self._schemas | {"input_schema": schema} | self.keys())

@@ -30,6 +30,7 @@ from jobd.client import Accepted
 from jobd.client.endpoints import Ops
 from jobd.client.json_value import json_of
 from jobd.client.retry import outlasting
+from jobd.client.spec_warnings import log_spec_warnings
 from jobd.files.local_paths import map_files
 from jobd.functions.call import Call, submit
 from jobd.functions.clients import blocking_client
@@ -38,6 +39,7 @@ from jobd.functions.failure import JobFailed
 from jobd.functions.log_echo import LogEcho
 from jobd.functions.results import marked_output
 from jobd.functions.signature import naming_arguments
+from jobd.notices import ignoring
 
 T = TypeVar("T")
 _WAIT_MS: Final = 1_000  # a longer wait suspends the function
@@ -69,10 +71,11 @@ class Calls:
                 "a child of a durable function can't be detached or have a client of its own; "
                 "submit that job from a child"
             )
-        named = plain = definition.signature.input_of(args, kwargs, "digest")
+        with ignoring(definition.options):
+            named = plain = definition.signature.input_of(args, kwargs, "digest")
         recorded = self._recorded()
         if not definition.signature.is_plain and (recorded is None or recorded.options):
-            named = definition.signature.input_of(args, kwargs, definition.form)
+            named = definition.input_of(args, kwargs)
         made = self._next(
             definition.name,
             plain,
@@ -81,6 +84,7 @@ class Calls:
                 "action": self.certain(lambda: definition.prepared(definition.call_spec(named)))
             },
         )
+        log_spec_warnings(made.warnings, is_job=True, about=definition.name, syntax="decorator")
         if made.job and made.state not in TERMINAL:
             self._unfinished[made.number] = made.job
         return _Child(self, definition, made)

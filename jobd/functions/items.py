@@ -9,6 +9,7 @@ from actors.core.python.conversion import mismatch
 from actors.limits import CONTENT_BYTES, MAP_GROUP_BYTES
 from jobd.functions.arguments import Arguments
 from jobd.functions.definition import Definition
+from jobd.notices import ignoring
 
 _ITEM_BYTES: Final = CONTENT_BYTES - 128  # leaves room for the other keys of a group's input
 _FILE_WEIGHT: Final = 256  # so many bytes in an item's files count as one byte of a group's input
@@ -64,7 +65,8 @@ class Items:
     def _text_of(self, item: object, index: int) -> str:
         wanted = self._definition.signature.item
         key, given = self._definition.signature.item_name, self._arguments
-        text = given.add(key, item, f"item {index}", wanted, self._definition.form)
+        with ignoring(self._definition.options):
+            text = given.add(key, item, f"item {index}", wanted, self._definition.form)
         is_unchecked = wanted.is_plain and not given.tagged
         if is_unchecked and (problem := mismatch(given[key], wanted.schema_type)):
             raise TypeError(f"item {index} doesn't fit {self._definition.name}: {problem}")

@@ -22,6 +22,7 @@ from actors.core.python.conversion import Annotations
 from actors.core.python.durable import running
 from actors.core.python.inlined import inlined
 from actors.core.python.loading import loading
+from actors.core.python.notice_warning import showing_notices
 from actors.core.python.public_methods import public_methods
 from actors.core.python.variables import APP_SETTINGS
 from actors.errors import Busy, InvalidInput, JobdError, TooLarge
@@ -30,7 +31,7 @@ from actors.values.tagging import to_tagged_json
 from jobd.functions.channel import Channel, channel_to
 from jobd.functions.failure import JobFailed, ServerUnavailable
 from jobd.functions.results import read_result
-from jobd.notices import report
+from jobd.notices import report, report_once
 
 _AHEAD: Final = 8  # calls of a map beyond the server's threads; other callers wait behind them
 _PAUSE_S: Final = 1.0
@@ -156,7 +157,8 @@ class RemoteMethod:
         def raw(conversion: Any, value: Any, name: str) -> msgspec.Raw:
             return msgspec.Raw(to_tagged_json(conversion.encode(value, name), name))
 
-        text = msgspec.json.encode(self._annotated.converted(raw, args, kwargs))
+        with showing_notices(report_once):
+            text = msgspec.json.encode(self._annotated.converted(raw, args, kwargs))
         if len(text) > limits.METHOD_VALUE_BYTES:
             problem = CallProblem.too_large(f"the call of {self._name}", limits.METHOD_VALUE_BYTES)
             raise TooLarge(problem.detail, remedy=problem.remedy)

@@ -8,16 +8,14 @@ from __future__ import annotations
 import functools
 import os
 import types
-import warnings
-from collections.abc import Awaitable, Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
 from actors.backends.notice_lines import report
 from actors.backends.python.tracebacks import ArgumentError, ResultError
 from actors.core.python.conversion import Annotations, form_of_results
 from actors.core.python.groups import RESULT_BYTES
-from actors.core.python.notice_warning import NoticeWarning
+from actors.core.python.notice_warning import showing_notices
 from actors.core.python.plain_json import NotJson
 from actors.core.python.variables import SMALL_OUTPUT
 from actors.limits import CONTENT_BYTES, OUTPUT_BYTES
@@ -29,24 +27,6 @@ def _annotations_of(function: Callable[..., Any]) -> Annotations:
     if id(function) not in _known:
         _known[id(function)] = function, Annotations(function)
     return _known[id(function)][1]
-
-
-@contextmanager
-def _reporting_notices() -> Iterator[None]:
-    """Turn the block's own warnings into notices of the job, and show the others as usual."""
-    show = warnings.showwarning
-
-    def show_or_report(message: Warning | str, *arguments: Any, **keywords: Any) -> None:
-        if isinstance(message, NoticeWarning):
-            report(message.notice)
-        else:
-            show(message, *arguments, **keywords)
-
-    warnings.showwarning = show_or_report
-    try:
-        yield
-    finally:
-        warnings.showwarning = show
 
 
 def converting(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -68,7 +48,7 @@ def converting(function: Callable[..., Any]) -> Callable[..., Any]:
 
     def encoded(result: Any) -> Any:
         try:
-            with _reporting_notices():
+            with showing_notices(report):
                 return annotated.result.encode(result, "the result", form)
         except NotJson as error:
             raise ResultError(error) from None

@@ -12,7 +12,6 @@ from __future__ import annotations
 import importlib
 import inspect
 import sys
-import warnings
 from collections.abc import Callable, Container, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Final, get_args, get_origin
@@ -21,7 +20,7 @@ import msgspec
 from msgspec import inspect as types
 
 from actors.core.python.difference import differences
-from actors.core.python.notice_warning import NoticeWarning
+from actors.core.python.notice_warning import warn
 from actors.core.python.other_types import (
     binary_bytes,
     describes_itself,
@@ -125,7 +124,7 @@ class _ByMsgspec(Conversion):
                 "object travels to or from a job",
                 "to keep its value, make it a field",
             )
-            warnings.warn(NoticeWarning(notice), stacklevel=1)
+            warn(notice)
         return plain
 
     def _load(self, text: str) -> Any:

@@ -8,11 +8,10 @@ The text of a result has no such key (`marked_json.py`).
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Iterator
 from typing import Any, Final, Literal, get_origin
 
-from actors.core.python.notice_warning import NoticeWarning
+from actors.core.python.notice_warning import warn
 from actors.core.python.set_order import paired_parts
 from actors.model.notice import Notice
 
@@ -44,7 +43,7 @@ def mark_unset(plain: Any, value: Any, form: Form, *, keeps_tags: bool) -> bool:
                 f"{', '.join(generated)}",
                 "if you rely on exclude_unset, send that dump instead",
             )
-            warnings.warn(NoticeWarning(notice), stacklevel=1)
+            warn(notice)
         for name in unset:
             is_kept = keeps_tags and get_origin(fields[name].annotation) is Literal
             if not is_kept and name not in generated:
