@@ -90,9 +90,7 @@ def _run_of(session: Session, job: _Job) -> dict[str, Any]:
 
 def _heading(session: Session, job: _Job, run: dict[str, Any], why: dict[str, Any]) -> list[str]:
     title = f"{run['pipeline']}/{job['step']}" if run and job["step"] else display_name(job)
-    # The job's own sentence already names the job ahead of it in a workspace.
-    reasons = (reason for reason in why.get("reasons", ()) if reason["code"] != "workspace")
-    causes = [cause_text(job), job.get("pool_wait", ""), *map(because, reasons)]
+    causes = [cause_text(job), job.get("pool_wait", ""), *map(because, why.get("reasons", ()))]
     for node in why.get("nodes", ()):
         if not node.get("irrelevant"):
             causes += [f"{node['name']}: {because(reason)}" for reason in node["reasons"]]

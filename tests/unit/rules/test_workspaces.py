@@ -33,7 +33,7 @@ from actors.model.spec import JobSpec, Placement, Retry, Trigger
 from tests.sim.jobs.workspace import ID, IN_WORKSPACE
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST, resume, try_resume
-from tests.unit.rules.work import on_terminal, set_level
+from tests.unit.rules.work import change, on_terminal, set_level
 
 OTHER = "n1"
 JOB = {"name": "j", "type": "command", "cmd": "true", "workspace": {"id": ID}}
@@ -315,6 +315,19 @@ def test_every_other_type_of_job_is_refused(served, job_type):
     code = {"container": {"image": "alpine"}, "wasm": {"module": "a.wasm"}}.get(job_type)
     spec = {"name": "j", "type": job_type, "workspace": {"id": ID}} | (code or {"code": "1"})
     assert "--project" in str(served.api("POST", "/jobs", spec).json)
+
+
+@pytest.mark.slow
+def test_a_terminal_names_the_absent_node_that_has_the_workspace(jobctl, served):
+    set_level(served, SCHEMA)
+    served.api("PUT", f"/workspaces/{ID}", {"folder": "/birds"})
+    node = served.node
+    served.do(node.commit, session.open_session(node.state, "pc", 1, "pc", 1))
+    served.do(node.commit, node_state.describe(node.state, "pc", NodeRecord("pc"), now_ms=1))
+    served.do(lambda: change(node, keys.workspace(ID), node="pc"))
+    job_id = served.api("POST", "/jobs", JOB).json["id"]
+    served.do(node.commit, session.end_session(node.state, "pc", "lost", 2))
+    assert "which has the job's workspace" in on_terminal(jobctl, "job", "why", job_id)
 
 
 def test_a_node_refuses_a_workspace_in_any_definition(served):

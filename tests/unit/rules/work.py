@@ -98,7 +98,7 @@ def open_tasks(node):
     return [(id_, n) for id_, job in jobs if job.state not in TERMINAL for n in range(job.tasks)]
 
 
-def change(node, key, **fields):
+def change(node, key, /, **fields):
     node.commit(Txn((), ((key, encode(replace(node.state.get(key).record, **fields))),)))
 
 
@@ -117,7 +117,7 @@ def in_python(served, work):
     return records
 
 
-def on_terminal(jobctl, *words):
+def on_terminal(jobctl, *words, code=None):
     """Return what jobctl shows on a terminal, without its line breaks."""
     with patch("jobd.cli.base.stdio._Outlet.isatty", lambda _: True):
-        return " ".join(jobctl(*words).both.split())
+        return " ".join(jobctl(*words, code=code).both.split())
