@@ -43,7 +43,8 @@ from jobd.cli.jobs.job_details import logs_among
 from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.pipelines.run_ending import end_run
 from jobd.cli.specs.broadcast_spec import broadcast_options, make_broadcast
-from jobd.cli.specs.spec_command import ARGV, SpecCommand
+from jobd.cli.specs.run_command import PostponingCommand
+from jobd.cli.specs.spec_command import ARGV
 from jobd.cli.verbs.targets import OPEN_BROADCAST
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
@@ -85,7 +86,7 @@ def broadcast() -> None:
 
 
 @broadcast.command(
-    cls=SpecCommand,
+    cls=PostponingCommand,
     examples={
         "Show the load of every node.": "jobctl broadcast run --wait -- uptime",
         "Add up their cores.": "jobctl broadcast run --reduce sum --wait 'nproc >$JOBD_OUTPUT'",
@@ -95,7 +96,7 @@ def broadcast() -> None:
     },
     sections={
         "Common options": "--wait --follow --reduce --node-label --exclude --timeout --name",
-        "What to run": "--file --code --module --image --input --env --env-file --secret",
+        "What to run": "--file --code --module --image --input --env --env-file --secret --set",
         "Rollout": "--count --percent --stagger --max-unavailable --min-success",
     },
 )

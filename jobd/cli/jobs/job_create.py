@@ -42,15 +42,14 @@ from jobd.cli.jobs.submission import Spec, submit_spec
 from jobd.cli.jobs.typed_line import TypedLine
 from jobd.cli.specs.documents import (
     Document,
-    ignoring_in,
     values_of,
 )
-from jobd.cli.specs.run_command import RunCommand, postponed_notices, postponing_notices
+from jobd.cli.specs.run_command import RunCommand, apply_ignore, postponing_notices
 from jobd.cli.specs.spec_command import ARGV, TYPED
 from jobd.cli.specs.working_directory import settle, settle_document, warn_of_local_volumes
 from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
-from jobd.notices import report, report_once
+from jobd.notices import report
 
 _RUN_EXAMPLES: Final = {
     "Run a command on any node.": "jobctl run -- uname -a",
@@ -107,7 +106,7 @@ def create(
             spec = spec_in(request.file, name, request, options)
     command = ctx.meta[ARGV] or words
     typed = TypedLine(["job", "create"], ctx.meta[TYPED], command, _sending_flags(options), spec)
-    _apply_ignore(ctx, spec)
+    apply_ignore(ctx, spec)
     _start(session, request, typed, options, is_run=False)
 
 
@@ -149,15 +148,8 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
         else:
             spec = spec_in(request.file, name, request, options)
     typed = TypedLine(["run"], ctx.meta[TYPED], argv or words, _sending_flags(options), spec)
-    _apply_ignore(ctx, spec)
+    apply_ignore(ctx, spec)
     _start(session, request, typed, options, is_run=True)
-
-
-def _apply_ignore(ctx: click.Context, spec: Spec) -> None:
-    """Follow a finished spec's `ignore` for the rest of the command, and for earlier notices."""
-    ctx.with_resource(ignoring_in(spec))
-    for notice in postponed_notices(ctx):
-        report_once(notice)
 
 
 def _start(

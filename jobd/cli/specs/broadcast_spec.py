@@ -18,10 +18,12 @@ from jobd.cli.base.options import input_option
 from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import Document, values_of
 from jobd.cli.specs.job_name import name_of
-from jobd.cli.specs.job_options import env_file_option
+from jobd.cli.specs.job_options import env_file_option, set_option
 from jobd.cli.specs.job_spec import environment_of, pairs, read_spec, what_runs
 from jobd.cli.specs.module_files import with_module_files
 from jobd.cli.specs.program import with_program, with_typed_program
+from jobd.cli.specs.run_command import apply_ignore
+from jobd.cli.specs.settings import with_settings
 from jobd.cli.specs.working_directory import with_sent_files
 
 _F = TypeVar("_F", bound=Callable[..., Any])
@@ -82,6 +84,7 @@ _OPTIONS: Final = (
     click.option(
         "--timeout", metavar="DURATION", help="Time limit for the whole broadcast.  [default: 10m]"
     ),
+    set_option,
 )
 
 
@@ -96,15 +99,16 @@ def make_broadcast(
     session: Session, file: str | None, argv: Sequence[str] | None, options: dict[str, Any]
 ) -> bytes:
     """Return the spec of a file, or that of the options. Raises Failure."""
+    settings = options.pop("settings")
     if file is not None:
         if argv or any(value not in (None, (), {}) for value in options.values()):
-            remedy = "Put the other settings in the file."
+            remedy = "Put the other settings in the file, or use --set."
             raise Failure(
                 "-f can't be combined with a command or with other job options",
                 remedy=remedy,
                 exit_code=USAGE,
             )
-        return _from_file(session, file)
+        return _from_file(session, file, settings)
     least = options["min_success"]
     targets = {key: options[key] for key in ("exclude", "count", "percent")}
     spec = with_typed_program(_job(argv, options)) | {
@@ -116,7 +120,8 @@ def make_broadcast(
         },
         "reduce": _reduce(options),
     }
-    spec |= input_key(options["inputs"])
+    spec = with_settings(spec | input_key(options["inputs"]), settings)
+    apply_ignore(click.get_current_context(), spec)
     return json.dumps(with_sent_files(session, spec, Path.cwd())).encode()
 
 
@@ -165,12 +170,15 @@ def _check_size(reducer: Any) -> None:
         )
 
 
-def _from_file(session: Session, file: str) -> bytes:
+def _from_file(session: Session, file: str, settings: Sequence[str]) -> bytes:
     """Return the text of a file, with the modules and the files that its job and reducer name."""
     text, start = read_spec(file), Path(file).absolute().parent
     with suppress(InvalidSpec, TooLarge):  # the node says where it makes no sense
         spec = values_of(Document(file, 1, text))
-        whole = with_program(spec, start) if isinstance(spec, dict) else spec
+        whole = spec
+        if isinstance(spec, dict):
+            apply_ignore(click.get_current_context(), whole := with_settings(spec, settings))
+            whole = with_program(whole, start)
         whole = with_sent_files(session, with_module_files(whole, start), start)
         if isinstance(whole, dict) and "reduce" in whole:
             whole = whole | {"reduce": with_module_files(whole["reduce"], start)}

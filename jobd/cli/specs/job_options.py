@@ -40,6 +40,14 @@ def _variables(
     return plain_variables(files, Path(), report_once)
 
 
+set_option: Final = click.option(
+    "--set",
+    "settings",
+    multiple=True,
+    metavar="KEY=VALUE",
+    help="Set any key of the spec, such as kill_grace=5m, retry.delay=1m or 'args=[a, b]'. "
+    "It overrides other flags, and `null` removes the key. Repeatable.",
+)
 env_file_option: Final = click.option(
     "--env-file",
     multiple=True,
@@ -276,14 +284,7 @@ _OPTIONS: Final = (
     input_option,
     click.option("--tasks", type=int, help="Split the job into this many numbered tasks."),
     click.option("--parallelism", type=int, help="How many tasks may run at the same time."),
-    click.option(
-        "--set",
-        "settings",
-        multiple=True,
-        metavar="KEY=VALUE",
-        help="Set any key of the spec, such as kill_grace=5m, retry.delay=1m or 'args=[a, b]'. "
-        "It overrides other flags, and `null` removes the key. Repeatable.",
-    ),
+    set_option,
     click.option(
         "--idempotency-key",
         metavar="KEY",

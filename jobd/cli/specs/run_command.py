@@ -13,24 +13,41 @@ import click
 
 from actors.model.notice import Notice
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.specs.documents import Document, ignoring_in
 from jobd.cli.specs.spec_command import TYPED, SpecCommand
-from jobd.notices import reporting_to
+from jobd.notices import report_once, reporting_to
 
 _DOCKERFILE: Final = re.compile(r"(docker|container)file[^/\\]*$", re.IGNORECASE)
 
 
 def postponing_notices(ctx: click.Context) -> AbstractContextManager[None]:
-    """Keep notices for `postponed_notices`, because the spec that may ignore them is incomplete."""
-    return reporting_to(postponed_notices(ctx).append)
+    """Keep notices for `apply_ignore`, because the spec that may ignore them is incomplete."""
+    return reporting_to(_postponed_notices(ctx).append)
 
 
-def postponed_notices(ctx: click.Context) -> list[Notice]:
+def _postponed_notices(ctx: click.Context) -> list[Notice]:
     """Return the notices from the parsing of the flags and the building of the spec."""
     notices: list[Notice] = ctx.meta.setdefault("jobd.postponed_notices", [])
     return notices
 
 
-class RunCommand(SpecCommand):
+def apply_ignore(ctx: click.Context, spec: Document | dict[str, Any]) -> None:
+    """Follow a finished spec's `ignore` for the rest of the command, and for earlier notices."""
+    ctx.with_resource(ignoring_in(spec))
+    for notice in _postponed_notices(ctx):
+        report_once(notice)
+
+
+class PostponingCommand(SpecCommand):
+    """A command whose flags may give notices. It must call `apply_ignore`."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Parse the flags, and keep their notices."""
+        with postponing_notices(ctx):
+            return super().parse_args(ctx, args)
+
+
+class RunCommand(PostponingCommand):
     """A command that gets the keys for Docker's flags in its parameter `docker_keys`."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -43,8 +60,7 @@ class RunCommand(SpecCommand):
             from jobd.cli.specs.docker_flags import translated  # its tables are slow to load
 
             args, keys = translated(args, own, takes_name=ctx.allow_interspersed_args)
-        with postponing_notices(ctx):
-            left = super().parse_args(ctx, args)
+        left = super().parse_args(ctx, args)
         ctx.meta[TYPED] = typed
         ctx.params["docker_keys"] = keys
         if ctx.params["build"] and ctx.params["file"] and not ctx.resilient_parsing:
