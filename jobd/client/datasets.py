@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from actors.errors import InvalidInput
+from actors.model.notice import Notice
 from jobd.api.views.file_views import DatasetPage, DatasetView
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Items, Work, pages
@@ -16,6 +17,7 @@ from jobd.client.operation import Operation
 from jobd.client.verb import Section, listing, verb
 from jobd.files.outcomes import Pushed
 from jobd.files.transfer import Progress
+from jobd.notices import report
 
 C = TypeVar("C")
 
@@ -97,6 +99,10 @@ def create_dataset(name: str, job_id: str, task: int | None) -> Flow[DatasetView
         if task is not None or (yield Ops.list_results(job_id, limit=2))["items"][1:]:
             raise
         return (yield from create_dataset(name, job_id, 0))
+    if made.missing_tasks:
+        text = f"the dataset lacks {made.missing_tasks:,} of the tasks, which have no artifacts"
+        remedy = "if you need them, retry the job and create the dataset again"
+        report(Notice("incomplete_dataset", text, remedy))
     return made
 
 

@@ -40,13 +40,14 @@ from jobd.api.views.summary_views import (
     JobSummary,
     MapView,
 )
+from jobd.client.change_notices import warn_of_left_volumes
 from jobd.client.durations import with_durations
 from jobd.client.endpoints import Ops
 from jobd.client.event_pages import event_pages
 from jobd.client.flow import Flow, Items, pages, until
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
-from jobd.client.lost_data import expired_log
+from jobd.client.lost_data import expired_log, incomplete_comparison
 from jobd.client.operation import Operation, Spec
 from jobd.client.output_writer import Destination, Writer, read_output
 from jobd.client.sent_files import sent_values, with_origin, with_spec
@@ -203,11 +204,14 @@ class JobVerbs(Verbs[C]):
         timeout: str | timedelta | None = None,
         node: str | None = None,
         pool: str | None = None,
-    ) -> Operation[JobDetail]:
+    ) -> Flow[JobDetail]:
         """Change the priority, timeout or place of a job. To move a running job, hold it first."""
         body = {"priority": priority, "timeout": with_durations(timeout)}
         body |= {key: name for key, name in (("node", node), ("pool", pool)) if name}
-        return Ops.update_job(id_of(job), body=body).into(JobDetail)
+        updated: JobDetail = yield Ops.update_job(id_of(job), body=body).into(JobDetail)
+        if node:
+            warn_of_left_volumes(updated.spec, updated.id, node)
+        return updated
 
     @verb
     def keep(self, job: JobLike, duration: str | timedelta | None = None) -> Operation[None]:
@@ -278,9 +282,13 @@ class JobVerbs(Verbs[C]):
     @verb
     def compare_jobs(
         self, *jobs: JobLike, label: str | None = None, sort: str | None = None
-    ) -> Operation[Comparison]:
+    ) -> Flow[Comparison]:
         """Compare the parameters and results of jobs, or of those with a `label` such as `a=b`."""
-        return Ops.compare_jobs(job=list(map(id_of, jobs)), label=label, sort=sort).into(Comparison)
+        compare = Ops.compare_jobs(job=list(map(id_of, jobs)), label=label, sort=sort)
+        comparison: Comparison = yield compare.into(Comparison)
+        for warning in comparison.warnings:
+            report(incomplete_comparison(warning))
+        return comparison
 
     @verb
     def why(self, job: JobLike) -> Operation[JobStory]:

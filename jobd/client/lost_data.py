@@ -20,6 +20,11 @@ def expired_log(job_id: str, way_to_keep: str) -> Notice:
     return Notice("log_expired", text, f"to keep logs longer, use {way_to_keep}")
 
 
+def incomplete_comparison(warning: str) -> Notice:
+    """Give a code to the node's warning about a comparison."""
+    return Notice("incomplete_comparison", warning, "`jobctl get JOB` shows a single job")
+
+
 def removed_records(text: str) -> Notice:
     """Say that a stream has dropped records before a group could read them."""
     remedy = "raise the stream's retention, or read it more often"

@@ -31,6 +31,7 @@ from jobd.api.views.access_views import (
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.kv_views import KvItem, KvPage, Namespace, NamespacePage
 from jobd.api.views.node_views import NodeView
+from jobd.client.change_notices import warn_of_fragile_cluster
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Items, pages
 from jobd.client.json_value import json_of
@@ -210,9 +211,11 @@ class Members(Section[C]):
     """Voters, join tokens, and the keys of clients."""
 
     @verb
-    def add(self, node: str) -> Operation[ClusterView]:
+    def add(self, node: str) -> Flow[ClusterView]:
         """Promote a worker to a voter. Raises NotFound, Conflict."""
-        return Ops.add_member(body={"node": node}).into(ClusterView)
+        cluster: ClusterView = yield Ops.add_member(body={"node": node}).into(ClusterView)
+        warn_of_fragile_cluster(cluster.warning)
+        return cluster
 
     @verb
     def remove(self, node: str) -> Operation[None]:

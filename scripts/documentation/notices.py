@@ -26,7 +26,7 @@ first job, and names the steps or nodes that had it. A fan-out does the same for
 Once you have considered a warning, silence it with `ignore: [CODE]` in a job, a step, a
 pipeline, a hook, a trigger or an app, or with `--set 'ignore=[CODE]'`. That changes neither the
 work nor its cache key. The API still lists the warning, as `ignored`, and older fields such as
-`warning` keep their text.
+`warning` keep their text. A warning about a command or a connection has no spec to ignore it.
 """
 
 

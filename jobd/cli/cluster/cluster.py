@@ -7,7 +7,6 @@ from typing import Any, Final
 import click
 
 from actors.errors import JobdError
-from actors.model.notice import Notice
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, sections, summary, warnings
@@ -26,7 +25,6 @@ from jobd.cli.base.output import (
     print_lines,
     print_one,
     table_lines,
-    warn,
 )
 from jobd.cli.base.remarks import say_changed, say_done, say_outcome
 from jobd.cli.base.session import Session, pass_session
@@ -36,6 +34,7 @@ from jobd.cli.cluster.ca import ca
 from jobd.cli.cluster.node_names import node_id
 from jobd.cli.cluster.removal import remove_node
 from jobd.cli.cluster.retention import retention
+from jobd.client.change_notices import warn_of_fragile_cluster
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 from jobd.client.operation import Operation
@@ -139,10 +138,9 @@ def add(session: Session, reference: str, form: str) -> None:
     made = session.client.call(Ops.add_member(body=body))
     if form == "table":
         say_outcome(f"node/{reference} is a voter as of epoch {made['epoch']}")
-        if made["warning"]:
-            warn(Notice("fragile_cluster", made["warning"], "`jobctl cluster` shows its voters"))
     else:
         print_one(form, made, name="cluster")
+    warn_of_fragile_cluster(made["warning"])
 
 
 @cluster.command()

@@ -9,12 +9,11 @@ import click
 
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, NodeUnreachable, ReadOnly
-from actors.model.notice import Notice
 from jobd.cli.base.complete import DATASET, JOB, NODE
 from jobd.cli.base.deletion import note_deleted
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
-from jobd.cli.base.output import age, warn
+from jobd.cli.base.output import age
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session, without_short_id
@@ -112,10 +111,6 @@ def create(session: Session, name: str, job: str, task: int | None) -> None:
     except Busy:  # the files of a large fan-out are still on their way
         with outlasting(unless=(NodeUnreachable, ReadOnly)):
             made = session.client.run(create_dataset(name, job_id, task))
-    if made.missing_tasks:
-        text = f"the dataset lacks {made.missing_tasks:,} of the tasks, which have no artifacts"
-        remedy = "if you need them, retry the job and create the dataset again"
-        warn(Notice("incomplete_dataset", text, remedy))
     say_outcome(
         f"dataset/{name} has {files_text(made.files, made.size_bytes)} on {', '.join(made.nodes)}"
     )

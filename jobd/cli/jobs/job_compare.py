@@ -12,7 +12,6 @@ from typing import Any
 import click
 
 from actors.errors import InvalidInput, JobdError
-from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing import cells
@@ -31,6 +30,7 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
+from jobd.client.lost_data import incomplete_comparison
 from jobd.files.sizes import some_of
 
 
@@ -87,7 +87,7 @@ def compare(
             f"jobctl: this is the newest job; to add others, run `jobctl job compare $({listing})`"
         )
     for warning in body["warnings"]:
-        warn(Notice("incomplete_comparison", warning, "`jobctl get JOB` shows a single job"))
+        warn(incomplete_comparison(warning))
 
 
 def _name_changed_files(client: Client, rows: list[dict[str, Any]]) -> None:

@@ -9,7 +9,6 @@ from typing import Any, Final
 import click
 
 from actors.errors import Conflict, Forbidden
-from actors.model.notice import Notice
 from jobd.cli.base.complete import JOB, NODE, POOL
 from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.ending import shown_id
@@ -19,6 +18,7 @@ from jobd.cli.base.output import age, because, note, output_option, print_items,
 from jobd.cli.base.remarks import say_changed
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.list_screen import queue_layout
+from jobd.client.change_notices import warn_of_left_volumes
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 from jobd.client.work_notices import shown_notices
@@ -149,14 +149,8 @@ def update(
                 raise
             _while_held(session, job, change)
         say_changed(f"job/{shown_id(job_id)}", "updated")
-        volumes = job["spec"].get("backend", {}).get("volumes", ())
-        if node and (targets := [each["target"] for each in volumes]):
-            text = (
-                f"volumes don't move with a job, so job/{shown_id(job_id)} will find the data "
-                f"of node {node} in {', '.join(targets)}"
-            )
-            remedy = "copy the data that it needs to that node"
-            warn(Notice("volumes_stay_behind", text, remedy))
+        if node:
+            warn_of_left_volumes(job["spec"], shown_id(job_id), node)
 
 
 def _while_held(session: Session, job: dict[str, Any], change: Operation[Any]) -> None:
