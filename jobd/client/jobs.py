@@ -54,7 +54,7 @@ from jobd.client.sent_files import sent_values, with_origin, with_spec
 from jobd.client.spec_warnings import log_spec_warnings
 from jobd.client.verb import Verbs, listing, verb
 from jobd.client.work_notices import log_notices
-from jobd.notices import report
+from jobd.notices import ignoring, report
 
 C = TypeVar("C")
 _ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
@@ -252,7 +252,9 @@ class JobVerbs(Verbs[C]):
 
             if spec is not None or not resume:
                 raise InvalidInput("`changes` needs `resume=True`, and no `spec`")
-            spec = with_changes((yield from inherited_spec(id_of(job), changes)), changes)
+            inherited = yield from inherited_spec(id_of(job), changes)
+            with ignoring(inherited), ignoring(changes):
+                spec = with_changes(inherited, changes)
         if spec is None:
             flags = {"resume": resume, "older_copy": older_copy, "latest": latest}
             again = Ops.retry_job(id_of(job), **{key: on or None for key, on in flags.items()})
