@@ -36,6 +36,7 @@ from jobd.functions.key_templates import form_for
 from jobd.functions.named_map import map_calls
 from jobd.functions.signature import Signature
 from jobd.functions.spec_keys import NOT_FOR_MAPS
+from jobd.notices import ignoring
 from jobd.transport.own_threads import requests
 
 R = TypeVar("R")
@@ -52,6 +53,7 @@ class Imported(NamedTuple):
     signature: Signature
     form: Form
     detached: bool | None
+    ignore: object
 
 
 class DeployedFunction(Generic[R]):
@@ -193,7 +195,8 @@ class DeployedFunction(Generic[R]):
         if running.attempt is not None:
             running.attempt.warn_of_repeat(self._name, "call it from a child or a step")
         if self._imported is not None:
-            return 0, self._imported.input_of(args, kwargs)
+            with ignoring({"ignore": self._imported.ignore}):
+                return 0, self._imported.signature.input_of(args, kwargs, self._imported.form)
         arguments = Arguments()
         for name, each in (*((f"#{i}", each) for i, each in enumerate(args, 1)), *kwargs.items()):
             subject = f"the argument {name}"
@@ -289,7 +292,6 @@ def deployed_as(
     Raises TypeError if the app must set one of those.
     """
     detached = keys.get("detached", bool(keys.get("idempotency")) or None)
-    named: DeployedFunction[Any] = DeployedFunction(
-        app, function.__name__, Imported(Signature(function), form_for(keys), detached)
-    )
+    imported = Imported(Signature(function), form_for(keys), detached, keys.get("ignore"))
+    named: DeployedFunction[Any] = DeployedFunction(app, function.__name__, imported)
     return named.options(**chosen | {key: keys[key] for key in keys.keys() & {"tasks"}})
