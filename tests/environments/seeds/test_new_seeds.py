@@ -26,6 +26,7 @@ CAMPAIGNS = [
     "env JOBD_TEST_SEEDS=0+1 scripts/test tests/integration/week/test_folder_rule.py",
     f"env JOBD_TEST_SEEDS={FIRST}+100 scripts/test tests/unit/cli/test_apply_converges.py",
     f"env JOBD_TEST_SEEDS={FIRST}+1 scripts/test tests/unit/rules/test_scheduled_days.py",
+    f"env JOBD_TEST_SEEDS={FIRST}+1 scripts/test tests/unit/rules -k _notices.py",
     "env JOBD_TEST_SEEDS=0+1 scripts/test tests/environments/upgrade/test_rolling.py -k 0.4.0",
     "env JOBD_TEST_BACKUPS=50 scripts/test tests/cluster/test_usual_node.py",
     "env JOBD_TEST_BACKUPS=50 scripts/test tests/environments/upgrade/test_usual_node.py",

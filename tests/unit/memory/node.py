@@ -192,6 +192,8 @@ class MemoryNode:
         self.vault = Vault(self.state, "n1", lambda: order.box)  # one key for all nodes
         self.asked: list[tuple[Any, ...]] = []  # of other nodes
         self.identity_providers: dict[str, ProviderPort] = {}  # by issuer
+        self.executors: tuple[str, ...] = ("command",)
+        self.workers: tuple[str, ...] = ()  # further nodes with as much room as this one
         self.cards: tuple[Card, ...] = ()
         self.gpu_meter = GpuMeter()
         self.pools: dict[str, PoolRoom] = {}
@@ -274,11 +276,12 @@ class MemoryNode:
         return Authority(os.urandom(32), ())
 
     def _now(self) -> tuple[list[NodeRoom], int]:
-        executors = frozenset(("command", *map(pool_executor, self.pools)))
+        executors = frozenset((*self.executors, *map(pool_executor, self.pools)))
         free = NodeCapacity(self.name, 2, 2, 2000, 2000, 2**30, 2**30, executors, name=self.name)
         grants = [grant for _, entry in self.state.scan("attempt/") for grant in entry.record.gpus]
         room = NodeRoom(free, card_rooms(self.cards, grants), pools=self.pools)
-        return [room], self.host.clock.now_ms()
+        others = (NodeRoom(free._replace(node=name, name=name)) for name in self.workers)
+        return [room, *others], self.host.clock.now_ms()
 
     def _load(self) -> Load:
         return load_of(self._now()[0], 0)
@@ -356,9 +359,10 @@ class MemoryNode:
         session = Session("up", 1, self.host.clock.now_ms(), self.name)
         self.commit(Txn((), ((keys.session(self.name), encode(session)),)))
 
-    def start(self, job_id: str, task: int = 0) -> str:
-        """Claim the next attempt; return its key."""
-        session, spec = self.state.get(keys.session(self.name)), self.state.get(keys.spec(job_id))
+    def start(self, job_id: str, task: int = 0, worker: str = "") -> str:
+        """Claim the next attempt for this node or for a worker; return its key."""
+        node = worker or self.name
+        session, spec = self.state.get(keys.session(node)), self.state.get(keys.spec(job_id))
         assert session is not None and spec is not None
         gpu, cards = spec.record.local_gpu, self._now()[0][0].cards
         pool = spec.record.placement.pool or ""
@@ -366,7 +370,7 @@ class MemoryNode:
             self.state,
             job_id,
             task,
-            node=self.name,
+            node=node,
             session_revision=session.revision,
             slot=0,
             supervisor="s1",

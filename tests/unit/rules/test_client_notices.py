@@ -5,13 +5,18 @@ from __future__ import annotations
 import ast
 import json
 import sqlite3
+import warnings
 from contextlib import closing
+from dataclasses import dataclass
+from operator import attrgetter
 from pathlib import Path
 from types import FunctionType
 from typing import NamedTuple
+from uuid import uuid4
 
 import pytest
 
+import jobd
 from actors.core.notice_codes import clients, downloads, sending
 from actors.errors import Unavailable
 from actors.model.codec import SCHEMA
@@ -21,6 +26,9 @@ from jobd.client.troubles import Troubles
 from jobd.functions.log_echo import LogEcho
 from jobd.notices import log_notice, reporting_to
 from tests.docs.pages import ROOT
+from tests.support.crossing import covering
+from tests.support.seeds import chosen_seeds
+from tests.unit.rules import scenes
 from tests.unit.rules.work import on_terminal, set_level
 
 COMMAND = {"type": "command", "cmd": "true"}
@@ -31,6 +39,9 @@ SAVED = {"trigger": "manual"}
 ABOUT = "[project]\nname = 'app'\nversion = '1'\n"
 LISTED = {"requirements.txt": "six"}
 PYPROJECT = "pyproject.toml"
+JOBCTL = ("pipe", "terminal")  # for a notice about its flags, or from a request of its own
+PYTHON = ("python",)  # for a notice about functions, or another part that only the library has
+BOTH = (*JOBCTL, *PYTHON)
 ESBUILD = "#!/bin/sh\necho '[WARNING] odd comparison' >&2; echo 'export const run = () => 1'"
 
 
@@ -62,6 +73,20 @@ class Command(NamedTuple):
     takes_ignore: bool = False
 
 
+class Scene(NamedTuple):
+    """The function of this name in `scenes.py` provokes the notice for these clients."""
+
+    clients: tuple[str, ...]
+    has_spec: bool = False  # or else it is about the command, and nothing can ignore it
+
+
+class Elsewhere(NamedTuple):
+    """These clients can get the notice. It is costly to provoke, so only this module does."""
+
+    clients: tuple[str, ...]
+    module: str
+
+
 def waits_for_its_cluster(served):
     Troubles().outlasting(Unavailable("no node responds"), 60, ())
 
@@ -76,18 +101,17 @@ def restores_from_a_script(served):
     assert not wants_hold(None)
 
 
-# A text names the module of the test that provokes a costly case, and asserts its code.
 ROWS = {
     "all_files_ignored": Sent({"d/.gitignore": "*", "d/a": ""}, COMMAND | {"files": ["d"]}),
-    "backup_lacks_results": "integration/job_files/test_worker_results.py",
-    "builds_not_locked": "unit/python/test_project.py",
+    "backup_lacks_results": Elsewhere(JOBCTL, "integration/job_files/test_worker_results.py"),
+    "builds_not_locked": Elsewhere(BOTH, "unit/python/test_project.py"),
     "bundler_warning": Sent(
         {"a.js": "import 'zod'", "node_modules/.bin/esbuild": program(ESBUILD)},
         {"type": "js", "module": "a.js"},
         in_python=False,
     ),
-    "changed_constant": "unit/python/test_changed_constants.py",
-    "private_files_left_out": "integration/python/test_django.py",
+    "changed_constant": Elsewhere(PYTHON, "unit/python/test_changed_constants.py"),
+    "private_files_left_out": Elsewhere(PYTHON, "integration/python/test_django.py"),
     "credentials_in_build": Sent(
         {"Dockerfile": "FROM a", ".gitignore": "prod.env", "prod.env": ""},
         {"type": "container", "build": "."},
@@ -98,11 +122,11 @@ ROWS = {
     ),
     "database_copied": Sent({"site.db": database}, FOLDER),
     "dependency_not_installed": Sent({PYPROJECT: ABOUT}, PROJECT | {"extras": ["gpu"]}),
-    "edited_files": "unit/rules/test_your_files.py",
+    "edited_files": Scene(BOTH, has_spec=True),
     "extras_not_chosen": Sent(
         {PYPROJECT: f"{ABOUT}[tool.uv]\nconflicts = [[{{extra = 'a'}}, {{extra = 'b'}}]]"}, PROJECT
     ),
-    "file_times_lost": "unit/cli/test_origin.py",
+    "file_times_lost": Scene(BOTH),
     "files_not_sent": Sent(
         {"a.sh": ""}, SAVED | {"type": "command", "shell": "sh a.sh"}, in_python=False
     ),
@@ -114,23 +138,25 @@ ROWS = {
     "local_source_not_followed": Sent({"requirements.txt": "six @ file:///gone/six"}, PROJECT),
     "lock_not_used": Sent({PYPROJECT: ABOUT, "pdm.lock": ""}, PROJECT),
     "machine_in_script": Sent({"a.sh": "rsync /srv/www nas:"}, SAVED | FOLDER | {"cmd": "./a.sh"}),
-    "map_sends_local_code": "unit/python/test_handles.py",
+    "map_sends_local_code": Elsewhere(PYTHON, "unit/python/test_handles.py"),
     "missing_output_folder": Sent(
         {".gitignore": "out", "out/a/w": ""},
         FOLDER | {"cmd": "date >out/a/w", "artifacts": ["out"]},
     ),
-    "module_not_from_git": "integration/job_files/test_git.py",
-    "module_not_sent": "integration/python/test_snapshots.py",
-    "node_ignores_project_files": "environments/upgrade/test_locks.py",
+    "module_not_from_git": Elsewhere(JOBCTL, "integration/job_files/test_git.py"),
+    "module_not_sent": Elsewhere(PYTHON, "integration/python/test_snapshots.py"),
+    "node_ignores_project_files": Elsewhere(BOTH, "environments/upgrade/test_locks.py"),
     "only_src_sent": Sent(
         LISTED | {"src/a.py": ""}, {"type": "python", "project": ".", "module": "a.py", "code": "1"}
     ),
-    "outdated_code": "integration/python/test_snapshots.py",
-    "pins_replaced": "unit/cli/test_resume.py",
-    "program_not_sent": "integration/terminal/test_terminal.py",
+    "outdated_code": Elsewhere(PYTHON, "integration/python/test_snapshots.py"),
+    "pins_replaced": Scene(BOTH, has_spec=True),
+    "program_not_sent": Sent(
+        {"../tool.sh": program("true")}, COMMAND | {"cmd": "../tool.sh"}, in_python=False
+    ),
     "python_version_not_followed": Sent(LISTED | {".python-version": "pypy"}, PROJECT),
-    "resume_keeps_python": "integration/python/test_later_installations.py",
-    "stored_copy_differs": "unit/rules/test_your_files.py",
+    "resume_keeps_python": Scene(BOTH, has_spec=True),
+    "stored_copy_differs": Scene(BOTH, has_spec=True),
     "unreadable_git_index": Sent({".git": "gitdir: ../gone", "a": ""}, FOLDER),
     "uv_setting_not_followed": Sent({PYPROJECT: f"{ABOUT}[tool.uv]\noffline = true"}, PROJECT),
     "volume_named_like_folder": Sent(
@@ -139,51 +165,51 @@ ROWS = {
     "volume_on_other_machine": Command("run -d --image alpine -v {here}:/m", takes_ignore=True),
     "windows_line_endings": Sent({"a.sh": "true\r\n"}, FOLDER),
     # Downloads
-    "download_conflict": "unit/files/test_merge.py",
-    "file_not_downloaded": "integration/doors/test_send_and_get.py",
-    "incomplete_download": "integration/job_files/test_kept_folders.py",
-    "link_not_created": "unit/files/test_download.py",
-    "link_target_not_downloaded": "unit/files/test_merge.py",
-    "make_may_skip_edits": "integration/python/test_command_projects.py",
-    "newest_job_unsuccessful": "integration/job_files/test_using_models.py",
-    "mixed_downloads": "unit/files/test_merge.py",
-    "own_file_replaced": "integration/job_files/test_repeated_runs.py",
-    "task_files_deleted": "integration/job_files/test_keeping.py",
+    "download_conflict": Scene(BOTH, has_spec=True),
+    "file_not_downloaded": Scene(BOTH, has_spec=True),
+    "incomplete_download": Scene(BOTH, has_spec=True),
+    "link_not_created": Scene(BOTH, has_spec=True),
+    "link_target_not_downloaded": Scene(BOTH, has_spec=True),
+    "make_may_skip_edits": Elsewhere(JOBCTL, "integration/python/test_command_projects.py"),
+    "newest_job_unsuccessful": Scene(JOBCTL),
+    "mixed_downloads": Scene(BOTH, has_spec=True),
+    "own_file_replaced": Scene(BOTH, has_spec=True),
+    "task_files_deleted": Elsewhere(BOTH, "integration/job_files/test_keeping.py"),
     # Clients and commands
-    "autocommit_off": "integration/python/test_django.py",
-    "bytes_as_base64": "integration/python/test_deployed.py",
-    "cluster_on_hold": "integration/access/test_adoption.py",
+    "autocommit_off": Elsewhere(PYTHON, "integration/python/test_django.py"),
+    "bytes_as_base64": Elsewhere(PYTHON, "integration/python/test_deployed.py"),
+    "cluster_on_hold": Elsewhere(JOBCTL, "integration/access/test_adoption.py"),
     "cluster_unavailable": waits_for_its_cluster,
-    "damaged_files": "integration/backup/test_files.py",
-    "damaged_records": "integration/consumers/test_damage.py",
-    "dropped_options": "unit/python/test_decorator.py",
-    "foreign_checkpoint": "unit/cli/test_origin.py",
-    "fragile_cluster": "unit/cli/test_cluster.py",
-    "group_beyond_end": "integration/kafka/test_groups.py",
-    "history_unavailable": "unit/cli/test_names.py",
-    "incomplete_audit": "unit/access/test_revocation.py",
-    "incomplete_comparison": "unit/cli/test_compare.py",
-    "incomplete_dataset": "integration/doors/test_datasets.py",
+    "damaged_files": Elsewhere(JOBCTL, "integration/backup/test_files.py"),
+    "damaged_records": Elsewhere(JOBCTL, "integration/consumers/test_damage.py"),
+    "dropped_options": Elsewhere(PYTHON, "unit/python/test_decorator.py"),
+    "foreign_checkpoint": Scene(JOBCTL),
+    "fragile_cluster": Scene(BOTH),
+    "group_beyond_end": Elsewhere(PYTHON, "integration/kafka/test_groups.py"),
+    "history_unavailable": Scene(BOTH),
+    "incomplete_audit": Scene(JOBCTL),
+    "incomplete_comparison": Scene(BOTH),
+    "incomplete_dataset": Scene(BOTH),
     "incomplete_log": lacks_a_log,
-    "invalid_json_line": "unit/cli/test_stream_input.py",
-    "log_expired": "unit/client/test_client.py",
-    "lost_membership": "integration/groups/test_consumers.py",
+    "invalid_json_line": Elsewhere(JOBCTL, "unit/cli/test_stream_input.py"),
+    "log_expired": Scene(BOTH),
+    "lost_membership": Elsewhere(PYTHON, "integration/groups/test_consumers.py"),
     "mistaken_program": Command("run -d redis:7", takes_ignore=True),
-    "mixed_time_zone_data": "unit/cli/test_jobctl.py",
-    "newer_job_unfinished": "integration/job_files/test_earlier_job_names.py",
-    "newer_than_backup": "integration/access/test_adoption.py",
-    "newline_in_secret": "unit/cli/test_secret.py",
-    "no_majority": "unit/cluster/test_streams_without_quorum.py",
-    "other_secret_key": "integration/python/test_deployed.py",
-    "records_removed": "integration/groups/test_consumers.py",
-    "redirected_terminal": "integration/tunnels/test_shells.py",
+    "mixed_time_zone_data": Scene(JOBCTL),
+    "newer_job_unfinished": Scene(JOBCTL),
+    "newer_than_backup": Elsewhere(JOBCTL, "integration/access/test_adoption.py"),
+    "newline_in_secret": Scene(JOBCTL),
+    "no_majority": Elsewhere(BOTH, "unit/cluster/test_streams_without_quorum.py"),
+    "other_secret_key": Elsewhere(PYTHON, "integration/python/test_deployed.py"),
+    "records_removed": Elsewhere(BOTH, "integration/groups/test_consumers.py"),
+    "redirected_terminal": Elsewhere(JOBCTL, "integration/tunnels/test_shells.py"),
     "restore_without_hold": restores_from_a_script,
-    "server_unavailable": "integration/gpu/test_classes.py",
-    "still_needed": "unit/cli/test_attention.py",
-    "unencrypted_token": "integration/access/test_login.py",
-    "unsearched_folders": "unit/cli/test_apply_repository.py",
+    "server_unavailable": Elsewhere(PYTHON, "integration/gpu/test_classes.py"),
+    "still_needed": Scene(JOBCTL),
+    "unencrypted_token": Elsewhere(BOTH, "integration/access/test_login.py"),
+    "unsearched_folders": Elsewhere(JOBCTL, "unit/cli/test_apply_repository.py"),
     "unused_url_part": Command("--url {url}?a=1 ps"),
-    "volumes_stay_behind": "unit/cli/test_queue.py",
+    "volumes_stay_behind": Scene(BOTH, has_spec=True),
 }
 
 
@@ -196,6 +222,7 @@ def here(served, tmp_path, monkeypatch):
     set_level(served, SCHEMA)
     (folder := tmp_path / "project").mkdir()
     monkeypatch.chdir(folder)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     return folder
 
 
@@ -226,18 +253,51 @@ def test_every_code_has_a_row():
     assert ROWS.keys() == {*sending.CODES, *downloads.CODES, *clients.CODES}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("code", of_type(Sent))
-@pytest.mark.parametrize("is_ignored", [False, True])
-def test_a_notice_about_sending_reaches_both_clients(served, jobctl, caplog, code, is_ignored):
-    row, times = ROWS[code], 0 if is_ignored else 1
-    file = spec_file(row.files, row.spec | ({"ignore": [code]} if is_ignored else {}))
-    said = jobctl("job", "create", "-f", file, code=0).err
-    lines = [line for line in said.splitlines() if line.endswith(f" [{code}]")]
-    assert [": warning: " in line for line in lines] == [True] * times, said
-    if row.in_python:
-        assert submit_in_python(served, caplog, file).count(code) == times
+def cases(kind, clients_of, can_ignore=lambda row: True):
+    """Return each code once for CI, and each combination for the stage `seeds`."""
+    every = [
+        (code, client, is_ignored)
+        for code in of_type(kind)
+        for client in clients_of(ROWS[code])
+        for is_ignored in ((False, True) if can_ignore(ROWS[code]) else (False,))
+    ]
+    return every if chosen_seeds() else covering(every, lambda case: {case[::2], case[1:]})
+
+
+def times_shown(served, jobctl, caplog, code, client, line, call):
+    if client == "python":
+        caplog.clear()
+        with reporting_to(log_notice), Client(served.url, token=served.token) as library:
+            call(library)
         assert all(record.notice.remedy for record in caplog.records)
+        return logged_codes(caplog).count(code)
+    if client == "terminal":
+        return on_terminal(jobctl, *line.split(), code=0).count(f"[{code}]")
+    said = jobctl(*line.split(), code=0).err
+    lines = [each for each in said.splitlines() if f"[{code}]" in each]
+    assert all(": warning: " in each and each.endswith("]") for each in lines)
+    return len(lines)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("code", "client", "is_ignored"), cases(Sent, lambda row: BOTH if row.in_python else JOBCTL)
+)
+def test_a_notice_about_sending(served, jobctl, caplog, code, client, is_ignored):
+    row = ROWS[code]
+    file = spec_file(row.files, row.spec | ({"ignore": [code]} if is_ignored else {}))
+    action = f"job create -f {file}", lambda library: library.submit(file)
+    assert times_shown(served, jobctl, caplog, code, client, *action) == (0 if is_ignored else 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("code", "client", "is_ignored"), cases(Scene, attrgetter("clients"), attrgetter("has_spec"))
+)
+def test_a_scene(served, jobctl, caplog, monkeypatch, code, client, is_ignored):
+    desk = scenes.Desk(served, jobctl, monkeypatch, {"ignore": [code]} if is_ignored else {})
+    action = getattr(scenes, code)(desk)
+    assert times_shown(served, jobctl, caplog, code, client, *action) == (0 if is_ignored else 1)
 
 
 @pytest.mark.slow
@@ -245,6 +305,7 @@ def test_a_notice_about_sending_reaches_both_clients(served, jobctl, caplog, cod
 def test_a_command_gives_its_notice(served, jobctl, here, code):
     first, *words = ROWS[code].line.format(here=here, url=served.url).split()
     assert f"[{code}]\n" in jobctl(first, *words, code=0).err
+    assert on_terminal(jobctl, first, *words, code=0).count(f"[{code}]") == 1
     if ROWS[code].takes_ignore:
         assert code not in jobctl(first, f"--set=ignore=[{code}]", *words, code=0).err
 
@@ -257,8 +318,8 @@ def test_a_rare_trouble_gives_its_notice(served, caplog, capfd, code):
 
 @pytest.mark.slow
 def test_the_test_of_a_costly_case_asserts_its_code():
-    for code in of_type(str):
-        module = ast.parse((ROOT / "tests" / ROWS[code]).read_text())
+    for code in of_type(Elsewhere):
+        module = ast.parse((ROOT / "tests" / ROWS[code].module).read_text())
         checks = (node for node in ast.walk(module) if isinstance(node, ast.Assert))
         assert any(code in ast.unparse(check) for check in checks), code
 
@@ -321,6 +382,39 @@ def test_a_terminal_gets_each_success_in_one_style(jobctl, monkeypatch):
         "node cordon n1": "The node n1 is cordoned.",
     }.items():
         assert on_terminal(jobctl, *line.split()).startswith(f"✓ {sentence}")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("source", ["--env-file=e --env A=$B -- true", "-f job.json"])
+def test_set_silences_the_notices_of_a_broadcast(jobctl, source):
+    spec_file({"e": "API_TOKEN=1"}, COMMAND | {"env_file": "e", "environment": {"A": "$B"}})
+    assert jobctl("broadcast", "run", *source.split(), code=0).err.count("warning") == 2
+    ignore = "--set=ignore=[credentials_in_env_file, unexpanded_variable]"
+    assert not jobctl("broadcast", "run", ignore, *source.split(), code=0).err
+
+
+@dataclass
+class Traced:
+    def __post_init__(self):
+        self.state = uuid4()
+
+
+@jobd.job
+def trace(value: Traced) -> None: ...
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("ignore", [[], ["regenerated_attribute"]])
+def test_a_notice_about_an_argument_is_logged_instead_of_printed(served, caplog, ignore):
+    with reporting_to(log_notice), Client(served.url, token=served.token) as client:
+        function = trace.options(client=client, ignore=ignore)
+        with warnings.catch_warnings(record=True) as printed:
+            warnings.resetwarnings()
+            function.submit(Traced())
+        assert not printed
+        with pytest.warns(UserWarning, match="generated again"):  # as in earlier releases
+            function.submit(Traced())
+    assert logged_codes(caplog).count("regenerated_attribute") == (0 if ignore else 1)
 
 
 @pytest.mark.slow

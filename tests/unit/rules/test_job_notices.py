@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from itertools import cycle, product
 from pathlib import Path
 
 import pytest
@@ -11,13 +12,15 @@ from actors import limits
 from actors.core.dag.wait import skip_lost_events
 from actors.core.files.kept import WrittenFile
 from actors.core.health.empty_results import empty_artifacts
-from actors.core.job import Ending, leftovers
+from actors.core.job import Ending, launch, leftovers
 from actors.core.job.artifacts import Collected, with_artifacts
 from actors.core.job.copies import record_copy
+from actors.core.job.stop_reasons import DRAINED
 from actors.core.job.stray_files import stray_notice
 from actors.core.job.unused_gpu import record_unused_gpu
 from actors.core.notice_codes import CODES, SECTIONS, jobs
 from actors.core.store.txn import Txn
+from actors.core.supervisor.supervisor_protocol import SHUTDOWN, ExitRecord
 from actors.errors import NodeUnreachable
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -29,6 +32,7 @@ from actors.model.notice import NOTICES_SCHEMA, Notice
 from actors.model.spec import JobSpec
 from actors.model.used_image import UsedImage
 from tests.docs.pages import ROOT
+from tests.support.seeds import chosen_seeds
 from tests.unit.cli.jobs import worker
 from tests.unit.pipelines.over_http import evict_keys, evicted
 from tests.unit.rules.work import (
@@ -169,12 +173,8 @@ OWN_TESTS = ("failed_download", "missed_event")
 
 
 def cases(rows, kinds):
-    """Return all pairs. The quick stage has each row and each kind once."""
-    return [
-        pytest.param(code, kind, marks=() if n % len(kinds) == k else pytest.mark.slow)
-        for n, code in enumerate(rows)
-        for k, kind in enumerate(kinds)
-    ]
+    """Return each row with one of the kinds for CI, and all pairs for the stage `seeds`."""
+    return list(product(rows, kinds) if chosen_seeds() else zip(rows, cycle(kinds)))
 
 
 def finish(served, play=lambda node, attempt: node.end(attempt, SUCCESS)):
@@ -343,6 +343,34 @@ def test_a_cached_result_has_the_notices_of_the_job_that_made_it(served, kind):
     reused = KINDS[kind](served, JOB | {"cache": "1h"})
     assert served.do(open_tasks, served.node) == []
     assert listed(served, reused) == listed(served, made) != []
+
+
+def exits(**fields):
+    def play(node, attempt):
+        spec = node.state.get(keys.spec(keys.attempt_parts(attempt)[0])).record
+        node.end(attempt, launch.ending(ExitRecord(started_ms=1, **fields), spec, None))
+
+    return play
+
+
+LOSSY = (Notice("lossy_json", "NaN became null", "return text"),)
+
+
+@pytest.mark.parametrize("end", [{"reason": "lost"}, {"reason": "killed", "kill_reason": SHUTDOWN}])
+def test_a_job_that_was_lost_has_the_notices_that_its_supervisor_reports(served, end):
+    work = KINDS["job"](served, JOB)
+    served.do(lambda: exits(**end, notices=LOSSY)(served.node, served.node.start(work.id)))
+    assert [notice["code"] for notice in listed(served, work)] == ["lossy_json"]
+
+
+@pytest.mark.parametrize(("more", "codes"), [({"checkpoint": {}}, ["lossy_json"]), ({}, [])])
+def test_an_attempt_that_continues_earlier_work_inherits_its_notices(served, more, codes):
+    work, node = KINDS["job"](served, JOB | more), served.node
+    for notices in (LOSSY, LOSSY, ()):
+        interrupt = exits(reason="killed", kill_reason=DRAINED, has_saved=True, notices=notices)
+        served.do(interrupt, node, served.do(node.start, work.id))
+    finish(served)
+    assert [notice["code"] for notice in listed(served, work)] == codes
 
 
 def test_the_name_of_a_file_does_not_choose_a_code(served):

@@ -42,7 +42,9 @@ from jobd.client.spec_warnings import log_spec_warnings
 from jobd.client.work_notices import notices_of
 from jobd.functions.app_settings import DEFAULTS
 from jobd.functions.app_version import Version
+from tests.support.crossing import covering
 from tests.support.identity_providers import RULES
+from tests.support.seeds import chosen_seeds
 from tests.unit.access import sign_ins
 from tests.unit.deploys.shop import PC, Shop, schedule
 from tests.unit.jobs.file_sets import A, B, store
@@ -484,20 +486,27 @@ def clients(served, jobctl, caplog, tmp_path, monkeypatch):
     return Clients(served, jobctl, caplog)
 
 
+def _goals(chosen):
+    """CI has each code and each kind. The stage `seeds` has each code in every kind and client."""
+    code, number, client, is_ignored = chosen
+    kind = ROWS[code][number].name
+    if chosen_seeds():
+        return {(code, number, is_ignored), (code, client, is_ignored), (kind, client, is_ignored)}
+    return {(code, is_ignored), (kind, client)}
+
+
 def _cases():
-    """Yield each case for its first client, and each code and each kind for the other clients."""
-    seen = set()
-    for number, (code, cases) in enumerate(ROWS.items()):
-        start = number % len(cases)  # so that the codes spread over the kinds
-        for case, is_ignored in product(cases[start:] + cases[:start], (False, True)):
-            for client in case.clients:
-                pairs = {(case.name, client, is_ignored), (code, client)}
-                if client == case.clients[0] or not pairs <= seen:
-                    is_quick = client == "http" and (code, client) not in seen
-                    seen |= pairs
-                    name = f"{code}-{case.name}-{client}{'-ignored' if is_ignored else ''}"
-                    marks = () if is_quick else pytest.mark.slow
-                    yield pytest.param(code, case, client, is_ignored, id=name, marks=marks)
+    every = (
+        (code, number, client, is_ignored)
+        for code, cases in ROWS.items()
+        for number, case in enumerate(cases)
+        for client, is_ignored in product(case.clients, (False, True))
+    )
+    for code, number, client, is_ignored in covering(every, _goals):
+        case = ROWS[code][number]
+        name = f"{code}-{case.name}-{client}{'-ignored' if is_ignored else ''}"
+        marks = () if client == "http" and not is_ignored else pytest.mark.slow
+        yield pytest.param(code, case, client, is_ignored, id=name, marks=marks)
 
 
 def test_each_code_has_a_row():

@@ -1,0 +1,251 @@
+"""Lead the in-memory node up to a warning that a client gives by itself.
+
+A scene gets a `Desk`, and returns the arguments of jobctl and the call of the library that give the
+warning. Each job of the desk has the keys `ignore`, if the test asks for that.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+from functools import partial
+from itertools import count
+from pathlib import Path
+from unittest.mock import Mock
+
+from msgspec.structs import replace
+
+from actors import addresses, limits
+from actors.core.job.finish import LOST, Ending
+from actors.core.store.txn import Txn
+from actors.files.keeper import FileKeeper
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.file_set import FileSet
+from actors.model.job_files import ArtifactRecord
+from actors.model.node import NodeRecord
+from actors.model.session import Session
+from jobd.client import Client
+from tests.unit.http.members import populate
+from tests.unit.rules.work import JOB, set_level, settle
+
+RESUMABLE = {"checkpoint": {}}
+
+
+class Desk:
+    def __init__(self, served, jobctl, monkeypatch, ignore):
+        self.served, self.node, self.jobctl = served, served.node, jobctl
+        self.patch, self.ignore, self._numbers = monkeypatch, ignore, count()
+
+    def client(self):
+        return Client(self.served.url, token=self.served.token)
+
+    def put(self, key, record):
+        self.served.do(self.node.commit, Txn((), ((key, encode(record)),)))
+
+    def add_worker(self, state="up"):
+        self.put(keys.node("pc"), NodeRecord("pc"))
+        self.put(keys.session("pc"), Session(state, 1, 1, "pc"))
+
+    def submit(self, job=JOB, **more):
+        self.node.clock.time_ms += 1000
+        with self.client() as client:
+            return client.submit({"name": "j"} | job | more | self.ignore).id
+
+    def fail(self, job=JOB, **more):
+        self.served.do(self.node.run, job_id := self.submit(job, **more), code=1)
+        return job_id
+
+    def leave(self, *names, links=(), skipped=(), outcome="succeeded", **more):
+        """Return a job whose first task has left these artifacts."""
+        folder = Path(f"../result-{next(self._numbers)}")
+        for name in names:
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_text(folder.name)
+        for name, target in links:
+            (folder / name).symlink_to(target)
+        with self.client() as client:
+            left = ArtifactRecord(set=client.upload(folder), files=1, size_bytes=1, skipped=skipped)
+        job_id = self.submit(artifacts=["*"], **more)
+        self.served.do(settle, self.node)
+        attempt = self.served.do(self.node.start, job_id)
+        self.served.do(self.node.end, attempt, Ending(outcome, "exit", artifacts=left))
+        return job_id
+
+
+def _download(job_id, *paths):
+    line = f"job download {job_id} {' '.join(paths)} --force"
+    return line, lambda client: client.download_files(job_id, *paths, overwrite=True)
+
+
+def _resume(job_id):
+    changes = {"project": "."}
+    line = f"run -d --resume {job_id} --project ."
+    return line, lambda client: client.retry(job_id, resume=True, changes=changes)
+
+
+def edited_files(desk):
+    Path("a").write_text("old")
+    job_id = desk.fail(files=["a"])
+    Path("a").write_text("new")
+    return f"retry {job_id}", lambda client: client.retry(job_id)
+
+
+def stored_copy_differs(desk):
+    Path("a").write_text("old")
+    Path("../job.yaml").write_text(desk.jobctl("get", desk.fail(files=["a"]), "--spec").text)
+    Path("a").write_text("new")
+    return "job create -f ../job.yaml", lambda client: client.submit(Path("../job.yaml"))
+
+
+def file_times_lost(desk):
+    set_level(desk.served, 8)
+    Path("Makefile").touch()
+    spec = JOB | {"name": "j", "files": ["."]}
+    return "run -d --send . make", lambda client: client.submit(spec)
+
+
+def pins_replaced(desk):
+    Path("requirements.txt").write_text("idna==2")
+    unmarked = {"environment": {"JOBD_PROJECT": "=="}, "dependencies": ["own==1"]}
+    return _resume(desk.fail(**RESUMABLE, **unmarked))
+
+
+def resume_keeps_python(desk):
+    Path("requirements.txt").write_text("idna==2")
+    Path(".jobdignore").write_text(".venv/")
+    Path(".venv").mkdir()
+    Path(".venv/pyvenv.cfg").write_text("version_info = 3.11.1\n")
+    job_id = desk.fail(**RESUMABLE, project=".")
+    Path(".venv/pyvenv.cfg").write_text("version_info = 3.12.1\n")
+    return _resume(job_id)
+
+
+def download_conflict(desk):
+    """Nobody can tell what the job was sent, because only an unreachable node has that."""
+    desk.add_worker()
+    desk.put(keys.file_set(sent := "5e" * 32), FileSet(1, 1, ("pc",)))
+    job_id = desk.leave("a", files=[{"set": sent}])
+    Path("a").write_text("mine")
+    return _download(job_id)
+
+
+def file_not_downloaded(desk):
+    return _download(desk.leave("a", skipped=("a.sock",)))
+
+
+def incomplete_download(desk):
+    desk.add_worker()
+    job_id = desk.leave("a", tasks=2)
+    attempt = desk.served.do(desk.node.start, job_id, 1, "pc")
+    desk.served.do(desk.node.end, attempt, LOST)
+    desk.add_worker("lost")
+    return _download(job_id)
+
+
+def link_not_created(desk):
+    job_id = desk.leave("a", links=[("latest", "a")])
+    desk.patch.setattr(os, "symlink", Mock(side_effect=OSError(errno.EPERM, "no links")))
+    return _download(job_id)
+
+
+def link_target_not_downloaded(desk):
+    return _download(desk.leave("a", "m/b", links=[("m/link", "../a")]), "m")
+
+
+def mixed_downloads(desk):
+    with desk.client() as client:
+        client.download_files(desk.leave("run/best", "run/epoch-90"))
+    return _download(desk.leave("run/best"))
+
+
+def own_file_replaced(desk):
+    Path("a").write_text("mine")
+    return _download(desk.leave("a"))
+
+
+def newest_job_unsuccessful(desk):
+    desk.leave("a")
+    desk.leave("a", outcome="failed")
+    return "job download j", None
+
+
+def fragile_cluster(desk):
+    desk.served.do(populate, desk.node)
+    desk.jobctl("cluster", "remove", "name-n3", "name-n2", code=0)
+    desk.put(keys.node("w1"), NodeRecord("name-w1", "w1:7800"))
+    return "cluster add name-w1", lambda client: client.members.add("w1")
+
+
+def history_unavailable(desk):
+    desk.fail()
+    desk.node.past.is_down = True
+    return "job list", lambda client: list(client.list_jobs())
+
+
+def incomplete_comparison(desk):
+    job_id = desk.submit(tasks=limits.COMPARED_ROWS + 1)
+    return f"job compare {job_id}", lambda client: client.compare_jobs(job_id)
+
+
+def incomplete_dataset(desk):
+    node = desk.node
+    keeper = partial(FileKeeper, node.host, node.state, node.peers, node.files)
+    desk.served.do(node.host.spawn, keeper, addresses.FILES)
+    job_id = desk.leave("a", tasks=2)
+    desk.served.do(lambda: desk.node.end(desk.node.start(job_id, 1), Ending("failed", "exit", 1)))
+    desk.served.do(settle, desk.node)
+    return f"dataset create d --job {job_id}", lambda client: client.datasets.create("d", job_id)
+
+
+def log_expired(desk):
+    with desk.client() as client:
+        client.set_retention(logs="1h")
+    job_id = desk.fail()
+    desk.node.clock.time_ms += 2 * 3_600_000
+    return f"logs {job_id}", lambda client: list(client.logs(job_id))
+
+
+def volumes_stay_behind(desk):
+    desk.add_worker()
+    job_id = desk.submit({"type": "container", "image": "alpine", "volumes": ["runs:/runs"]})
+    return f"job update {job_id} --node pc", lambda client: client.update(job_id, node="pc")
+
+
+def foreign_checkpoint(desk):
+    Path("a").touch()
+    desk.fail(**RESUMABLE, files=["."])
+    Path("../other").mkdir()
+    desk.patch.chdir("../other")
+    return "run -d --resume j", None
+
+
+def newer_job_unfinished(desk):
+    Path("a").touch()
+    desk.fail(**RESUMABLE, files=["."])
+    desk.submit(**RESUMABLE, files=["."])
+    return "run -d --resume j", None
+
+
+def incomplete_audit(desk):
+    made = desk.served.api("POST", "/tokens", {"name": "t", "scopes": ["admin"]}).json
+    desk.add_worker("lost")
+    return f"token revoke {made['id']}", None
+
+
+def mixed_time_zone_data(desk):
+    status = replace(desk.node.gateway.status(), zone_data="b", zone_data_of_others={"pc": "a"})
+    desk.patch.setattr(desk.node.gateway, "status", lambda: status)
+    return "status", None
+
+
+def newline_in_secret(desk):
+    Path("value").write_text("hush\n")
+    return "secret put key --from-file value", None
+
+
+def still_needed(desk):
+    with desk.client() as client:
+        client.secrets.put("key", b"hush")
+    desk.submit(trigger={"every": "1h"}, environment={"KEY": {"secret": "key"}})
+    return "secret delete key", None
