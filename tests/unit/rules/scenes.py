@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import errno
 import os
+import shutil
+from contextlib import suppress
 from functools import partial
 from itertools import count
 from pathlib import Path
@@ -16,12 +18,12 @@ from unittest.mock import Mock
 from msgspec.structs import replace
 
 from actors import addresses, limits
-from actors.core.job.finish import LOST, Ending
+from actors.core.job.finish import Ending
 from actors.core.store.txn import Txn
+from actors.errors import Unavailable
 from actors.files.keeper import FileKeeper
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.file_set import FileSet
 from actors.model.job_files import ArtifactRecord
 from actors.model.node import NodeRecord
 from actors.model.session import Session
@@ -122,25 +124,17 @@ def resume_keeps_python(desk):
 
 
 def download_conflict(desk):
-    """Nobody can tell what the job was sent, because only an unreachable node has that."""
-    desk.add_worker()
-    desk.put(keys.file_set(sent := "5e" * 32), FileSet(1, 1, ("pc",)))
-    job_id = desk.leave("a", files=[{"set": sent}])
-    Path("a").write_text("mine")
+    """Neither this machine nor the node knows any more what the job was sent."""
+    Path("a").write_text("sent")
+    job_id = desk.leave("a", files=["a"])
+    (sent,) = desk.node.state.get(keys.spec(job_id)).record.files
+    desk.served.do(desk.node.commit, Txn((), ((keys.file_set(sent.set), None),)))
+    shutil.rmtree(os.environ["XDG_CACHE_HOME"])
     return _download(job_id)
 
 
 def file_not_downloaded(desk):
     return _download(desk.leave("a", skipped=("a.sock",)))
-
-
-def incomplete_download(desk):
-    desk.add_worker()
-    job_id = desk.leave("a", tasks=2)
-    attempt = desk.served.do(desk.node.start, job_id, 1, "pc")
-    desk.served.do(desk.node.end, attempt, LOST)
-    desk.add_worker("lost")
-    return _download(job_id)
 
 
 def link_not_created(desk):
@@ -180,7 +174,12 @@ def fragile_cluster(desk):
 def history_unavailable(desk):
     desk.fail()
     desk.node.past.is_down = True
-    return "job list", lambda client: list(client.list_jobs())
+
+    def list_jobs(client):
+        with suppress(Unavailable):  # once the jobs in the store are used up
+            list(client.list_jobs())
+
+    return "job list", list_jobs
 
 
 def incomplete_comparison(desk):

@@ -167,7 +167,7 @@ ROWS = {
     # Downloads
     "download_conflict": Scene(BOTH, has_spec=True),
     "file_not_downloaded": Scene(BOTH, has_spec=True),
-    "incomplete_download": Scene(BOTH, has_spec=True),
+    "incomplete_download": Elsewhere(BOTH, "integration/job_files/test_kept_folders.py"),
     "link_not_created": Scene(BOTH, has_spec=True),
     "link_target_not_downloaded": Scene(BOTH, has_spec=True),
     "make_may_skip_edits": Elsewhere(JOBCTL, "integration/python/test_command_projects.py"),
