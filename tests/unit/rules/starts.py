@@ -230,8 +230,8 @@ class Site:
         self.run()
         assert len(self.ran) > before
         job = self.served.api("GET", f"/jobs/{self.ran[-1]}").json
-        cause = job["cause"] or {"kind": "stream" if job["batch"] else "request"}
-        assert cause["kind"] == STARTS[self.case.start].cause
+        cause = self.node.state.get(keys.job(job["id"])).record.cause
+        assert (cause.kind if cause else "request") == STARTS[self.case.start].cause
         if job["run"]:
             return Work("run", job["run"])
         return Work("broadcast", job["broadcast"]) if job["broadcast"] else Work("job", job["id"])
