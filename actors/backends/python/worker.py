@@ -16,6 +16,7 @@ import resource
 import signal
 import socket
 import sys
+import time
 from contextlib import suppress
 from functools import cache, partial
 from typing import Any, Final, NoReturn
@@ -37,7 +38,7 @@ from actors.backends.python.watched_files import WatchedFiles
 from actors.core.python.durable import running
 from actors.core.python.stop import stop
 from actors.core.python.worker_packets import CallEnd, WorkerCall
-from actors.limits import REUSED_WORKER_EXIT_S
+from actors.limits import COSTLY_WORK_S, REUSED_WORKER_EXIT_S
 
 _BUFFER: Final = memoryview(bytearray(PACKET_BYTES))
 _DECODER: Final = msgspec.msgpack.Decoder(WorkerCall)
@@ -127,12 +128,14 @@ class _Worker:
     def run(self, call: WorkerCall) -> tuple[int, bool]:
         """Return the exit code of a call, and whether another call may follow."""
         self._begin(call)
-        load = partial(self._function, call)
+        load, costly_at = partial(self._function, call), time.monotonic() + COSTLY_WORK_S
         code = call_function(load, call.secrets, self.boundary, self._files)
         if os.getpid() != self._pid:  # the function has forked
             return code, False
         if code:
             self.remains.recall_moved_files()
+        is_costly = call.has_gpu or "JOBD_CHECKPOINT" in call.variables
+        self._files.report_new(is_costly=is_costly or time.monotonic() >= costly_at)
         is_tidy = self.remains.move_files(call.folder)
         die_if_stopped()
         if call.module not in self._modules:  # the log has the error of the import
@@ -174,6 +177,7 @@ class _Worker:
                     module = self._first
                     module.load()
             self._modules[call.module] = module
+            self._files.forget_new()
             self._note_state()
         return _function_of(self._modules[call.module], call.function)
 

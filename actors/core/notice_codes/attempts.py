@@ -17,7 +17,7 @@ _ANY_PROCESS: Final = {
         "because of it. Its results may be incomplete."
     ),
     "files_left_in_pool": (
-        "Some files of the job's folder or checkpoint couldn't be copied out of its pool, so "
+        "Some files of the job's folder or checkpoint weren't copied out of its pool, so "
         "neither a download nor the next attempt gets them."
     ),
 }
@@ -41,6 +41,9 @@ _PYTHON: Final = {
         "commands and compiled extensions are missing."
     ),
     "discarded_changes": "A function changed its copy of a sent file, and that copy is deleted.",
+    "files_left_in_worker": (
+        "A costly call wrote files into a sent folder of its reused worker, and they aren't kept."
+    ),
     "repeated_call": (
         "A durable function called a step or a server directly. JobD doesn't record such a call, "
         "so every replay repeats it."

@@ -60,6 +60,7 @@ JOBS = {
 OWN_TESTS = {
     "dependencies_skipped": "integration/python/test_later_installations.py",
     "files_left_in_pool": "unit/pool_runner/test_runner.py",
+    "files_left_in_worker": "integration/containers/test_costly_files.py",
     "finished_registration": "integration/scripts/test_register.py",
     "hidden_sent_files": "integration/containers/test_directories.py",
     "ignored_shebang": "unit/spec/test_shebang.py",

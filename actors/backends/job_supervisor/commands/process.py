@@ -282,6 +282,11 @@ class Process:
         return os.WIFEXITED(self._status) and self._status != 0
 
     @property
+    def has_exited_cleanly(self) -> bool:
+        """Whether the leader has exited with the code 0."""
+        return self._status == 0
+
+    @property
     def has_aborted(self) -> bool:
         """Whether SIGABRT has ended the leader."""
         return os.waitstatus_to_exitcode(self._status) == -signal.SIGABRT

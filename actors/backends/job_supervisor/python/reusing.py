@@ -352,6 +352,8 @@ class ReusingPythons(Pythons):
         attempt = process.attempt
         if attempt.cause == "timeout" and self._may_be_loading(attempt):
             attempt.note(SLOW_FIRST_CALL)
+        if not process.has_exited_cleanly and (worker := self._busy.get(attempt.key)):
+            worker.rescue_files()
         super()._complete(process)
         self._warm_ups.forget(attempt.key)
         if worker := self._busy.pop(attempt.key, None):

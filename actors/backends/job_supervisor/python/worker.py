@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 import socket
+import time
 from collections.abc import Callable, Hashable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from resource import struct_rusage
 from typing import Final
@@ -29,6 +30,8 @@ from actors.model.gpu import WORKER_PREFIX, GpuWorker
 
 _DECODER: Final = msgspec.msgpack.Decoder(CallEnd | str)
 _END_BYTES: Final = 4096
+_TICK_S: Final = 0.011  # of the clock for the times of files
+_OWN_FOLDER: Final = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW  # a job may have put a link there
 
 
 class Worker:
@@ -57,6 +60,8 @@ class Worker:
         self._has_cwd = reuse.has_cwd
         self._first_use = reuse
         self._sources: dict[str, str | None] = {}  # by module
+        self._sent: set[str] = set()  # the entries with which its directory began
+        self._called_at = 0.0
         self._cpu_s = 0.0  # of its finished calls
 
     @property
@@ -85,6 +90,7 @@ class Worker:
             top = Path(self.sandbox.own)
             (top / LEFT_FILES).mkdir(0o700)
         if files:
+            self._sent = {each.name for each in Path(files).iterdir()}
             Path(files).rename(top / FILES)
         else:
             (top / FILES).mkdir(0o700)
@@ -141,6 +147,7 @@ class Worker:
         )
         if len(packet := msgspec.msgpack.encode(call)) > PACKET_BYTES:
             raise OSError("its variables and `args` are too large")
+        self._called_at = time.time() - _TICK_S
         try:
             if self.sandbox is not None:
                 self.sandbox.receive(attempt)
@@ -163,6 +170,22 @@ class Worker:
         """Take the files of a call that it hasn't read."""
         if self.sandbox is not None:
             self.sandbox.release(attempt, has_run=False)
+
+    def rescue_files(self) -> None:
+        """Give its last call that call's new files, as a worker that survives its call does."""
+        if self._has_cwd:
+            return
+        top, target = str(self.folder), self.call[1].cwd
+        if self.sandbox is not None:
+            top, target = self.sandbox.own, f"{self.sandbox.own}/{LEFT_FILES}"
+        own = self._sent | {module.partition("/")[0] for module in self._sources}
+        with suppress(OSError), ExitStack() as stack:
+            stack.callback(os.close, source := os.open(f"{top}/{FILES}", _OWN_FOLDER))
+            stack.callback(os.close, folder := os.open(target, _OWN_FOLDER))
+            for name in set(os.listdir(source)) - own:  # noqa: PTH208 - a descriptor
+                changed_at = os.lstat(name, dir_fd=source).st_ctime
+                if name[0] not in "._" and changed_at >= self._called_at:
+                    os.rename(name, name, src_dir_fd=source, dst_dir_fd=folder)
 
     def receive(self) -> CallEnd | None:
         """Return the end of its call, or None if it will report none. Raises BlockingIOError."""
