@@ -28,7 +28,12 @@ from actors.core.job.artifacts import (
     works_in_node_folder,
 )
 from actors.core.job.finish import LOST, Ending, unmoved
-from actors.core.job.folder_fate import folder_fate, may_forget_artifacts, was_given_up
+from actors.core.job.folder_fate import (
+    folder_fate,
+    is_left_in_pool,
+    may_forget_artifacts,
+    was_given_up,
+)
 from actors.core.job.launch import with_checkpoint
 from actors.core.job.moves import awaited_by, keeps_copies
 from actors.core.job.reuse import without_worker_files
@@ -268,7 +273,7 @@ class AttemptFiles:
             return False
         if self._spec.checkpoint is not None or may_forget_artifacts(self._spec, exit_, ending):
             return True
-        if may_return_its_input(self._spec, ending):
+        if may_return_its_input(self._spec, ending) or is_left_in_pool(self._spec, exit_, ending):
             return True
         return bool(exit_.warning) or folder_fate(self._spec, exit_, ending) is not None
 

@@ -76,6 +76,16 @@ def may_forget_artifacts(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bo
     return folder_fate(spec, exit_, ending) is None
 
 
+def is_left_in_pool(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
+    """Return whether to warn costly work that nothing returns from its folder in a pool."""
+    if spec.placement.pool is None or not spec.start_files or "function" in spec.backend:
+        return False
+    if spec.artifacts is not None or spec.is_resumable or spec.cwd or not exit_.started_ms:
+        return False
+    has_ended = ending.outcome in ("succeeded", "failed", "cancelled")
+    return has_ended and bool(work_of(spec, exit_, ending))
+
+
 def are_artifacts_saved(ending: Ending, is_carried: bool | None) -> bool:
     """Return whether an attempt's artifacts are in a record, or in the job folder."""
     return ending.artifacts is not None or bool(is_carried)

@@ -32,6 +32,7 @@ _CODES_BY_WORDS: Final = {
     "the function returned before these children": "abandoned_children",
     "got different contents of the dataset": "mixed_datasets",
     "changed only a temporary copy of": "discarded_changes",
+    "the pool has deleted the job's folder": "files_left_in_pool",
     "these direct calls run again": "repeated_call",
     "ignored its #! line": "ignored_shebang",
     "a process of the job was killed, because": "process_out_of_memory",

@@ -36,12 +36,14 @@ from actors.core.job.folder_dates import job_folder_of, user_of
 from actors.core.job.folder_fate import (
     are_artifacts_saved,
     folder_fate,
+    is_left_in_pool,
     may_forget_artifacts,
     summary_of,
     was_given_up,
     with_recorded_times,
 )
 from actors.core.job.leftovers import (
+    LEFT_IN_POOL,
     UNWRITTEN,
     Tally,
     discarded_notice,
@@ -317,6 +319,8 @@ class AttemptFolders:
                 left = await self._leave_shared(attempt, spec, work_ms, ending, left)
             if exit_.warning:
                 left = replace(left, warnings=(*left.warnings, exit_.warning))
+            if is_left_in_pool(spec, exit_, ending):
+                left = replace(left, warnings=(*left.warnings, LEFT_IN_POOL))
         except JobdError as error:
             if work_ms and isinstance(error, ReadOnly):
                 raise

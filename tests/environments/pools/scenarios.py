@@ -7,7 +7,7 @@ import json
 from actors.backends.copy_report import read_report
 from jobd.api.base.stamp import stamp
 from tests.environments.pools.pool_node import POOL
-from tests.integration.job_files.conftest import artifacts, fetch, succeeded, upload
+from tests.integration.job_files.conftest import artifacts, fetch, kept_files, succeeded, upload
 from tests.integration.job_files.sent_times import READS_TIMES, SENT_TIMES, send_with_times
 from tests.integration.node_process import until
 
@@ -106,6 +106,17 @@ class Jobs:
         succeeded(node, job)
         assert artifacts(node, job) == {"out/data": data}
         assert json.loads(fetch(node, f"/jobs/{job}/output")[2]) == list(range(100001))
+
+    def test_costly_work_keeps_an_unnamed_file_or_gets_a_warning(self, node):
+        files = [upload(node, {"code": b""})]
+        resumable, plain, cheap = [
+            node.run("echo weights >model.pt", files=files, **keys)
+            for keys in ({"checkpoint": {"folder": True}}, {"checkpoint": {}}, {})
+        ]
+        assert kept_files(node, succeeded(node, resumable))["model.pt"] == b"weights\n"
+        for job, is_warned in ((resumable, False), (plain, True), (cheap, False)):
+            codes = [each["code"] for each in node.job(succeeded(node, job))["notices"]]
+            assert ("files_left_in_pool" in codes) == is_warned
 
     def test_sent_files_keep_their_times(self, node, tmp_path):
         sent = send_with_times(node, tmp_path, apart_s=0.05)
