@@ -11,6 +11,13 @@ from email.message import Message
 
 from tests.integration.node_process import NodeProcess
 
+# A patch for a node that starts two weeks later.
+LATER = """
+import time
+from actors.runtime.hosts.clock import SystemClock
+SystemClock.now_ms = lambda _: int((time.time() + 15 * 86_400) * 1000)
+"""
+
 
 def upload(node: NodeProcess, files: dict[str, bytes]) -> dict[str, str]:
     """Upload files as a tar archive, and return their entry for `files`. Scripts are executable."""

@@ -5,15 +5,9 @@ from __future__ import annotations
 import re
 from contextlib import ExitStack
 
-from tests.integration.job_files.conftest import artifacts, succeeded
+from tests.integration.job_files.conftest import LATER, artifacts, succeeded
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import InProcess
-
-LATER = """
-import time
-from actors.runtime.hosts.clock import SystemClock
-SystemClock.now_ms = lambda _: int((time.time() + 15 * 86_400) * 1000)
-"""
 
 
 def test_a_model_outlasts_small_jobs_and_two_weeks_without_power(
