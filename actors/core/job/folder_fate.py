@@ -13,7 +13,7 @@ from actors.core.job.artifacts import has_artifacts, has_own_folder, has_record,
 from actors.core.job.finish import Ending
 from actors.core.job.poll import is_unmet_check
 from actors.core.job.stop_reasons import TOTAL_TIMEOUT
-from actors.core.job.work import load
+from actors.core.job.work import is_costly_run, load
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.model import keys
@@ -77,13 +77,16 @@ def may_forget_artifacts(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bo
 
 
 def is_left_in_pool(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
-    """Return whether to warn costly work that nothing returns from its folder in a pool."""
+    """Return whether to warn costly work that nothing returns from its folder in a pool.
+
+    The node can't see what the job wrote. Most jobs that merely ran for long write nothing there.
+    """
     if spec.placement.pool is None or not spec.start_files or "function" in spec.backend:
         return False
     if spec.artifacts is not None or spec.is_resumable or spec.cwd or not exit_.started_ms:
         return False
     has_ended = ending.outcome in ("succeeded", "failed", "cancelled")
-    return has_ended and bool(work_of(spec, exit_, ending))
+    return has_ended and is_costly_run(spec, 0) and bool(work_of(spec, exit_, ending))
 
 
 def are_artifacts_saved(ending: Ending, is_carried: bool | None) -> bool:
