@@ -15,7 +15,7 @@ from actors.backends.job_supervisor.containers.docker.build_process import log_l
 from actors.backends.job_supervisor.containers.docker.builder import Builder
 from actors.backends.job_supervisor.containers.docker.traits import Traits
 from actors.backends.job_supervisor.containers.engine import BuildFiles
-from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.job_supervisor.containers.problems import CannotStartError, failed_build
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.launch import Build, Container
 from actors.core.text.dockerfile import Dockerfile
@@ -79,6 +79,19 @@ def test_only_the_bases_of_the_needed_stages_are_pulled(text, target, images):
 def test_a_secret_is_named_by_its_id_or_its_target():
     text = b"RUN --mount=type=secret,id=A,target=/b --mount=dst=/c/d,type=secret --mount=id=e a"
     assert Dockerfile(text).secret_ids() == {"A", "d"}
+
+
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        ("error: secret A not found", "--secret A=SECRET"),
+        ("Error: secret required but no secret with id A found", "on Podman gets no secrets"),
+    ],
+)
+def test_the_words_of_a_missing_secret_choose_only_the_remedy(line, words):
+    error = failed_build([line])
+    assert words in str(error)
+    assert error.reason == failed_build([line.replace("secret", "thing")]).reason
 
 
 @pytest.mark.parametrize(

@@ -205,7 +205,8 @@ class Builds:
         try:
             engine.build(container, files, request.log, request.check)
         except CannotStartError as error:
-            raise next((why for base, why in unpulled if base in str(error)), error) from None
+            clearest = next((why for base, why in unpulled if base in str(error)), error)
+            raise CannotStartError(str(clearest), error.reason) from None
         if (image := engine.find_image(name)) is None:
             raise CannotStartError("the built image was removed outside JobD; run the job again")
         uncached_ms = began_ms if skips_cache else record.uncached_ms

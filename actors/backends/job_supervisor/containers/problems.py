@@ -11,6 +11,7 @@ ENGINE_STOPPED: Final = "the container engine stopped while it ran"
 DISPLACED: Final = "another node took the place of this node, and stopped the container"
 REMOVED: Final = "the container was removed outside JobD"
 NOT_STARTED: Final = "the container can't be started"
+_NOT_BUILT: Final = "the image can't be built"
 NO_PODMAN_SECRETS: Final = (
     "a build on Podman gets no secrets, because Podman would put them among the files that `COPY` "
     "can take; build on a node with Docker, or push the image and name it in `image`"
@@ -165,25 +166,35 @@ def cannot(what: str, why: str) -> CannotStartError:
 
 def failed_build(last_lines: Sequence[str]) -> CannotStartError:
     """Return the failure of a build, given the end of its output."""
-    what = "the image can't be built"
     errors = list(filter(_BUILD_ERROR.match, last_lines)) or last_lines
     cause = errors[-1].strip() if errors else "the engine's command ended without a message"
     if len(cause) > _CAUSE_CHARS:
         cause = f"…{cause[-_CAUSE_CHARS:]}"
+    error = _build_error(cause)
+    if remedy := _remedy_for_secret(cause):
+        return CannotStartError(f"{_NOT_BUILT}: {cause}; {remedy}", error.reason)
+    return error
+
+
+def _build_error(cause: str) -> CannotStartError:
+    failure = f"{_NOT_BUILT}: {cause}"
     if _FAILED_STEP.search(cause):  # a retry may help, because many steps download something
-        return CannotStartError(f"{what}: {cause}; the job's log has the output of that step")
-    if missing := _MISSING_SECRET.search(cause):
-        remedy = f"give the job that secret with `--secret {missing[1]}=SECRET`"
-        return CannotStartError(f"{what}: {cause}; {remedy}", "image")
-    if "no secret with id" in cause:
-        return CannotStartError(f"{what}: {cause}; {NO_PODMAN_SECRETS}", "image")
+        return CannotStartError(f"{failure}; the job's log has the output of that step")
     if _MISSING_SOURCE.search(cause):
         remedy = "check that the file is in the build's folder, and that it wasn't left out"
-        return CannotStartError(f"{what}: {cause}; {remedy}", "image")
-    explained = cannot(what, cause)
+        return CannotStartError(f"{failure}; {remedy}", "image")
+    explained = cannot(_NOT_BUILT, cause)
     if explained.reason == "spawn":  # those remedies are for containers
-        return CannotStartError(f"{what}: {cause}")
+        return CannotStartError(failure)
     return explained
+
+
+def _remedy_for_secret(cause: str) -> str:
+    if _FAILED_STEP.search(cause):  # the cause quotes the step's own command
+        return ""
+    if missing := _MISSING_SECRET.search(cause):
+        return f"give the job that secret with `--secret {missing[1]}=SECRET`"
+    return NO_PODMAN_SECRETS if "no secret with id" in cause else ""
 
 
 def naming_login(error: CannotStartError, secret: str) -> CannotStartError:
