@@ -105,6 +105,11 @@ def test_a_step_mounts_the_secrets_of_its_job_and_leaves_no_trace(engine, node, 
     assert not any(b"hush-" in (gzip.decompress(p) if p[:2] == GZIP else p) for p in parts)
     assert not list(node.data.glob("work/*/build"))
 
+    (tmp_path / "image.tar").unlink()
+    node.call("PUT", "/secrets/hf", b"hush-another-value", headers)
+    job = node.ended(submit(node, tmp_path, "--secret=TOKEN=hf", "--secret=OTHER=npm-login"))
+    assert f"{image} is already built" in log_of(node, job["id"]), "its name has no secret"
+
 
 def test_no_cache_rebuilds_once_for_all_tasks_and_later_jobs(node, tmp_path) -> None:
     check_no_cache(node, tmp_path)
@@ -298,6 +303,17 @@ def test_a_base_stays_while_an_image_that_was_built_from_it_does(engine, node, t
     node.call("PUT", "/secrets/own", b"jobd:secret", {"Content-Type": "application/octet-stream"})
     project(tmp_path, "RUN touch /built", base=base)
     log = log_of(node, node.ended(submit(node, tmp_path, "--set=registry_auth=secret/own"))["id"])
+    until(lambda: not engine.containers())
+    records = node.data / "containers" / "images"
+    (record,) = (file for file in records.iterdir() if file.read_text() == base)
+    os.utime(record, (0, 0))
+    Images(open_engine(engine.host, "tests", tmp_path), records).remove_unused()
+    assert base in engine.images()
+
+    node.ended(submit(node, tmp_path))  # which counts as a use of the base
+    assert record.stat().st_mtime_ns // 10**6 > max(
+        file.stat().st_mtime_ns // 10**6 for file in records.iterdir() if file != record
+    ), "or the node would try to delete the base first"
     until(lambda: not engine.containers())
     engine.tag(re.findall(r"built (localhost\S+)", log)[0], "wanted")
     prune = ("node", "prune", node.call("GET", "/nodes")["items"][0]["name"])

@@ -27,6 +27,9 @@ from actors.model.build import LAST_BUILD
 from actors.model.notice import Notice
 
 _TELL_S: Final = 5.0  # between two words on a pull; of a long one, a quarter of its time
+# Images are deleted in the order of their last use, which the node reads in whole milliseconds.
+# A base can only go after the images that were built from it, so its use counts as this much later.
+_BASE_LEAD_S: Final = 0.002
 
 
 def image_of(
@@ -117,11 +120,15 @@ class Images:
         return image
 
     def use(self, image_id: str, bases: Iterable[str] = ()) -> None:
-        """Record a use of an image, and a slightly later use of its bases, which go after it."""
+        """Record a use of an image and of its bases."""
         now = time.time()
-        for used, at in {image_id: now, **dict.fromkeys(filter(None, bases), now + 0.002)}.items():
-            with suppress(FileNotFoundError):
-                os.utime(self._file(used), (at, at))
+        self._note_use(image_id, now)
+        for base in filter(None, bases):
+            self._note_use(base, now + _BASE_LEAD_S)
+
+    def _note_use(self, image_id: str, at: float) -> None:
+        with suppress(FileNotFoundError):
+            os.utime(self._file(image_id), (at, at))
 
     def _given_name(self, image: Image) -> str:
         """Return the name that JobD gave an image, or "" for another image."""
