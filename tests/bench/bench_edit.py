@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
@@ -90,6 +91,7 @@ class Peer(NamedTuple):
     name: str
     line: str
     goal: float
+    parts: Callable[[], dict[str, float]] = dict  # further times of the round that has just ended
 
 
 def take_turns(
@@ -105,6 +107,7 @@ def take_turns(
     for _ in range(rounds):
         began, printed = project.edit_and_run(peer.line)
         runs.append({peer.name: printed - began} | _parts(node, *project.edit_and_run(ours)))
+        runs[-1] |= peer.parts()
     for name in runs[0]:
         report.add(name, statistics.median(each[name] for each in runs), "s")
     ratio = statistics.median(each["JobD"] / each[peer.name] for each in runs)
