@@ -33,8 +33,8 @@ class Unlocker(Protocol):
 class KeptVolumes(Unlocker, Protocol):
     """The container engine's access to folders. Methods raise JobdError."""
 
-    def archive(self, attempt: str) -> AbstractContextManager[Readable]:
-        """Open a tar archive of the contents of an attempt's volume."""
+    def archive(self, attempt: str, directory: Path) -> AbstractContextManager[Readable]:
+        """Open a tar archive of an attempt's files. `directory` is its directory on the node."""
 
     def directory_archive(self, directory: Path) -> AbstractContextManager[Readable]:
         """Open a tar archive of a directory that the node's user can't read."""

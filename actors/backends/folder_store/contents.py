@@ -76,7 +76,7 @@ class FolderContents:
         if ARCHIVE in names and (selection.is_artifacts or names.isdisjoint((MOUNTED, IN_ENGINE))):
             return partial(_opened, directory / ARCHIVE)
         if IN_ENGINE in names:
-            return partial(self._connect().archive, name)
+            return partial(self._connect().archive, name, directory)
         if MOUNTED in names:
             return directory / MOUNTED / CONTAINER_WORK
         if FILES in names:

@@ -72,6 +72,10 @@ _CONTAINERS: Final = {
     "resumed_as_other_user": (
         "A resumed container runs as another user, who may be unable to change the saved files."
     ),
+    "secrets_in_container": (
+        "An exited container has the only copy of its job's files, so it stays, and the engine "
+        "still stores that job's secrets."
+    ),
 }
 _JAVASCRIPT: Final = {
     "missing_entry": (

@@ -73,6 +73,7 @@ OWN_TESTS = {
     "repeated_call": "integration/python/test_durable.py",
     "requirements_conflict": "integration/python/test_later_installations.py",
     "resumed_as_other_user": "integration/containers/test_builds.py",
+    "secrets_in_container": "integration/containers/test_full_disk.py",
     "uncollectable_artifact": "integration/containers/test_recovery.py",
     "undecoded_response": "unit/javascript/test_http.py",
     "unset_fields_become_set": "unit/python/test_conversion.py",

@@ -78,7 +78,7 @@ class ContainerFiles:
     def _remedy(self) -> str:
         """Keep the container if only that has the artifacts, and say so."""
         if self._needs_container and self._handle.reads_any_path and keep_container(self.directory):
-            return "; the container stays on its node, where `docker cp` can read it"
+            return "; until JobD can copy them, the container stays, and `docker cp` can read it"
         return ""
 
     def _copy_relative(self, archive: BinaryIO, patterns: Sequence[str]) -> None:

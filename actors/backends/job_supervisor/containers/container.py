@@ -17,7 +17,7 @@ Invariants
    removed. A missing container has therefore never run, or was removed by someone else.
 4. A container is always removed. If it may still be running, its end is reported only after that.
 5. A working directory that the node may want to keep is handed over before the end is reported. If
-   that fails, the exited container stays until the next sweep for leftovers.
+   that fails, the exited container stays until a sweep for leftovers succeeds.
 
 If the engine dies, the thread waits for it to return. The attempt is lost unless the engine knows
 how the container ended, because Docker often reports exit code 0 for containers that it stopped.
@@ -45,7 +45,7 @@ from actors.backends.job_supervisor.containers.advice import (
 from actors.backends.job_supervisor.containers.artifacts import ContainerFiles
 from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError, Found, Image
 from actors.backends.job_supervisor.containers.images import Images
-from actors.backends.job_supervisor.containers.keeping import keep_files
+from actors.backends.job_supervisor.containers.keeping import SECRETS_STAY, keep_files
 from actors.backends.job_supervisor.containers.meter import Meter, Usage
 from actors.backends.job_supervisor.containers.output_queue import OutputQueue
 from actors.backends.job_supervisor.containers.placing import place
@@ -333,6 +333,8 @@ class Container:
                 files.changed,
                 has_succeeded=not (found.code or why),
             )
+            if not self._is_removable and launch.secrets.by_variable:
+                self.warn(SECRETS_STAY)
         elif self.is_continued and launch.container is None:  # it was killed without its launch
             self._is_removable = hand_over_folder(self._engine, self.attempt.key, self._work_root)
         if why:

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
+from typing import Final
 
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.engine import COPY_ERRORS, Engine, Search, Written
@@ -23,6 +25,14 @@ from actors.backends.job_supervisor.containers.work import WORK
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE, IN_CONTAINER, IN_ENGINE, REPLACEABLE
 from actors.core.text.artifact_paths import all_as_collected, as_collected, base_of, relative_only
+from actors.model.notice import Notice
+
+SECRETS_STAY: Final = Notice(
+    "secrets_in_container",
+    "the job's files can't be copied out of its container, so that container, which has the "
+    "job's secrets, stays until the files are copied or deleted",
+    "free up space on the node's disk, or download the files and delete the job",
+)
 
 
 def keep_files(
@@ -53,8 +63,18 @@ def keep_files(
     return engine.keep_folder(attempt, directory)
 
 
+def repeat_failed_copy(engine: Engine, attempt: str, directory: Path) -> None:
+    """Try again to make a container dispensable, as it has its secrets. Raises EngineAwayError."""
+    if not (directory / IN_CONTAINER).exists():
+        return
+    searches = _searches(directory, read_places(directory), None, has_succeeded=False)
+    with suppress(*COPY_ERRORS):
+        if engine.copy_to_folder(attempt, directory, searches):
+            (directory / IN_CONTAINER).unlink()
+
+
 def keep_container(directory: Path) -> bool:
-    """Let a container stay for as long as its attempt's directory. Return whether that worked."""
+    """Let a container stay until its files are copied or deleted. Return whether that worked."""
     try:
         (directory / IN_CONTAINER).touch()
     except OSError:

@@ -11,7 +11,7 @@ from typing import Final
 
 from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError
 from actors.backends.job_supervisor.containers.images import Images
-from actors.backends.job_supervisor.containers.keeping import keep_files
+from actors.backends.job_supervisor.containers.keeping import keep_files, repeat_failed_copy
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.spool import directory_name
 from actors.limits import CONTAINER_UPKEEP_S
@@ -48,7 +48,9 @@ def remove_leftovers(engine: Engine, is_known: Callable[[str], bool], work: Path
             if not directory.exists():
                 engine.clear(attempt)
                 engine.drop_folder(attempt)
-            elif keep_files(engine, attempt, directory):
+                continue
+            repeat_failed_copy(engine, attempt, directory)
+            if keep_files(engine, attempt, directory):
                 engine.clear(attempt)
 
     while True:

@@ -41,7 +41,7 @@ from actors.backends.job_supervisor.containers.docker.names import (
     volumes_of,
 )
 from actors.backends.job_supervisor.containers.docker.search import Matches
-from actors.backends.job_supervisor.containers.docker.work import is_work_volume
+from actors.backends.job_supervisor.containers.docker.work import is_work_volume, lack_of_room
 from actors.backends.job_supervisor.containers.engine import (
     CopyError,
     EngineAwayError,
@@ -49,6 +49,7 @@ from actors.backends.job_supervisor.containers.engine import (
     is_same_directory,
     name_of,
 )
+from actors.backends.job_supervisor.containers.places import read_places
 from actors.backends.job_supervisor.containers.work import WORK
 from actors.core.files.work_port import IN_CONTAINER, IN_ENGINE
 from actors.errors import NotFound, Unavailable
@@ -141,6 +142,7 @@ def fill_volume(
             matches = Matches(client, original["Id"], search)
             if matches.roots:
                 has_copied = True
+                _refuse_partial_copy(client, original["Id"], directory, search)
                 with (
                     temporary_reader(client, owner, attempt, original) as reader,
                     closing(matches.pieces()) as pieces,
@@ -149,6 +151,20 @@ def fill_volume(
     except HTTPError as error:
         raise CopyError(error) from None
     return has_copied
+
+
+def _refuse_partial_copy(
+    client: APIClient, container: str, directory: Path, search: Search
+) -> None:
+    """Raise CopyError unless the matches fit, because nobody could delete a part of them again.
+
+    They are only measured if the container has written more than would fit.
+    """
+    listed = client.containers(all=True, size=True, filters={"id": container})
+    if lack_of_room(client, directory, sum(each.get("SizeRw") or 0 for each in listed)):
+        size_bytes = sum(map(len, Matches(client, container, search).pieces()))
+        if why := lack_of_room(client, directory, size_bytes):
+            raise CopyError(why)
 
 
 def _while_there_is_room(directory: Path, pieces: Iterable[bytes]) -> Iterator[bytes]:
@@ -229,14 +245,18 @@ class DockerVolumes:
             ) from None
 
     @contextmanager
-    def archive(self, attempt: str) -> Iterator[Readable]:
+    def archive(self, attempt: str, directory: Path) -> Iterator[Readable]:
         """Open the archive of a whole volume. In a deeper path, the engine would follow links."""
         with self._client() as client:
-            found = inspect(client, reader_of(attempt)) or inspect(client, name_of(attempt))
+            if (directory / IN_CONTAINER).exists():  # a reader would have only some of the files
+                found, top = inspect(client, name_of(attempt)), read_places(directory).built or WORK
+            else:
+                found = inspect(client, reader_of(attempt)) or inspect(client, name_of(attempt))
+                top = WORK
             if found is None:
                 raise NotFound("the container that kept the job's folder was removed outside JobD")
             # Without the dot, Docker puts the folder's name before each path, but Podman doesn't.
-            with archive_at(client, found["Id"], f"{WORK}/.") as pieces:
+            with archive_at(client, found["Id"], f"{top}/.") as pieces:
                 yield io.BufferedReader(Pieces(pieces), PIECE_BYTES)
 
     @contextmanager

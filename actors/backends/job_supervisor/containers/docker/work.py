@@ -133,7 +133,9 @@ def _put(
 ) -> None:
     if not entries:
         return
-    _check_room(client, Path(work.directory), sum(entry.size_bytes for entry in entries))
+    size_bytes = sum(entry.size_bytes for entry in entries)
+    if why := lack_of_room(client, Path(work.directory), size_bytes):
+        raise CannotStartError(f"its files can't be copied into the container: {why}", "files")
     failures: list[JobdError] = []
 
     def archive() -> Iterator[bytes]:
@@ -152,16 +154,16 @@ def _put(
         raise CannotStartError(f"its files can't be copied into the container: {why}", "files")
 
 
-def _check_room(client: APIClient, directory: Path, size_bytes: int) -> None:
-    """Refuse files that would fill the node's disk, if the engine keeps its volumes there too."""
+def lack_of_room(client: APIClient, directory: Path, size_bytes: int) -> str:
+    """Return why files don't fit on the node's disk, if the engine keeps its volumes there too."""
     try:
         check_room(directory, size_bytes)
     except OSError as error:
         root = Path(client.info()["DockerRootDir"])
         with suppress(OSError):  # the engine runs in a virtual machine, for example
             if root.stat().st_dev == directory.stat().st_dev:
-                why = f"its files can't be copied into the container: {error.strerror}"
-                raise CannotStartError(why, "files") from None
+                return str(error.strerror)
+    return ""
 
 
 def _without_existing_tops(
