@@ -46,7 +46,7 @@ _ULTRALYTICS = partial(interpreter, "ultralytics", (TORCH, "ultralytics"))
 _LAST_EPOCH = """python -c 'import torch; print(torch.load("checkpoints/last.ckpt")["epoch"])'"""
 _ENCODE = "-re -i input.avi -c:v libx264 -threads 1 output.mp4"
 
-# These rows also run in CI.
+# These rows also run with the tests of containers, and the first of them in CI.
 QUICK = (
     Program(
         name="make",

@@ -10,14 +10,11 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from tests.integration.containers.engines import IMAGE, Engine
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Laptop
 
 LOGIN = {"auths": {"127.0.0.1:5000": {"auth": b64encode(b"jobd:secret").decode()}}}
-outside_ci = pytest.mark.skipif("JOBD_TEST_ENGINE" not in os.environ, reason="stage `engines`")
 
 
 def project(

@@ -26,7 +26,6 @@ from tests.integration.containers.builds import (
     check_no_cache,
     check_only_own_login,
     log_of,
-    outside_ci,
     printed,
     project,
     slow_build,
@@ -35,6 +34,7 @@ from tests.integration.containers.builds import (
 from tests.integration.containers.engines import Engine
 from tests.integration.containers.jobs import IMAGE, lines
 from tests.integration.containers.kills import kill_supervisor
+from tests.integration.containers.variants import outside_ci, variant
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.support.jobctl import Laptop
 
@@ -164,6 +164,7 @@ def test_a_failed_build_is_repeated_for_a_retry_but_not_for_each_task(node, tmp_
     job = node.ended(submit(node, project(tmp_path, f"RUN {RANDOM}; false"), *flags))
     logs = (log_of(node, job["id"], task=task, attempt=n) for task in range(3) for n in (1, 2))
     assert "".join(logs).count("] building ") == 2
+    assert "the job's log has the output of that step" in job["sentence"]
 
 
 def test_only_changes_are_transferred_even_with_the_same_size_and_time(node, tmp_path) -> None:
@@ -257,9 +258,9 @@ def test_a_built_image_has_no_privileges(node, tmp_path) -> None:
 @pytest.mark.parametrize(
     ("instructions", "words"),
     [
-        ("RUN exit 3", "the job's log has the output of that step"),
+        variant("RUN exit 3", "the job's log has the output of that step"),
         ("COPY missing /", "that it wasn't left out"),
-        ("RNU true", "RNU"),
+        variant("RNU true", "RNU"),
         ("RUN --network=host true", "remove --network=host"),
         pytest.param("#\n" * 2**19, "DOCKERFILE_BYTES", id="large"),
     ],
@@ -324,6 +325,7 @@ def test_a_base_stays_while_an_image_that_was_built_from_it_does(engine, node, t
     assert base not in engine.images()
 
 
+@outside_ci
 def test_the_image_has_the_files_that_docker_would_send(engine, node, tmp_path) -> None:
     ignore = (
         "# a\n*.md\n!READ*\n/data/ \n!data/small/*.csv\n**/tmp?\n*/[a-b].o\n**.log\nDocker*\nc/**"

@@ -8,6 +8,7 @@ import pytest
 from tests.cluster.cluster import running
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE, submit
+from tests.integration.containers.variants import RUNS_ALL, variant
 from tests.integration.job_files.conftest import kept_files, succeeded
 from tests.integration.job_files.folder_scenarios import RESUMABLE, FolderScenarios
 from tests.integration.node_process import NodeProcess, until
@@ -57,6 +58,20 @@ def test_private_files_are_downloaded_and_resumed(node, engine, tmp_path):
 
 class TestContainers(FolderScenarios):
     keys: ClassVar = {"type": "container", "image": IMAGE, "user": "1000:1000"}
+    # In the other scenarios, the node decides as it does for commands, which run all of them.
+    in_ci = (
+        FolderScenarios.test_the_newest_written_artifact_outlasts_interruptions,
+        FolderScenarios.test_sent_files_keep_their_times_and_still_count_as_sent,
+        FolderScenarios.test_a_short_job_names_the_files_that_go_with_its_folder,
+        FolderScenarios.test_a_resumable_job_continues_in_its_folder,
+        FolderScenarios.test_the_place_of_a_secret_is_no_artifact,
+    )
+
+    @pytest.fixture(autouse=True)
+    def _sample(self, request):
+        scenario = getattr(FolderScenarios, request.node.originalname, None)
+        if scenario and scenario not in self.in_ci and not RUNS_ALL:
+            pytest.skip("stage `engines`")
 
     def test_a_resumable_job_keeps_the_directory_of_its_image(self, node, engine, tmp_path):
         (tmp_path / "train").write_text("pwd >>places; test $(wc -l <places) = 2")
@@ -99,7 +114,7 @@ def test_private_files_move_with_their_times_and_stay_writable(pair):
     assert saved["text"].partition(".")[0] in ran.text  # Podman rounds to microseconds
 
 
-@pytest.mark.parametrize("has_returned", [False, True])
+@pytest.mark.parametrize("has_returned", [variant(False), True])
 def test_an_evacuation_takes_private_files_that_a_job_has_continued_without(pair, has_returned):
     script = """for place in . $JOBD_CHECKPOINT; do
         mkdir -p $place/step; echo $JOBD_ATTEMPT >>$place/step/w; chmod -R go= $place/step

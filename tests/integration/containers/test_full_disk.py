@@ -10,10 +10,11 @@ import pytest
 
 from jobd.client import Client
 from jobd.dev.free_port import free_port
-from tests.integration.containers.builds import log_of, outside_ci, project, submit
+from tests.integration.containers.builds import log_of, project, submit
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.engines import IMAGE, running_engine
 from tests.integration.containers.kills import kill_node_and_supervisor
+from tests.integration.containers.variants import variant
 from tests.integration.faults.full_disk import fill, fill_to
 from tests.integration.job_files.conftest import kept_files
 from tests.integration.node_process import running, until
@@ -139,14 +140,13 @@ def test_the_cache_of_builds_goes_before_any_log(engine, tmp_path):
         filler.unlink()
 
 
-@pytest.mark.parametrize("flags", [("--cwd=/app",), pytest.param((), marks=outside_ci)])
+@pytest.mark.parametrize("flags", [("--cwd=/app",), variant(())])
 def test_a_container_keeps_its_secrets_only_until_its_files_fit(engine, tmp_path, flags):
     disk, model = engine.directory / "data", bytes(40_000_000)
     project(tmp_path, f"WORKDIR /app\nCMD head -c {len(model)} /dev/zero >model")
     with running(disk / "alone", environment=engine.environment) as node:
         node.call("PUT", "/secrets/key", b"swordfish", {"Content-Type": "application/octet-stream"})
-        filler = disk / "filler"
-        filler.write_bytes(bytes(shutil.disk_usage(disk).free - 85_000_000))
+        filler = fill_to(disk, 60)  # the model fits once, and the disk doesn't get low
         job = node.ended(submit(node, tmp_path, "--checkpoint", "--secret=KEY=key", *flags))
         assert shutil.disk_usage(disk).free > 35_000_000, "a part of the model was copied"
         assert kept_files(node, job["id"])["model"] == model

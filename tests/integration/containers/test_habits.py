@@ -14,6 +14,7 @@ from actors.backends.proc import machine_memory
 from tests.integration.containers.engines import Engine
 from tests.integration.containers.jobs import IMAGE, ended, lines
 from tests.integration.containers.trainer import TRAINER, build, cancelled
+from tests.integration.containers.variants import variant
 from tests.integration.node_process import NodeProcess, running, until
 from tests.support.jobctl import Jobctl, Laptop
 
@@ -44,9 +45,9 @@ def trainer(engine: Engine) -> str:
     "spec",
     [
         {"command": "cd /tmp\ntrain\necho next line", "user": "1000"},
-        {"command": "set -e\ntrain | (trap '' TERM; cat)\necho next line"},
-        {"command": "train &\nwait\necho next line"},
-        {"command": "exec train"},
+        variant({"command": "set -e\ntrain | (trap '' TERM; cat)\necho next line"}),
+        variant({"command": "train &\nwait\necho next line"}),
+        variant({"command": "exec train"}),
         {"command": "#!/bin/sh -e\ntrain\necho next line", "user": "1000"},
         {"command": ["sh", "/run.sh"]},
         {"entrypoint": ["env", "A=1"], "command": ["sh", "-ec", "sh /run.sh; echo next line"]},
@@ -60,7 +61,7 @@ def test_a_program_behind_a_shell_gets_the_signal_and_the_grace_period(node, tra
     "command",
     [
         "yes | train 2>&1 | tee /log | cat\necho next line",
-        "/own/sh /run.sh\necho next line",
+        variant("/own/sh /run.sh\necho next line"),
         ["env", "/own/sh", "/run.sh"],
         ["env", "/own/sh", "-c", "rm /bin/sh; exec train"],
     ],

@@ -6,7 +6,6 @@ CI runs a sample. With JOBD_TEST_ENGINE, as in `scripts/test engines`, each shap
 from __future__ import annotations
 
 import io
-import os
 import posixpath
 import subprocess
 import sys
@@ -21,6 +20,7 @@ from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.dockerfiles import PYTHON_IMAGE, SHAPES, Shape
 from tests.integration.containers.engines import Docker
 from tests.integration.containers.local_images import import_image
+from tests.integration.containers.variants import RUNS_ALL
 from tests.integration.node_process import NodeProcess
 from tests.support.jobctl import Laptop, Ran
 
@@ -161,12 +161,9 @@ def resume(project: Project) -> None:
 
 
 def cases():
-    if "JOBD_TEST_ENGINE" not in os.environ:
+    if not RUNS_ALL:
         yield "entry_script", "image", get_results
-        yield "no_shell", "build", edit
-        yield "stages", "build", queue_two_versions
-        yield "numeric_user", "build", resume
-        yield "volume", "image", resume
+        yield "volume", "build", resume
         yield "no_directory", "build", get_results
         return
     for shape in ON_PODMAN if ENGINE == "podman" else SHAPES:

@@ -9,6 +9,7 @@ import pytest
 
 from tests.docs.pages import ROOT
 from tests.integration.containers.engines import Engine
+from tests.integration.containers.variants import variant
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Jobctl, Laptop
 
@@ -19,7 +20,7 @@ FILES = {
 }
 
 
-@pytest.mark.parametrize("has_node", [True, False])
+@pytest.mark.parametrize("has_node", [variant(True), False])
 def test_it_runs_from_a_machine_with_or_without_a_node(
     engine: Engine, node: NodeProcess, jobctl: Jobctl, tmp_path: Path, has_node: bool
 ) -> None:

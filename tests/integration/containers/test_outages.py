@@ -11,6 +11,7 @@ from tests.integration.containers.builds import project
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE
 from tests.integration.containers.kills import running_job
+from tests.integration.containers.variants import outside_ci
 from tests.integration.job_files import outages
 from tests.integration.job_files.conftest import succeeded
 from tests.integration.node.data_moves import move_to_another_disk
@@ -83,6 +84,7 @@ def test_a_container_without_a_folder_is_stopped_at_a_shutdown_and_says_how_to_k
     assert "stopped\n" in [line["text"] for line in pc.logs(job_id)]
 
 
+@outside_ci
 def test_a_container_without_a_folder_says_how_to_keep_files_after_a_power_cut(engine, pc):
     (job_id,) = outages.start_training(pc, [CONTAINER])
     cut_power(engine, pc, [job_id])

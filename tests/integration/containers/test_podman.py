@@ -21,6 +21,7 @@ from tests.integration.containers.engines import IMAGE, Engine, running_engine
 from tests.integration.containers.jobs import ended
 from tests.integration.containers.kills import is_gone, kill_supervisor, running_job
 from tests.integration.containers.trainer import TRAINER, build, cancelled
+from tests.integration.containers.variants import outside_ci
 from tests.integration.node_process import NodeProcess, running, until
 from tests.integration.tunnels.shells import check_terminal
 from tests.support.nvml.machine import RTX_4090, Machine
@@ -151,6 +152,7 @@ def test_volumes_of_others_stay(engine: Engine, node: NodeProcess) -> None:
     assert engine.docker("volume", "ls", "--quiet").split() == ["foreign"]
 
 
+@outside_ci
 def test_a_build_takes_the_keys_of_compose(node: NodeProcess, tmp_path: Path) -> None:
     builds.check_keys_and_modes(node, tmp_path)
 
@@ -163,12 +165,12 @@ def test_a_cancellation_ends_the_running_step_of_a_build(engine, node, tmp_path)
     builds.check_cancel(engine, node, tmp_path)
 
 
-@builds.outside_ci
+@outside_ci
 def test_a_build_can_skip_its_cache(node, tmp_path) -> None:
     builds.check_no_cache(node, tmp_path)
 
 
-@builds.outside_ci
+@outside_ci
 def test_a_build_gets_no_secret_that_it_could_copy(node, tmp_path) -> None:
     node.call("PUT", "/secrets/hf", b"hush-hush", {"Content-Type": "application/octet-stream"})
     builds.project(tmp_path, "RUN --mount=type=secret,id=TOKEN,required=true true")
@@ -176,7 +178,7 @@ def test_a_build_gets_no_secret_that_it_could_copy(node, tmp_path) -> None:
     assert "a build on Podman gets no secrets" in job["detail"]
 
 
-@builds.outside_ci
+@outside_ci
 def test_a_base_without_a_registry_comes_from_docker_hub(engine, node, tmp_path) -> None:
     # Podman gives a mirror no login, so this one serves the same images without it.
     config = (engine.directory / "registry.yml").read_text().partition("auth:")[0]

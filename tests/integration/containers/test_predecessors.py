@@ -15,6 +15,7 @@ from tests.integration.containers.kills import (
     kill_supervisor,
     running_job,
 )
+from tests.integration.containers.variants import variant
 from tests.integration.node_process import running
 
 
@@ -66,7 +67,9 @@ def test_a_stopped_container_is_no_success_when_its_directory_returns(engine, tm
         assert "another node" in str(job)
 
 
-@pytest.mark.parametrize(("suffix", "is_running"), [("", True), ("", False), (".folder", False)])
+@pytest.mark.parametrize(
+    ("suffix", "is_running"), [("", True), variant("", False), (".folder", False)]
+)
 def test_a_forgotten_attempt_makes_way_and_keeps_its_files(engine, node, suffix, is_running):
     """A restored cluster repeats attempt numbers. Release 0.3.0 recorded no path in its labels."""
     (member,) = node.call("GET", "/nodes")["items"]

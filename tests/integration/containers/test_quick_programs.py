@@ -6,10 +6,13 @@ import pytest
 
 from tests.environments.programs.judge import judging
 from tests.environments.programs.table import QUICK
+from tests.integration.containers.variants import RUNS_ALL
 from tests.integration.isolation.conftest import need_isolation
 
 
-@pytest.mark.parametrize("program", QUICK, ids=lambda program: program.name)
+@pytest.mark.parametrize(
+    "program", QUICK if RUNS_ALL else QUICK[:1], ids=lambda program: program.name
+)
 def test_an_interrupted_job_ends_with_the_files_that_the_shell_has(program, engine, tmp_path):
     need_isolation()
     with judging(program, engine, tmp_path) as judge:

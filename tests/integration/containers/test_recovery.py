@@ -26,6 +26,7 @@ from tests.integration.containers.kills import (
     kill_supervisor,
     running_job,
 )
+from tests.integration.containers.variants import variant
 from tests.integration.node_process import NodeProcess, running, until
 
 COUNT = "i=0; while [ $i -lt 30 ]; do echo $i; echo e$i >&2; i=$((i+1)); sleep 0.1; done; exit 3"
@@ -42,7 +43,7 @@ def is_lost(node: NodeProcess, job_id: str) -> bool:
     return lines(node, job) == ["up"]
 
 
-@pytest.mark.parametrize("kill", [kill_supervisor, kill_node_and_supervisor])
+@pytest.mark.parametrize("kill", [variant(kill_supervisor), kill_node_and_supervisor])
 def test_a_container_goes_on_when_its_job_supervisor_is_killed(
     engine: Engine, node: NodeProcess, kill: Callable[[NodeProcess], None]
 ) -> None:
@@ -165,7 +166,7 @@ def test_a_node_on_a_copied_data_directory_leaves_the_containers_of_the_original
     assert node.ended(job_id)["state"] == "cancelled"
 
 
-@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM])
+@pytest.mark.parametrize("number", [signal.SIGKILL, variant(signal.SIGTERM)])
 def test_a_container_outlives_an_engine_that_leaves_it_running(
     engine: Engine, node: NodeProcess, number: int
 ) -> None:

@@ -11,6 +11,7 @@ from tests.integration.containers.conftest import ENGINE, UNPRIVILEGED
 from tests.integration.containers.jobs import ended, lines, submit
 from tests.integration.containers.kills import kill_supervisor
 from tests.integration.containers.trainer import build, cancelled
+from tests.integration.containers.variants import RUNS_ALL, variant
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.supervisor.launch_lines import LINES, SAVED, argv_of, install
 
@@ -43,7 +44,7 @@ def spec(engine, shared):
 
 
 def test_every_line_saves(node, spec) -> None:
-    table = LINES
+    table = LINES if RUNS_ALL else LINES[1::5]  # commands run all lines, with the same plans
     with ThreadPoolExecutor(4) as pool:
         said = pool.map(lambda line: (line, cancelled(node, command=argv_of(line), **spec)), table)
     assert [each for each in said if each[1] != ["up", SAVED]] == []
@@ -52,10 +53,10 @@ def test_every_line_saves(node, spec) -> None:
 @pytest.mark.parametrize(
     ("line", "has_checkpoint"),
     [
-        ("train fork", False),
+        variant("train fork", False),
         ("train fork | cat; echo next", False),
         ("make -s train", True),
-        ("train fork; echo next", True),
+        variant("train fork; echo next", True),
     ],
 )
 def test_ctrl_c_reaches_a_program_that_handles_only_int(node, spec, line, has_checkpoint) -> None:
