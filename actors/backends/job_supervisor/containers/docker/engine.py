@@ -173,7 +173,7 @@ class DockerEngine:
     def processor(self) -> str:
         """Return the machine's architecture, as images name it."""
         with self._client() as client:
-            return str(client.version()["Arch"])
+            return self._daemon.traits(client).processor
 
     def find_image(self, name: str) -> Image | None:
         """Return an image, or None if the engine lacks it."""

@@ -18,6 +18,7 @@ class Traits(NamedTuple):
     has_live_restore: bool = False  # Docker leaves its containers running when it stops
     has_selinux: bool = False
     memory_bytes: int = 0  # of its machine, which may be a virtual one
+    processor: str = ""  # as images name it
 
     def is_podman_before(self, major: int, minor: int) -> bool:
         """Return whether the engine is a Podman that is older than this version."""
@@ -31,6 +32,7 @@ def traits_of(client: APIClient) -> Traits:
         podman=podman_version(version),
         has_live_restore=bool(info.get("LiveRestoreEnabled")),
         memory_bytes=info.get("MemTotal", 0),
+        processor=version.get("Arch", ""),
         has_selinux=any("name=selinux" in each for each in info.get("SecurityOptions") or ()),
     )
 
