@@ -4,9 +4,14 @@ from __future__ import annotations
 
 import os
 import signal
+from unittest import mock
 
 import pytest
 
+from actors.backends.job_supervisor.containers.docker.client import Client
+from actors.backends.job_supervisor.containers.docker.search import Matches
+from actors.backends.job_supervisor.containers.engine import Search, Written
+from actors.core.files.patterns import Patterns
 from actors.model.build import BuildKeys
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.engines import IMAGE
@@ -44,8 +49,25 @@ def test_only_written_files_are_kept_and_they_hold_neither_secrets_nor_the_image
     assert kept_files(way.node, job["id"]) == {"src/w": b"job\n", "out/w": b"job\n"}
 
 
+@pytest.mark.parametrize(("line", "roots"), [("true", []), ("touch /bin/new", ["new"])])
+def test_the_whole_image_is_compared_for_a_notice_only_if_a_file_is_new(engine, line, roots):
+    container = engine.docker("create", IMAGE, "sh", "-c", line)
+    engine.docker("start", "--attach", container)
+    search = Search("/bin", Patterns(["."]), (), Written({}, (), is_for_notice=True))
+    with Client(engine.host, 60) as client:
+        client.diff = mock.Mock(wraps=client.diff)
+        assert Matches(client, container, search).roots == roots
+    engine.remove(container)
+    assert client.diff.called == bool(roots)
+
+
 def test_an_artifact_in_the_checkpoint_counts_as_written(way):
     assert "warning" not in way.run(COSTLY, "--get", "/checkpoint/w", "touch /checkpoint/w").err
+
+
+def test_costly_work_keeps_a_file_with_an_old_time(way):
+    way.run(COSTLY, "touch -t 202001010000 old")
+    assert kept_files(way.node, way.job["id"]) == {"old": b""}
 
 
 def test_a_download_keeps_your_file_because_the_dockerfile_may_not_have_copied_it(way):

@@ -35,6 +35,7 @@ from typing import Any, Final, Literal, NamedTuple, Protocol
 
 from msgspec.structs import replace
 
+from actors import limits
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.containers.advice import (
     Advice,
@@ -59,9 +60,9 @@ from actors.backends.memory_controller import (
     MEMORY_NOT_LIMITED,
     lacks_memory_controller,
 )
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import PROGRESS, STDERR
 from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, ExitReason
-from actors.limits import OUTPUT_BYTES
 from actors.model.notice import Notice
 from actors.model.used_image import UsedImage
 
@@ -326,12 +327,14 @@ class Container:
         why = handle.loss(was_away=self._was_engine_away)
         ran_ms = found.ended_ms - found.started_ms
         if files is not None:  # the node decides whether they stay
+            has_succeeded = not (found.code or why)
             self._is_removable = keep_files(
                 self._engine,
                 self.attempt.key,
                 files.directory,
                 files.changed,
-                has_succeeded=not (found.code or why),
+                has_succeeded=has_succeeded,
+                is_for_notice=has_succeeded and not _may_keep_folder(launch, ran_ms),
             )
             if not self._is_removable and launch.secrets.by_variable:
                 self.warn(SECRETS_STAY)
@@ -340,7 +343,7 @@ class Container:
         if why:
             raise _LostError(why)
         try:
-            handle.fetch_output(self.spool / "output", launch.output_bytes or OUTPUT_BYTES)
+            handle.fetch_output(self.spool / "output", launch.output_bytes or limits.OUTPUT_BYTES)
         except (OSError, tarfile.TarError) as error:
             raise _LostError(f"its output can't be kept: {error}") from None
         advice, code = Advice(), exit_code(found.code, self._complaints)
@@ -384,3 +387,10 @@ class Container:
     def expect_repetition(self, seq: int) -> None:
         """Skip the output that the spool has from this record on, when it is written again."""
         self._tell(self._listener.repeating, seq)
+
+
+def _may_keep_folder(launch: Launch, ran_ms: int) -> bool:
+    """Return whether the node may want the folder of a success: it is costly, or has artifacts."""
+    has_artifacts = launch.work is not None and bool(launch.work.artifacts)
+    is_long = ran_ms >= limits.COSTLY_WORK_S * 1000
+    return has_artifacts or is_long or bool(launch.checkpoint or launch.gpus)

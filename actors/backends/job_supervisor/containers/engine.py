@@ -87,6 +87,7 @@ class Written(NamedTuple):
     volumes: tuple[str, ...]  # in which only a file's time can tell
     ignored: Patterns = Patterns(())
     changed: frozenset[str] | None = None  # the result of `Handle.changes`, if that is known
+    is_for_notice: bool = False  # the files will only be named, so old times may rule them out
 
 
 class Search(NamedTuple):

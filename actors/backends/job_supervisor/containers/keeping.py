@@ -42,15 +42,17 @@ def keep_files(
     changed: frozenset[str] | None = None,
     *,
     has_succeeded: bool = False,
+    is_for_notice: bool = False,
 ) -> bool:
     """Like `Engine.keep_folder`, with the files outside the volume. Raises EngineAwayError.
 
-    `changed` are the container's `changes`, if those are known.
+    `changed` are the container's `changes`, if those are known. With `is_for_notice`, the node
+    will only name the files, and then delete them.
     """
     if any((directory / mark).exists() for mark in (IN_ENGINE, IN_CONTAINER)):
         return engine.keep_folder(attempt, directory)
     places = read_places(directory)
-    searches = _searches(directory, places, changed, has_succeeded)
+    searches = _searches(directory, places, changed, has_succeeded, is_for_notice)
     try:
         has_copied = engine.copy_to_folder(attempt, directory, searches)
     except COPY_ERRORS as error:
@@ -67,7 +69,7 @@ def repeat_failed_copy(engine: Engine, attempt: str, directory: Path) -> None:
     """Try again to make a container dispensable, as it has its secrets. Raises EngineAwayError."""
     if not (directory / IN_CONTAINER).exists():
         return
-    searches = _searches(directory, read_places(directory), None, has_succeeded=False)
+    searches = _searches(directory, read_places(directory))
     with suppress(*COPY_ERRORS):
         if engine.copy_to_folder(attempt, directory, searches):
             (directory / IN_CONTAINER).unlink()
@@ -83,7 +85,11 @@ def keep_container(directory: Path) -> bool:
 
 
 def _searches(
-    directory: Path, places: Places, changed: frozenset[str] | None, has_succeeded: bool
+    directory: Path,
+    places: Places,
+    changed: frozenset[str] | None = None,
+    has_succeeded: bool = False,
+    is_for_notice: bool = False,
 ) -> Iterator[Search]:
     """Yield the searches for the written files that would go with the container."""
     sent = sent_stamps(directory, places)
@@ -93,7 +99,7 @@ def _searches(
     def written_in(base: str, patterns: tuple[str, ...], ignored: tuple[str, ...] = ()) -> Search:
         if base == "/":
             ignored += SYSTEM_FOLDERS
-        written = Written(sent, places.image_volumes, Patterns(ignored), changed)
+        written = Written(sent, places.image_volumes, Patterns(ignored), changed, is_for_notice)
         return Search(base, Patterns(patterns), (*places.hidden, *places.chosen_volumes), written)
 
     if code := code_directory(places):

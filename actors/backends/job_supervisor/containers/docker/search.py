@@ -10,7 +10,7 @@ import io
 import posixpath
 import tarfile
 from collections.abc import Generator, Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import BinaryIO, Final
 
 from docker.api.client import APIClient
@@ -37,6 +37,7 @@ from actors.limits import FILE_SET_ENTRIES
 
 _DELETED: Final = 2  # a kind of change
 _FEW_ROOTS: Final = 32  # for more paths, one archive of their folder is faster
+_GLANCE_BYTES: Final = 8 * 1024 * 1024  # of a folder's archive; for more, `changes_of` is faster
 
 _Members = Iterator[tuple[tarfile.TarInfo, TarReader]]  # each with the reader of its data
 
@@ -75,7 +76,8 @@ class Matches:
             found = client.inspect_container(container)
             self._started_s = time_ms(found["State"]["StartedAt"]) // 1000
             self._mounts = {normal_path(mount["Destination"]) for mount in found["Mounts"]}
-            self._changed = self._changed_matches(search.written)
+            if not self._looks_untouched(search.written, time_ms(found["Created"]) // 1000):
+                self._changed = self._changed_matches(search.written)
         if self._only is not None:
             self.roots = self._written_roots(self._only)
 
@@ -102,6 +104,22 @@ class Matches:
         yield TAR_END
 
     # -- the files that the job wrote
+
+    def _looks_untouched(self, written: Written, created_s: int) -> bool:
+        """Return whether a small folder has only old matches. `changes_of` can take seconds."""
+        if not written.is_for_notice or written.changed is not None:
+            return False
+        if any(is_within(mount, [self._base]) for mount in self._mounts):
+            return False
+        read_bytes = 0
+        with suppress(HTTPError), self._members("") as members:
+            for member, _ in members:
+                read_bytes += tarfile.BLOCKSIZE + member.size
+                is_new = member.mtime >= created_s and not member.isdir()
+                if read_bytes > _GLANCE_BYTES or (is_new and self._is_match(member.name)):
+                    return False
+            return True
+        return False
 
     def _changed_matches(self, written: Written) -> set[str]:
         paths = written.changed
