@@ -149,7 +149,7 @@ def test_a_rebuilt_base_reaches_new_jobs_but_no_later_attempt(engine, node, tmp_
     script = "echo $VERSION; test -e /checkpoint/a || { touch /checkpoint/a; sleep 600; }"
     app = project(tmp_path / "app", f"CMD {script}", base="mybase")
     jobctl, held = Laptop(node, app), submit(node, app, "--checkpoint", "--set=kill_grace=1s")
-    until(lambda: log_of(node, held).endswith("one\n"))
+    until(lambda: lines(node, {"id": held}) == ["one"])
     jobctl("job", "hold", held, code=0)
     rebuild("two")
     assert printed(node, submit(node, app, "echo $VERSION")) == "two"
