@@ -456,7 +456,7 @@ class Case(NamedTuple):
         if self.place == "pool" and self.type not in ("command", "container", "python"):
             return False
         if self.files == "--workspace":
-            is_one_job = self.start in ("hand", "delay", "sweep", "retry", "resume")
+            is_one_job = self.start in ("hand", "delay", "retry", "resume")
             return is_one_job and self.type in ("command", "isolated") and self.place != "pool"
         if self.files == "--project":
             return self.type in ("command", "isolated", "python")

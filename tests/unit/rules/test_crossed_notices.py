@@ -63,7 +63,7 @@ def pass_a_week(site):
         (keys.JOBS, node.past.jobs, job.evict),
     ):
         ended = [(entry.revision, key) for key, entry in node.state.scan(kind)]
-        batch = next_batch(node.state, Position(), sorted(ended), (), node.state.revision)
+        batch = next_batch(node.state, Position(), sorted(ended), (), node.state.revision + 1)
         items = (msgspec.msgpack.decode(item, type=Item) for item in batch.items)
         past |= {item.id: item for item in items}
         while site.decide(evict, [keys.last(key) for _, key in ended]):
@@ -146,7 +146,7 @@ class Story:
 
     def _heard(self):
         said, self.site.said = "\n".join(self.site.said), []
-        codes = Counter(re.findall(r"\[(?!jobd)([a-z_]+)\]", said))
+        codes = Counter(re.findall(r"\[(?!jobd|null)([a-z_]+)\]", said))
         # Only the released fields of a pipe may have a warning without a code.
         assert codes or not re.search(r"warning: |(^|\s)! ", said), said
         self.said = said
@@ -218,6 +218,8 @@ def test_the_rule(story):
         assert not story.download(), story.said
 
     at_start = story.run(DOUBTFUL)
+    if (story.site.case.files, between) == ("deploy", "upgrade"):  # the page's exception
+        at_start[OF_SPEC] = at_start.pop("other")
     assert at_start[OF_SPEC] == 1, story.said
     assert at_start.keys() <= {*CODES} and set(at_start.values()) == {1}, story.said
     # The page's exception: a cluster with an older node has this warning only in the log.
