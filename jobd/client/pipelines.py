@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Literal, TypeVar
+from typing import Any, TypeVar
 
 from actors.model.run import RUN_TERMINAL
 from jobd.api.base.problem import places_of
@@ -82,8 +82,13 @@ class Pipelines(Section[C]):
         no_cache: bool = False,
     ) -> Flow[RunBegun]:
         """Start a run. With `no_cache`, cached steps run too. Raises NotFound, InvalidInput."""
+        from jobd.client.started_files import compare_started
+
         body = json_of({"inputs": dict(inputs or {})} | _chosen(no_cache=no_cache))
-        return _begun(Ops.trigger_pipeline(name, body=body).with_key(idempotency_key), "start")
+        start = Ops.trigger_pipeline(name, body=body).with_key(idempotency_key)
+        begun: RunBegun = yield start.into(RunBegun)
+        yield from compare_started("run", begun.run_id, "start")
+        return begun
 
 
 class Runs(Section[C]):
@@ -138,8 +143,13 @@ class Runs(Section[C]):
         With `resume`, steps that did not succeed continue from their checkpoints. With `latest`,
         the run has the pipeline's current definition, and changed steps run again too.
         """
+        from jobd.client.rerun_notices import warn_of_rerun
+
         body = json_of({"from": since} | _chosen(no_cache=no_cache, resume=resume, latest=latest))
-        return _begun(Ops.rerun(_id(run), body=body).with_key(idempotency_key), "retry")
+        again = Ops.rerun(_id(run), body=body).with_key(idempotency_key)
+        begun: RunBegun = yield again.into(RunBegun)
+        yield from warn_of_rerun(_id(run), begun.run_id, begun.outdated, begun.unused_checkpoints)
+        return begun
 
     @verb
     def plan_rerun(
@@ -175,14 +185,6 @@ class Runs(Section[C]):
 
 def _id(run: JobLike | RunBegun) -> str:
     return run.run_id if isinstance(run, RunBegun) else id_of(run)
-
-
-def _begun(start: Operation[Any], occasion: Literal["start", "retry"]) -> Flow[RunBegun]:
-    from jobd.client.started_files import compare_started
-
-    begun: RunBegun = yield start.into(RunBegun)
-    yield from compare_started("run", begun.run_id, occasion)
-    return begun
 
 
 def _chosen(**options: bool) -> dict[str, Any]:

@@ -19,11 +19,14 @@ from jobd.cli.base.output import is_attended, note, print_lines, table_lines
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.jobs.starting import check_files, print_started, repeating
+from jobd.cli.jobs.starting import print_started, repeating
 from jobd.cli.pipelines.run_request import run_inputs
 from jobd.cli.pipelines.starting import after_start, stay_with_run
 from jobd.client.endpoints import Ops
+from jobd.client.flow import run_flow
 from jobd.client.operation import as_it_is, json_body
+from jobd.client.rerun_notices import warn_of_rerun
+from jobd.client.retry import without_waiting
 
 _PLAN: Final[tuple[Column, ...]] = (
     ("STEP", lambda step: step["name"]),
@@ -79,7 +82,7 @@ def rerun(
     answer = session.client.call(again.reading(as_it_is))
     begun = json_body(answer)
     run_id = str(begun["run_id"])
-    _note_reuse(session.client, begun)
+    _note_reuse(session.client, old_id, begun)
     stays = wait or follow
     if not stays or form != "table":
         print_started(session.client, form, begun, "run", purpose)
@@ -89,16 +92,13 @@ def rerun(
         stay_with_run(session.client, run_id, answer, follow=follow, purpose=purpose)
 
 
-def _note_reuse(client: Client, begun: dict[str, Any]) -> None:
+def _note_reuse(client: Client, old_id: str, begun: dict[str, Any]) -> None:
     """Say what the new run takes from the old run, or can't take."""
-    if begun.get("outdated"):
-        note("the pipeline has changed, but this rerun has the old definition; see --latest")
-    else:
-        check_files(client, "run", begun["run_id"], "retry")
+    is_outdated, unused = bool(begun.get("outdated")), begun.get("unused_checkpoints", ())
+    with without_waiting():  # the run has begun, so its id must be printed
+        run_flow(warn_of_rerun(old_id, begun["run_id"], is_outdated, unused), client.call)
     for step in begun.get("lost_artifacts", ()):
         note(f"step {step} runs again, because its artifacts have expired or been lost")
-    for step in begun.get("unused_checkpoints", ()):
-        note(f"step {step} has a checkpoint, which only a rerun with --resume uses")
 
 
 def _start_with_inputs(

@@ -460,6 +460,19 @@ def test_the_library_warns_when_it_starts_a_definition(desk, kind, caplog):
     assert f"yours differ: {kind}.py" in caplog.text
 
 
+@pytest.mark.parametrize("ignore", [[], ["outdated_spec"]])
+def test_a_rerun_of_an_old_definition_warns_in_each_client(desk, caplog, ignore):
+    for cmd in ("false", "true"):
+        pipeline = {"name": "work", "ignore": ignore, "jobs": {"a": COMMAND | {"cmd": cmd}}}
+        desk.served.api("PUT", "/pipelines/work", pipeline)
+        if cmd == "false":
+            failed = desk.fail(desk.start())
+    with desk.client() as client:
+        client.runs.rerun(failed)
+    for said in (caplog.text, desk.ok("retry", failed).err):
+        assert said.count("--latest` [outdated_spec]") == (0 if ignore else 1)
+
+
 @pytest.mark.parametrize("kind", ["saved job", "pipeline"])
 def test_a_recommended_retry_never_repeats_a_changed_definition(desk, kind):
     desk.save(saved_by="spec file", kind=kind)
