@@ -12,7 +12,6 @@ from pathlib import Path, PurePosixPath
 from typing import Any, Final, NamedTuple
 
 from actors.core.files.patterns import Patterns
-from actors.core.spec.unexpanded_values import command_words
 from actors.model.notice import Notice
 from jobd.files.earlier_downloads import named_folders
 from jobd.files.ignore import private_part
@@ -101,7 +100,7 @@ def _used_by(jobs: list[dict[str, Any]], top: Path, folders: tuple[str, ...]) ->
 
 
 def _command_with_scripts(job: dict[str, Any], top: Path) -> str:
-    texts = [str(job.get("shell") or ""), *(word for _, word in command_words(job))]
+    texts = [str(job.get(key, "")) for key in ("shell", "cmd", "entrypoint", "command", "args")]
     for name in _SCRIPT.findall(" ".join(texts)):
         with suppress(OSError):
             if (top / name).is_file():
