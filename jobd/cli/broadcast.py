@@ -52,6 +52,7 @@ from jobd.client.retry import outlasting
 from jobd.client.work_notices import shown_notices
 
 _ENDED: Final = ("succeeded", "failed", "cancelled")
+_LAST_LINES: Final = 10  # JobD's own notes may follow those of the job
 _GROUPS: Final = ("ok", "failed", "missing", "pending")
 _COLOURS: Final = {"ok": "green", "running": "cyan", "failed": "red", "missing": "yellow"}
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -245,10 +246,11 @@ def _print(client: Client, form: str, body: dict[str, Any]) -> None:
 
 
 def _with_log(client: Client, node: dict[str, Any]) -> dict[str, Any]:
-    """Return a node with the last line of its log, if it succeeded without an output."""
+    """Return a node with the job's last line of text, if it succeeded without an output."""
     if node["state"] == "ok" and node["output"] is None:
         with suppress(JobdError):  # the log is on that node, which may be away
-            for line in client.call(Ops.read_logs(node["job"], tail=1))["items"]:
+            lines = client.call(Ops.read_logs(node["job"], tail=_LAST_LINES))["items"]
+            for line in (line for line in reversed(lines) if line.get("stream") != "jobd"):
                 return node | {"detail": f"(log) {line.get('text', '').strip()}"}
     return node
 

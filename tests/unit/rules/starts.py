@@ -323,14 +323,16 @@ def _consumed(site, more):
     site.served.api("PUT", "/streams/orders", {})
     site.submit(more, trigger={"stream": {"topic": "orders", "batch_size": 1}})
 
-    def take_a_record(state, now_ms):
+    def take(state, count, now_ms):
         ((key, cursor),) = state.scan(keys.CURSORS)
         end = cursor.record.end
-        window = Window(end, end + 1, 0, (Seen(end, 1, None),), ((end + 1, 0),))
+        window = Window(end, end + count, 0, (Seen(end, 1, None),) * count, ((end + count, 0),))
         consumer = consumer_at(state, key)
         return advance(state, consumer, Known(window), new_id=site.node.new_id, now_ms=now_ms).txn
 
-    site.decide(take_a_record)
+    site.decide(take, 1)
+    site.run()
+    site.decide(take, 0)  # a job may be evicted only once its consumer has seen it end
 
 
 def _as_step(site, more, **of_step):
@@ -449,7 +451,7 @@ class Case(NamedTuple):
             return False
         if self.start == "call" and self.files != "library":
             return False
-        if self.start == "resume" and not self.has_folder:
+        if self.start == "resume" and self.type in ("js", "wasm"):
             return False
         if self.start == "broadcast" and self.place == "pool":
             return False
