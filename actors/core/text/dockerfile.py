@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import takewhile
 from typing import Final, NamedTuple
 
@@ -80,10 +80,16 @@ class Dockerfile:
                     images.add(name)
         return sorted(image for image in images - {"", "scratch"} if "$" not in image)
 
-    def secret_ids(self) -> set[str]:
+    def secret_ids(self, args: Mapping[str, str]) -> set[str]:
         """Return the ids of the secrets that it mounts."""
-        mounts = (mount for instruction in self._instructions for mount in instruction.mounts())
-        return {_secret_id(mount) for mount in mounts if mount.get("type") == "secret"}
+        values: dict[str, str] = {}
+        ids: set[str] = set()
+        for instruction in self._instructions:
+            if instruction.name == "ARG":
+                _declare(instruction.words, values, args, values)
+            secrets = (mount for mount in instruction.mounts() if mount.get("type") == "secret")
+            ids.update(_expanded(_secret_id(mount), values) for mount in secrets)
+        return ids
 
     def has_here_document(self) -> bool:
         """Return whether an instruction has a here-document, as in `RUN <<EOF`."""
@@ -102,11 +108,17 @@ class Dockerfile:
                 stages[-1].sources.append(instruction.option("--from"))
                 stages[-1].sources.extend(mount.get("from", "") for mount in instruction.mounts())
             elif instruction.name == "ARG":  # later arguments belong to a stage
-                for word in words:
-                    variable, _, default = word.partition("=")
-                    usual = _expanded(default, values) or predefined.get(variable, "")
-                    values[variable] = args.get(variable, usual)
+                _declare(words, values, args, predefined)
         return stages
+
+
+def _declare(
+    words: Iterable[str], values: dict[str, str], args: Mapping[str, str], usual: Mapping[str, str]
+) -> None:
+    """Add the variables of an `ARG` to `values`. One without a default gets its `usual` value."""
+    for word in words:
+        variable, _, default = word.partition("=")
+        values[variable] = args.get(variable, _expanded(default, values) or usual.get(variable, ""))
 
 
 def _secret_id(mount: Mapping[str, str]) -> str:

@@ -78,7 +78,9 @@ def test_only_the_bases_of_the_needed_stages_are_pulled(text, target, images):
 
 def test_a_secret_is_named_by_its_id_or_its_target():
     text = b"RUN --mount=type=secret,id=A,target=/b --mount=dst=/c/d,type=secret --mount=id=e a"
-    assert Dockerfile(text).secret_ids() == {"A", "d"}
+    assert Dockerfile(text).secret_ids({}) == {"A", "d"}
+    text = b"FROM a\nARG S=B T=C\nRUN --mount=type=secret,id=$S --mount=type=secret,id=${T} a"
+    assert Dockerfile(text).secret_ids({"T": "D"}) == {"B", "D"}
 
 
 @pytest.mark.parametrize(

@@ -63,7 +63,7 @@ class Builder:
             if traits.podman:
                 if traits.is_podman_before(4, 8):
                     _refuse_here_documents(files, _OLD_PODMAN)
-                if files.instructions.secret_ids():
+                if files.instructions.secret_ids({}):
                     log.note(NO_PODMAN_SECRETS)
                 mark = stack.enter_context(marked_steps(str(files.context)))
                 command = self._podman(mark)
@@ -133,7 +133,8 @@ def _secrets(container: Container, files: BuildFiles) -> list[str]:
     """Write the secrets that the Dockerfile mounts beside the context, and return their flags."""
     assert container.build is not None, "the job has a build"
     values, arguments = container.build.secrets.by_variable, []
-    for number, name in enumerate(sorted(files.instructions.secret_ids() & values.keys())):
+    mounted = files.instructions.secret_ids(container.build.args)
+    for number, name in enumerate(sorted(mounted & values.keys())):
         file = files.home / f"secret-{number}"
         file.write_bytes(values[name].encode())
         arguments.append(f"--secret=id={name},src={file}")
