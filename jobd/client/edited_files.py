@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import posixpath
+import shlex
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import cache, partial
@@ -20,7 +21,7 @@ from jobd.client.sent_again import absolute, is_sent_by
 from jobd.files.build_context import BuildChoices
 from jobd.files.comparison import edits_in
 from jobd.files.local_paths import jobs_in, map_jobs
-from jobd.files.sendings import Sending, Sendings
+from jobd.files.sendings import PACKAGE_LISTS, Sending, Sendings
 from jobd.files.sent_sets import stored_listing
 from jobd.files.sizes import some_of
 from jobd.files.sources import Source, located
@@ -54,7 +55,8 @@ class _Comparison:
                 own |= self._edits_in(_source_of(copy, placed), copy.digest)
             for earlier, paths in edits.items():
                 if paths and copy.key == "files":
-                    paths -= self._replaced(paths, placed[earlier], sending)
+                    replaced = self._replaced(paths, placed[earlier], sending)
+                    paths -= replaced - _needing_a_build(earlier, placed[earlier])
             edits[copy] = own
         return {copy: paths for copy, paths in edits.items() if paths}
 
@@ -70,6 +72,12 @@ class _Comparison:
             if (stored := self.listing(digest)) is not None:
                 return frozenset(edits_in(source, stored))
         return frozenset()
+
+
+def _needing_a_build(copy: Copy, sending: Sending) -> set[Path]:
+    """Return the files of a build whose edits have no effect if they are laid over its image."""
+    names = (copy.dockerfile, *PACKAGE_LISTS) if copy.key == "build" else ()
+    return {Path(sending.path, name) for name in names}
 
 
 def _source_of(copy: Copy, placed: _Placed) -> Source:
@@ -99,7 +107,8 @@ def warn_of_edits(call: Call, spec: dict[str, Any], origin: str, occasion: Occas
         for copy, edited in comparison.edits(placed).items():
             paths |= edited
             is_saved = placed[copy].is_saved or "jobs" in spec
-            remedy = _remedy(name, _flag_for(job, copy), occasion, is_saved=is_saved)
+            flag = shlex.join([_flag_for(job, copy), _from_here(placed[copy].path)])
+            remedy = _remedy(name, flag, occasion, is_saved=is_saved)
     if paths:
         text = f"{name} gets its stored files, but yours differ: {_some(paths)}"
         report_once(Notice("edited_files", text, remedy))
@@ -115,7 +124,7 @@ def _remedy(name: str, flag: str, occasion: Occasion, *, is_saved: bool) -> str:
     if occasion == "start":
         return f"to run your files, apply or save {name} again"
     if occasion == "resume":
-        return f"to resume with your files, use `jobctl run --resume JOB {flag} PATH`"
+        return f"to resume with your files, use `jobctl run --resume {name} {flag}`"
     if is_saved:
         return f"to run your files, apply or save {name} again, and retry with --latest"
     return "to run your files, submit the job anew"
@@ -146,7 +155,7 @@ def warn_of_stored_copies(call: Call, spec: dict[str, Any], start: Path) -> None
 def _beside(
     copy: Copy, job: dict[str, Any], start: Path, comparison: _Comparison
 ) -> Sending | None:
-    """Return a copy's path as your spec names it, unless that has none of the copy's files."""
+    """Return a copy's path as your spec names it, unless that lacks most of the copy's files."""
     if "\0" in copy.label or not os.path.exists(path := _named(copy, start)):  # noqa: PTH110
         return None
     sending = partial(Sending, copy.digest, copy.label, copy.target, str(path))
@@ -159,7 +168,8 @@ def _beside(
     names = [entry.path for entry in stored if entry.kind != "directory"]
     if path.is_file():
         return sending(name=names[0]) if len(names) == 1 else None
-    return sending() if any(os.path.lexists(path / name) for name in names) else None
+    shared = sum(os.path.lexists(path / name) for name in names)
+    return sending() if 2 * shared > len(names) else None
 
 
 def _named(copy: Copy, start: Path) -> Path:
@@ -192,6 +202,10 @@ def _correction(copy: Copy, sending: Sending, start: Path) -> str:
 
 
 def _some(paths: Iterable[Path]) -> str:
-    """Name some files, from the current folder if they are in it."""
-    prefix = os.path.join(os.path.realpath("."), "")  # noqa: PTH118 - it adds the separator
-    return some_of([str(path).removeprefix(prefix) for path in paths])
+    return some_of(list(map(_from_here, paths)))
+
+
+def _from_here(path: Path | str) -> str:
+    """Name a path from the current folder, if it is in that."""
+    here = os.path.realpath(".")
+    return str(Path(path).relative_to(here) if Path(path).is_relative_to(here) else path)

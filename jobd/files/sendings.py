@@ -27,7 +27,7 @@ from jobd.files.stored_copies import Copy, code_copy, copies_in
 
 _NAMES: Final = 1024  # of definitions, and of jobs
 _PER_NAME: Final = 128
-_PACKAGE_LISTS: Final = ("pyproject.toml", "requirements.txt", "uv.lock")
+PACKAGE_LISTS: Final = ("pyproject.toml", "requirements.txt", "uv.lock")
 
 
 class Sending(msgspec.Struct, frozen=True):
@@ -128,7 +128,7 @@ def _project_keys(
     project = (start / os.path.expanduser(own["project"])).resolve()  # noqa: PTH111 - never raises
     if path not in (project, code_folder(project)):
         return {}
-    unsent = () if path == project else map(project.joinpath, _PACKAGE_LISTS)
+    unsent = () if path == project else map(project.joinpath, PACKAGE_LISTS)
     marks = marks_of(own, {"dependencies": (), "python": None} | whole)
     return {"project": str(project), "marks": marks, "texts": _texts(unsent)}
 

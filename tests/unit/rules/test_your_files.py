@@ -416,6 +416,24 @@ def test_a_file_that_is_sent_for_one_run_is_not_reported(desk):
     assert_warning(desk.start("--send", "Dockerfile"), True)
 
 
+def test_files_that_are_laid_over_an_image_hide_no_change_of_its_build(desk):
+    desk.save("build")
+    desk.edit()
+    assert_warning(desk.start("--send", "."), False)
+    for name in ("Dockerfile", "requirements.txt"):
+        Path(name).write_text("FROM busybox")
+        assert_warning(desk.start("--send", "."), True, name)
+
+
+def test_a_spec_in_an_unrelated_folder_is_compared_with_the_folder_that_sent_it(desk):
+    job = desk.ok("run", "-d", "--send", ".", "true").text.strip()
+    (file := desk.elsewhere / "job.yaml").write_text(desk.print_spec(job))
+    assert_warning(desk.ok("run", "-d", "-f", file), False)
+    desk.edit()
+    assert_warning(ran := desk.ok("run", "-d", "-f", file), True)
+    assert f"`source: {desk.project}`" in ran.err
+
+
 def test_a_narrow_token_starts_work_without_a_comparison(desk, monkeypatch):
     desk.save()
     desk.edit()
@@ -431,7 +449,7 @@ def test_a_plain_job_is_repeated_with_its_own_files(desk, flags, command):
     job = desk.fail(ran)
     desk.edit()
     assert_warning(ran := desk.ok(*command.split(), job), True)
-    assert desk.version_of(ran) == OLD
+    assert desk.version_of(ran) == OLD and "PATH" not in ran.err
     assert_warning(desk.ok("run", "-d", "--resume", desk.fail(ran), "--send", "."), False)
 
 
