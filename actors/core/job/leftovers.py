@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
 from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.kept import WrittenFile
-from actors.core.job.checkpoint import change_custody, custody_of, directory_of, is_kept, node_with
+from actors.core.job.checkpoint import change_custody, custody_of, directory_of
 from actors.core.job.notice_groups import storable
 from actors.core.job.work import Work, load
 from actors.core.store.level import level_of
@@ -114,14 +114,15 @@ def stranded_notice(job_id: str, n: int, paths: Sequence[str]) -> Notice:
     )
 
 
-def _is_in_job_folder(spec: JobSpec, left: LeftFiles) -> bool:
+def is_in_job_folder(spec: JobSpec, left: LeftFiles) -> bool:
+    """Return whether files are in the folder that a task's attempts share."""
     return left.place == "checkpoint" or spec.is_resumable
 
 
 def with_leftovers(view: View, spec: JobSpec, record: Job | Task, new: Leftovers) -> Job | Task:
     """Add an attempt's leftovers to a record, if the cluster can store them."""
     earlier = record.left.files if record.left is not None else ()
-    files = (*(each for each in earlier if not _is_in_job_folder(spec, each)), *new.files)
+    files = (*(each for each in earlier if not is_in_job_folder(spec, each)), *new.files)
     left = replace(new, files=files[-_ENTRIES:], warnings=storable(view, new.warnings))
     if level_of(view) < UNSAVED_SCHEMA:
         left = replace(left, unsaved=None)
@@ -142,7 +143,7 @@ def record_folder(view: View, attempt: str, left: LeftFiles, now_ms: int) -> Txn
     return Txn((*work.checks(), *change.checks), change.ops, now_ms=now_ms)
 
 
-def _recorded(work: Work, custody: Custody) -> Iterable[LeftFiles]:
+def recorded_files(work: Work, custody: Custody) -> Collection[LeftFiles]:
     """Return the files in a task's record, completed by those that `record_folder` has added."""
     found = work.record.left.files if work.record.left is not None else ()
     if not custody.folders:
@@ -159,40 +160,6 @@ def own_folder(view: View, attempt: str) -> LeftFiles | None:
     job_id, index, n = keys.attempt_parts(attempt)
     if (work := load(view, job_id, index)) is None:
         return None
-    found = _recorded(work, custody_of(view, directory_of(job_id, work.job)))
-    own = (left for left in found if not _is_in_job_folder(work.spec, left))
+    found = recorded_files(work, custody_of(view, directory_of(job_id, work.job)))
+    own = (left for left in found if not is_in_job_folder(work.spec, left))
     return next((left for left in own if left.attempt == n), None)
-
-
-def unsettled_folders(view: View, work: Work) -> list[LeftFiles]:
-    """Return a task's own folders if its job has several, because then any of them may remain."""
-    found = _recorded(work, custody_of(view, directory_of(work.job_id, work.job)))
-    own = [left for left in found if not _is_in_job_folder(work.spec, left)]
-    return own if len(own) > 1 or work.spec.tasks > 1 else []
-
-
-def _was_deleted(view: View, work: Work, left: LeftFiles) -> bool:
-    """A job has one `Deletion` for all of its folders, so this is a guess for a fan-out."""
-    kind = "checkpoint" if _is_in_job_folder(work.spec, left) else "folder"
-    if (gone := view.get(keys.deletion(work.job_id, kind))) is None:
-        return False
-    ended_ms = max(
-        (each.ended_ms for each in work.record.last if each.n == left.attempt), default=0
-    )
-    return gone.record.node == left.node and gone.record.at_ms >= ended_ms
-
-
-def left_files(view: View, work: Work) -> Iterator[tuple[LeftFiles, int | None]]:
-    """Yield the files that a task has left, each with its deadline if it has one yet."""
-    directory = directory_of(work.job_id, work.job)
-    custody = custody_of(view, directory)
-    moved_to = node_with(custody.elsewhere, work.task_index)
-    is_readable = custody.owner == work.job_id and work.record.state != "running"
-    for left in _recorded(work, custody):
-        if _was_deleted(view, work, left):
-            continue
-        if not _is_in_job_folder(work.spec, left):
-            yield left, left.until_ms
-        elif is_readable and (node := moved_to or left.node) not in custody.freed:
-            is_held = is_kept(view, node, directory, work.task_index)
-            yield replace(left, node=node), None if is_held else left.until_ms

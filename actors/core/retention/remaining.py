@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from msgspec.structs import replace
+
 from actors import limits
-from actors.core.job.leftovers import left_files, unsettled_folders
+from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_with
+from actors.core.job.leftovers import is_in_job_folder, recorded_files
 from actors.core.job.work import Work
 from actors.core.store.view import View
 from actors.model import keys
@@ -30,20 +33,43 @@ def with_earlier(
     return tuple(sorted(folders)) if len(folders) <= limits.LEFT_FOLDERS else ()
 
 
+def remaining_files(
+    view: View, work: Work, *, with_doubtful: bool = False
+) -> Iterator[tuple[LeftFiles, int | None]]:
+    """Yield the files that a task has left, each with its deadline if it has one yet.
+
+    If a `Deletion` names no folders, and the job has several, each of them is doubtful.
+    """
+    directory = directory_of(work.job_id, work.job)
+    custody = custody_of(view, directory)
+    recorded = recorded_files(work, custody)
+    own = [left for left in recorded if not is_in_job_folder(work.spec, left)]
+    gone = deleted_folders(view, work.job_id, "folder")
+    has_several = len(own) > 1 or work.spec.tasks > 1
+    is_readable = custody.owner == work.job_id and work.record.state != "running"
+    for left in recorded:
+        if left not in own:
+            node = node_with(custody.elsewhere, work.task_index) or left.node
+            is_gone = node in custody.freed or _seems_deleted(view, work, "checkpoint", left)
+            if is_readable and not is_gone:
+                is_held = is_kept(view, node, directory, work.task_index)
+                yield replace(left, node=node), None if is_held else left.until_ms
+        elif gone:
+            if (work.task_index, left.attempt) not in gone:
+                yield left, left.until_ms
+        elif (with_doubtful and has_several) or not _seems_deleted(view, work, "folder", left):
+            yield left, left.until_ms
+
+
 def possible_files(view: View, work: Work) -> list[LeftFiles]:
     """Return the files that a task has left, unless they are known to be gone."""
-    others = [left for left, _ in remaining_files(view, work)]
-    return others + [left for left in _undeleted(view, work) if left not in others]
+    return [left for left, _ in remaining_files(view, work, with_doubtful=True)]
 
 
-def remaining_files(view: View, work: Work) -> Iterator[tuple[LeftFiles, int | None]]:
-    """Like `left_files`, which guesses, but use the folders that the job's `Deletion` names."""
-    is_known = deleted_folders(view, work.job_id, "folder")
-    settled = unsettled_folders(view, work) if is_known else []
-    yield from ((left, left.until_ms) for left in _undeleted(view, work) if is_known)
-    yield from (each for each in left_files(view, work) if each[0] not in settled)
-
-
-def _undeleted(view: View, work: Work) -> list[LeftFiles]:
-    gone = deleted_folders(view, work.job_id, "folder")
-    return [e for e in unsettled_folders(view, work) if (work.task_index, e.attempt) not in gone]
+def _seems_deleted(view: View, work: Work, kind: ResultKind, left: LeftFiles) -> bool:
+    if (gone := view.get(keys.deletion(work.job_id, kind))) is None:
+        return False
+    ended_ms = max(
+        (each.ended_ms for each in work.record.last if each.n == left.attempt), default=0
+    )
+    return gone.record.node == left.node and gone.record.at_ms >= ended_ms

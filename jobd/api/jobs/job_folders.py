@@ -19,9 +19,10 @@ from actors.core.files.listing import FileEntry
 from actors.core.job.artifacts import has_own_folder, is_uncollected, secret_places
 from actors.core.job.checkpoint import custody_of, directory_of, saved
 from actors.core.job.keeping import HOW_TO_KEEP, why_deleted
-from actors.core.job.leftovers import left_files, own_folder
+from actors.core.job.leftovers import own_folder
 from actors.core.job.resume import why_not_saved
 from actors.core.job.work import load, load_job
+from actors.core.retention.remaining import remaining_files
 from actors.core.scheduling.waiting import spec_of
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.view import View
@@ -224,7 +225,7 @@ def _checkpoint(call: Call[Any, Any], recorded: View) -> Source:
     if work is None:  # its node may still keep it
         node = progress.last[-1].node if progress is not None and progress.last else ""
     elif not node and (task := load(view, job_id, query.task)):  # it can't be resumed
-        node = next((e.node for e, _ in left_files(view, task) if e.place == "checkpoint"), "")
+        node = next((e.node for e, _ in remaining_files(view, task) if e.place == "checkpoint"), "")
     if not node:
         why = "it is only in the history" if work is None else why_not_saved(view, work)
         raise NotFound(f"job {job_id} has no checkpoint to read: {why}")

@@ -9,10 +9,11 @@ from actors.core.files.kept import KeptFolder, job_folder
 from actors.core.health.losses import assess_losses
 from actors.core.job import moves
 from actors.core.job.keeping import why_deleted
-from actors.core.job.leftovers import left_files, record_folder
+from actors.core.job.leftovers import record_folder
 from actors.core.job.work import load, put
 from actors.core.retention.folder_limits import FolderAge, before_deletion, groups_of
 from actors.core.retention.new_ages import changed_policy
+from actors.core.retention.remaining import remaining_files
 from actors.core.retention.sole_copies import may_have_folder, of_task
 from actors.core.retention.unit import has_costly_files
 from actors.core.store.txn import Txn
@@ -49,7 +50,7 @@ class Trained(Given):
         return record_folder(self.state, self.attempt, replace(self.left, node=node), self.now)
 
     def nodes(self):
-        return [left.node for left, _ in left_files(self.state, load(self.state, self.id, 0))]
+        return [left.node for left, _ in remaining_files(self.state, load(self.state, self.id, 0))]
 
     def shown(self):
         detail = detail_of(self.state, self.id, self.state.get(keys.job(self.id)))
