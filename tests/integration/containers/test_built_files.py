@@ -31,7 +31,8 @@ def way(request, tmp_path, shared):
 
 
 class TestLikeSend:
-    test_kept_files = CodeScenarios.test_costly_work_keeps_what_it_wrote_beside_its_code
+    if ENGINE != "docker":  # which has `test_costly_files.py`
+        test_kept_files = CodeScenarios.test_costly_work_keeps_what_it_wrote_beside_its_code
     test_artifacts = CodeScenarios.test_an_old_file_does_not_pass_for_a_result
     test_downloads = CodeScenarios.test_force_keeps_edits_on_a_machine_that_does_not_know_the_upload
 
