@@ -99,6 +99,14 @@ class Installation:
         fresh.symlink_to(checkout)
         fresh.replace(self._link)
 
+    def complete(self):
+        """Add the extra `wasm`, and copy uv in, because an isolated job can't see the checkout."""
+        ours, theirs = sys.prefix / _PACKAGES, self._link.parent / _PACKAGES
+        for each in ours.glob("wasmtime*"):
+            (theirs / each.name).symlink_to(each)
+        shutil.copytree(ours / "uv", theirs / "uv")
+        shutil.copy(uv.find_uv_bin(), self.python.parent)
+
 
 def unpack(archive: Path, place: Path) -> None:
     """Extract one of the repository's archives exactly, whichever Python this is."""

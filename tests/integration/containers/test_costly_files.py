@@ -77,6 +77,7 @@ class Home:
         self._installation = None
         if release != "current":
             self._installation = Installation(top / "venv", checkout_of(release))
+            self._installation.complete()
         self.cloud = self._start("cloud", f"--cluster={self._address}")
         self.jobctl, self.jobs = Jobctl(self.cloud.data), {}
 
@@ -183,8 +184,7 @@ def test_the_rule(homes, release, event, case, tmp_path, monkeypatch, capfdbinar
     if isinstance(job_id := home.jobs[case], Exception):
         raise job_id
     job = home.cloud.job(job_id)
-    has_succeeded = case.ending == "succeeded" and case.start != "server"
-    assert (job["state"] == "succeeded") == has_succeeded, home.cloud.logs(job_id)
+    assert (job["state"] == "succeeded") == (case.ending == "succeeded"), home.cloud.logs(job_id)
     if case.is_exception:
         (warning,) = (each for each in job["notices"] if each["code"] == "files_left_in_worker")
         assert case.path in warning["text"]

@@ -20,6 +20,7 @@ from tests.support.starts import STARTS
 from tests.unit.files.local_files import write
 
 MINUTE_S = 0.3
+_LAG_S = 0.7  # a busy job supervisor notes a start only after the program has begun
 WEIGHTS = "weights"
 _FUNCTION = {"type": "python", "module": "train.py", "function": "train"}
 KINDS = {
@@ -101,9 +102,9 @@ class Case(NamedTuple):
 
 def _programs(case, name, keys):
     shell, python, wasm = ENDINGS[case.ending]
-    pause_s = MINUTE_S if case.cost == "a minute" else 0
+    pause_s = MINUTE_S + _LAG_S if case.cost == "a minute" else 0
     body = f"open({case.path!r}, 'w').write({WEIGHTS!r}); time.sleep({pause_s}); {python}"
-    module = f"import os, time\ndef train(**given):\n    {body}\n"
+    module = f"import os, time\ndef train(records=(), **given):\n    {body}\n"
     own = {k: v for k, v in keys.items() if k not in _FUNCTION} | {"project": True}
     app = f"import jobd\napp = jobd.App({name!r}, deployed=True)\n"
     pause = f"""(i32.store (i32.const 80) (i32.const 1))
