@@ -17,6 +17,7 @@ from actors.core.job.local_stops import LocalStops
 from actors.core.placement import NodeCapacity, Offer
 from actors.core.server.stopping import Served
 from actors.core.store.state import State
+from actors.execution.finish_route import FinishRoute
 from actors.execution.scheduler import Scheduler
 from actors.execution.servers import Servers
 from actors.model.gpu import Card
@@ -63,6 +64,7 @@ class SlotFactory(Protocol):
         index: int,
         cards: Callable[[], Iterable[Card]],
         local_stops: Callable[[], LocalStops],
+        route: FinishRoute,
     ) -> LoopActor:
         """Return the slot actor with a number."""
 
@@ -91,6 +93,7 @@ def assemble(
 ) -> Assembly:
     """Spawn the servers' actor and the scheduler, which adds slots. `/execution` must exist."""
     slots = set[int]()
+    route = FinishRoute(state, peers, lambda: scheduler().session)
 
     def cards() -> Iterable[Card]:
         return gpus().cards
@@ -98,7 +101,7 @@ def assemble(
     def add_slot(index: int) -> None:
         if index not in slots:  # an earlier instance of the scheduler may have added it
             slots.add(index)
-            slot = partial(new_slot, index=index, cards=cards, local_stops=local_stops)
+            slot = partial(new_slot, index=index, cards=cards, local_stops=local_stops, route=route)
             spawn(addresses.slot(index), slot, addresses.EXECUTION)
 
     def new_servers() -> Servers:

@@ -15,9 +15,11 @@ from actors.core.gpu.admission import beside
 from actors.core.job.local_stops import LocalStops
 from actors.core.job.work import Work, load_job
 from actors.core.placement import (
+    Candidate,
     NodeCapacity,
     NodeRoom,
     feasible,
+    place,
 )
 from actors.core.scheduling.explain import explain, forecast
 from actors.core.scheduling.lending import with_loans
@@ -122,9 +124,20 @@ class RoomKeeper(SlotKeeper):
         return bool(self._claim_as) and not must_wait
 
     @property
+    def session(self) -> int:
+        """The revision of the session under which this process claims, or 0."""
+        return next((each.session for each in self._claim_as.values()), 0)
+
+    @property
     def rooms(self) -> list[NodeRoom]:
         """The total and free capacity of this node and of all other live nodes."""
         return [self.room, *self._room.others()]
+
+    def _best_node(self, new: Candidate, gone: Collection[str]) -> str:
+        """Return the node on which a job would be placed once these attempts are gone, or ""."""
+        others = self._turns.speaking(self._room.others(gone), int(self.clock.monotonic_s() * 1000))
+        placed = place([new], [self.room_without(gone), *others], 1)
+        return placed[0].nodes[0] if placed else ""
 
     # -- the planner
 

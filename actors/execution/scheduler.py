@@ -10,7 +10,8 @@ is reserved with the slot.
 A single node takes two shortcuts (see `actors/core/job/claim.py`). It submits the next claim, for
 another slot actor, right after the previous attempt's finish transaction, and the claim commits
 only if that attempt is gone. It also claims a new job in the transaction that creates it,
-unless a waiting job could start.
+unless a waiting job could start. A cluster does that only for the job that follows a step
+(`actors/core/hand_over.py`).
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from typing import Final
 import msgspec
 
 from actors import addresses
-from actors.core import job
+from actors.core import hand_over, job
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.peers import Peers
@@ -74,7 +75,8 @@ from actors.model.keys import Key
 from actors.model.spec import Concurrency, JobSpec
 from actors.model.wait import Wait
 from actors.runtime import After, Answered, Context, Effect, Effects, PassOn, Tell, handles
-from actors.store.replica_messages import ExtendTxn, SubmitTxn
+from actors.runtime.messages.address import at_node
+from actors.store.replica_messages import ExtendTxn, HandOver, SubmitTxn
 
 _WORK: Final[tuple[Key[Job | Task], ...]] = (keys.JOBS, keys.TASKS)
 _PREEMPTION: Final = "preemption"  # the entity of every change to a reservation
@@ -494,6 +496,37 @@ class Scheduler(RoomKeeper):
         yield claimed or PassOn(addresses.REPLICA, SubmitTxn(message.txn, grows=message.grows))
         yield from self._use_new_room(ExtendTxn)
 
+    @handles(HandOver)
+    def handed_over(self, message: HandOver, context: Context) -> Iterator[Effect]:
+        """Claim the job that follows a step, or pass the transaction on to the node that should."""
+        yield from self.read_feed()
+        txn, node = message.txn, self._claimant_of(message)
+        if node not in ("", self._node):
+            placed = msgspec.structs.replace(message, is_placed=True, seen=self.view.revision)
+            yield PassOn(at_node(node, addresses.SCHEDULER), placed)
+            return
+        claimed = self._claim_in_place_of(message.frees, txn) if node and self._may_claim else None
+        yield claimed or PassOn(addresses.REPLICA, SubmitTxn(txn, grows=message.grows))
+
+    def _claimant_of(self, message: HandOver) -> str:
+        """Return the node that should add a claim to a hand-over, or ""."""
+        view, txn = self.view, message.txn
+        if self._cursor != view.revision or not hand_over.may_extend(view, txn, message.seen):
+            return ""
+        new = hand_over.next_job(view, txn, self._waiting, self.clock.now_ms())
+        if new is None:
+            return ""
+        gone = hand_over.ended_attempts(txn)
+        return self._node if message.is_placed else self._best_node(new, gone)
+
+    def _claim_in_place_of(self, attempt: str, txn: Txn) -> Effect | None:
+        """Claim the new job of a transaction. Only this claim may take the attempt's room."""
+        is_freed = self._held.free_early(attempt)
+        claimed = self._claim_new(txn)
+        if is_freed and claimed is None:
+            self._held.take_back(lambda ending: ending == attempt)
+        return claimed
+
     def _claim_new(self, txn: Txn) -> Effect | None:
         """Reserve a slot for the job that a transaction makes, and submit both as one."""
         job_id = job.only_new_job(txn)
@@ -502,7 +535,7 @@ class Scheduler(RoomKeeper):
             return None
         after = ViewAfter(self.view, txn)
         spec = spec_of(after, job_id)
-        if spec.fanned_out or spec.concurrency or spec.gpu or spec.placement.pool:
+        if not job.can_claim_with_accept(spec):
             return None
         if not self._held.free_for([spec.type]) or is_on_hold(self.view):
             return None

@@ -20,7 +20,7 @@ import msgspec
 
 from actors import addresses, limits
 from actors.core import job
-from actors.core.cluster.node_state import is_alone
+from actors.core.cluster.peers import Peers
 from actors.core.consumer.input import BatchInput
 from actors.core.gpu.eviction import gives_way
 from actors.core.job.artifacts import release_gpus
@@ -46,6 +46,7 @@ from actors.errors import Unavailable
 from actors.execution.attempt_files import INTERRUPTED, AttemptFiles, FilesStep, needs_directory
 from actors.execution.attempt_launch import LaunchBuilder
 from actors.execution.attempt_secrets import AttemptSecrets
+from actors.execution.finish_route import FinishRoute, alone
 from actors.execution.run_log import Archive, Archived
 from actors.execution.supervisor_link import Follow, HeldNow, Unfollow
 from actors.execution.working_directories import WorkingDirectories
@@ -67,7 +68,6 @@ from actors.runtime import (
     Tell,
     handles,
 )
-from actors.store.replica_messages import ExtendTxn, SubmitTxn
 
 _RETRY_S = 1.0
 _NOT_PREPARED: Final = "the attempt could not be prepared; the node's log has the cause"
@@ -150,6 +150,7 @@ class ExecutorSlot(LoopActor):
         directories: WorkingDirectories | None = None,
         is_worker: Callable[[], bool] = bool,
         local_stops: Callable[[], LocalStops] = LocalStops,
+        route: FinishRoute | None = None,
     ) -> None:
         super().__init__()
         self._launches = LaunchBuilder(view, name, open_secret, job_types, cards, directories)
@@ -161,6 +162,7 @@ class ExecutorSlot(LoopActor):
         self._directories = directories
         self._is_worker = is_worker
         self._local_stops = local_stops
+        self._route = route or FinishRoute(view, Peers(node))
         self._index = index
         self._node = node
         self._clear()
@@ -449,9 +451,7 @@ class ExecutorSlot(LoopActor):
             txn = release_gpus(self._view, self.attempt, self.clock.now_ms())
             if txn is not None and not self._freeing_gpus:
                 self._freeing_gpus = True
-                yield Ask(
-                    addresses.REPLICA, SubmitTxn(txn), _FreeGpus(self.attempt), timeout_s=None
-                )
+                yield alone(txn, _FreeGpus(self.attempt))
             yield from files.collect(ending_)
 
     def _report_lost(self) -> Iterator[Effect]:
@@ -477,27 +477,18 @@ class ExecutorSlot(LoopActor):
             txn = job.lost_by_own_node(self._view, self.attempt, now_ms=now_ms, rand=rand)
         if txn is not None:
             self._finishing = True
-            to, message = self._way_of(txn, ending_)
-            yield Ask(to, message, _Finish(self.attempt), timeout_s=None)
+            yield self._submit_end(txn, ending_)
 
     def _masked(self, ending_: job.Ending) -> job.Ending:
         assert self._secrets is not None, "Begin brought the spec"
         return self._secrets.masked(ending_, self._exit)
 
-    def _way_of(self, txn: Txn, ending_: job.Ending | None) -> tuple[str, ExtendTxn | SubmitTxn]:
-        """Return the recipient of the finish, and the message for it.
-
-        On a single node, the finish first goes to the actors that decide what follows it. After a
-        rejection it is submitted alone, so that nothing they add can keep it from committing.
-        """
+    def _submit_end(self, txn: Txn, ending_: job.Ending | None) -> Ask:
+        """After a failed try, submit the finish alone, so that nothing else can hold it up."""
         assert self._spec is not None, "Begin brought the spec"
-        if ending_ is None or self._was_refused or not is_alone(self._view):
-            return addresses.REPLICA, SubmitTxn(txn)
-        entry = self._view.get(keys.job(keys.attempt_parts(self.attempt)[0]))
-        run = entry.record.run if entry is not None and not self._spec.fanned_out else ""
-        frees = self.attempt if job.frees_room_early(self._spec, ending_) else ""
-        to = addresses.pipeline_run(run) if run else addresses.SCHEDULER
-        return to, ExtendTxn(txn, frees=frees)
+        if ending_ is None or self._was_refused:
+            return alone(txn, _Finish(self.attempt))
+        return self._route.ask(txn, self.attempt, self._spec, ending_, _Finish(self.attempt))
 
     def _tell_late_result(self) -> Iterator[Effect]:
         """Record the result of an attempt that the other nodes had given up."""
@@ -513,7 +504,7 @@ class ExecutorSlot(LoopActor):
         )
         if txn is not None:
             self._late = "telling"
-            yield Ask(addresses.REPLICA, SubmitTxn(txn), _Late(self.attempt), timeout_s=None)
+            yield alone(txn, _Late(self.attempt))
 
     def _release(self) -> Iterator[Effect]:
         """Let the supervisor forget an attempt that is gone from the store and no longer runs."""
@@ -565,7 +556,7 @@ class ExecutorSlot(LoopActor):
         match message.tag:
             case _Archive():
                 self._archiving, self._archive_failed = False, True
-            case _Finish() if not self._was_refused:  # perhaps for what was added to it
+            case _Finish() if not self._was_refused:  # for what was added, or on its way
                 self._finishing, self._was_refused = False, True
                 return self._act()
             case _Finish():

@@ -123,6 +123,10 @@ class Entity(LoopActor, Generic[_Part]):
     def _note_submitted(self, txn: Txn) -> None:
         self._submitted = tuple([key for key, _ in txn.checks if keys.is_under(key, self._parts)])
 
+    def _forget_submitted(self) -> None:
+        self._refresh(self._submitted or ())
+        self._submitted = None
+
     def submit(self, txn: Txn) -> Effect:
         """Return the effect that submits a transaction."""
         return Ask(addresses.REPLICA, SubmitTxn(txn, grows=self.grows), None, timeout_s=None)
@@ -135,8 +139,7 @@ class Entity(LoopActor, Generic[_Part]):
         would repeat. A conflict means that another node is at work, so this node waits for its
         takeover delay.
         """
-        self._refresh(self._submitted or ())
-        self._submitted = None
+        self._forget_submitted()
         return self.decide() if isinstance(message.value, Committed) else self.in_turn()
 
     @handles(Failed)

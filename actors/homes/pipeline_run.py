@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import msgspec
 
 from actors import addresses
-from actors.core import dag
+from actors.core import dag, hand_over
 from actors.core.cluster.node_state import is_alone
 from actors.core.ownership.homes import Homes
 from actors.core.records import buckets
@@ -17,8 +17,8 @@ from actors.core.store.view import Entry, View
 from actors.homes.entity import Entity
 from actors.model import keys
 from actors.model.run import Step
-from actors.runtime import Ask, Context, Effect, Effects, PassOn, Tell, handles
-from actors.store.replica_messages import ExtendTxn
+from actors.runtime import After, Ask, Context, Effect, Effects, PassOn, Tell, handles
+from actors.store.replica_messages import ExtendTxn, HandOver, SubmitTxn
 
 
 class Reconsider(msgspec.Struct, frozen=True):
@@ -31,6 +31,10 @@ class Repaired(msgspec.Struct, frozen=True):
     """To the home: something was due that no change had told."""
 
 
+class _GiveUp(msgspec.Struct, frozen=True):
+    """A timer: the hand-over may have been lost."""
+
+
 class PipelineRun(Entity[Step]):
     """One per open run and node, at `/run/<id>`."""
 
@@ -39,6 +43,7 @@ class PipelineRun(Entity[Step]):
     def __init__(self, view: View, run_id: str, homes: Homes) -> None:
         super().__init__(view, homes, keys.run(run_id), keys.steps_of(run_id))
         self._run_id = run_id
+        self._handed_on: list[str] = []  # the attempts that the pending hand-over ends
 
     def read(self) -> None:
         """Read where the run stands."""
@@ -66,13 +71,59 @@ class PipelineRun(Entity[Step]):
     @handles(ExtendTxn)
     def extend_txn(self, message: ExtendTxn, context: Context) -> Effects:
         """Add what follows the end of a step's job, unless a decision is under way."""
-        after = ViewAfter(self.view, message.txn)
-        advance = self._advance(after, self.clock.now_ms()) if self._submitted is None else None
-        both = after.extend(advance) if advance is not None else None
+        both = self._extend(message.txn)
         if both is None:
             return [PassOn(addresses.SCHEDULER, message)]
-        self._note_submitted(both)
         return [PassOn(addresses.SCHEDULER, ExtendTxn(both, self.grows, message.frees), "extended")]
+
+    def _extend(self, finish: Txn) -> Txn | None:
+        """Return a finish together with the advance that follows it, which is then pending."""
+        after = ViewAfter(self.view, finish)
+        advance = self._advance(after, self.clock.now_ms()) if self._submitted is None else None
+        both = after.extend(advance) if advance is not None else None
+        if both is not None:
+            self._note_submitted(both)
+        return both
+
+    @handles(HandOver)
+    def handed_over(self, message: HandOver, context: Context) -> Effects:
+        """Add what follows the end of a step's job on any node, if this node owns the run."""
+        self._look_at_hand_over()
+        is_owner = self._homes.rank(self._key) == 0
+        may_extend = is_owner and hand_over.may_extend(self.view, message.txn, message.seen)
+        both = self._extend(message.txn) if may_extend else None
+        if both is None:
+            return [PassOn(addresses.REPLICA, SubmitTxn(message.txn))]
+        self._handed_on = hand_over.ended_attempts(message.txn)
+        extended = HandOver(both, self.grows, message.frees, seen=self.view.revision)
+        return [
+            PassOn(addresses.SCHEDULER, extended),
+            After(hand_over.HAND_OVER_S, _GiveUp(), key="hand-over"),
+        ]
+
+    def in_turn(self) -> Effects:
+        """Decide in this node's turn. A hand-over that the view shows to be over doesn't block."""
+        self._look_at_hand_over()
+        return super().in_turn()
+
+    def _look_at_hand_over(self) -> None:
+        """End the wait for a hand-over once its attempt is gone: it has committed, or never will.
+
+        Its result wouldn't tell, because it can arrive before this node has applied the commit.
+        """
+        if self._handed_on and not any(map(self.view.get, self._handed_on)):
+            self._forget_hand_over()
+
+    def _forget_hand_over(self) -> None:
+        self._handed_on = []
+        self._forget_submitted()
+
+    @handles(_GiveUp)
+    def give_up(self, message: _GiveUp, context: Context) -> Effects:
+        """Stop waiting for a hand-over. If it commits after all, one decision gets a conflict."""
+        if self._handed_on:
+            self._forget_hand_over()
+        return self.in_turn()
 
     def _new_id(self) -> str:
         return buckets.mint(self.view, self.clock.now_ms(), self.rng.getrandbits(80))

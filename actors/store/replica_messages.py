@@ -6,7 +6,7 @@ from typing import ClassVar, Final
 
 import msgspec
 
-from actors.core.store.txn import Txn
+from actors.core.store.txn import Committed, Conflict, Stale, Txn
 from actors.model.epoch import Epoch
 from actors.model.event import Event
 
@@ -31,6 +31,17 @@ class ExtendTxn(msgspec.Struct, frozen=True):
     txn: Txn
     grows: bool = False
     frees: str = ""
+
+
+class HandOver(ExtendTxn, frozen=True):
+    """An ExtendTxn between nodes, for the finish of a step. It may be lost, late or repeated.
+
+    `seen` is the highest revision that its senders have read. With `is_placed`, the run's owner has
+    chosen the receiver for the new job.
+    """
+
+    is_placed: bool = False
+    seen: int = 0
 
 
 class ChangeEpoch(msgspec.Struct, frozen=True):
@@ -79,3 +90,6 @@ class Published(msgspec.Struct, frozen=True):
 
     system_lane: ClassVar[bool] = True
     events: tuple[Event, ...]
+
+
+HAND_OVER_TYPES: Final = (HandOver, Committed, Conflict, Stale)

@@ -8,7 +8,7 @@ invariants that the model checker (`tests/sim/jobs`) verifies.
 
 from actors.core.job.accept import KeyUse, accept, first_due_ms, first_state, retry_job, within
 from actors.core.job.cancel import cancel
-from actors.core.job.claim import Wait, claim, frees_room_early, only_new_job
+from actors.core.job.claim import Wait, can_claim_with_accept, claim, frees_room_early, only_new_job
 from actors.core.job.due import due, due_at
 from actors.core.job.evict import Retention, evict, held_by, kept_since_ms
 from actors.core.job.finish import (
@@ -56,6 +56,7 @@ __all__ = [
     "accept",
     "after_attempt",
     "attempt_span",
+    "can_claim_with_accept",
     "cancel",
     "claim",
     "due",

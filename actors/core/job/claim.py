@@ -175,6 +175,11 @@ def only_new_job(txn: Txn) -> str:
     return keys.last(made[0]) if len(made) == 1 else ""
 
 
+def can_claim_with_accept(spec: JobSpec) -> bool:
+    """Return whether a job needs only a slot, CPU and memory, so that its accept may claim it."""
+    return not (spec.fanned_out or spec.concurrency or spec.gpu or spec.placement.pool)
+
+
 def frees_room_early(spec: JobSpec, ending: Ending) -> bool:
     """Return whether a claim may take an attempt's capacity while its finish is committing.
 

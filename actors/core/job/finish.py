@@ -6,8 +6,8 @@ Rules:
 - The attempt, its permits and a JavaScript job's receipt are deleted in one transaction.
 - `after_attempt` alone decides what follows a finish, retry or loss. Once a stop is requested,
   nothing returns to `scheduled`, `waiting` or `pending`.
-- While a node's session is up, only that node ends its attempts. Any node can end a lost node's
-  attempts. It checks `at(session/<node>, lost)`, so the node's return cancels the loss.
+- While a node's session is up, only that node decides how its attempts end. Any node can end a lost
+  node's attempts. It checks `at(session/<node>, lost)`, so the node's return cancels the loss.
 - An attempt in a pool is its holder's. Its end checks `at(pool/<name>)`, so a takeover wins over
   both the former holder's finish and the loss of that holder.
 - A server's job is never requeued, because nobody may be asking for the server any more.

@@ -150,10 +150,10 @@ class Room:
             del self._held[node][attempt]
         return node
 
-    def others(self) -> list[NodeRoom]:
-        """Return the other nodes that are alive and have a session, with what they have free."""
+    def others(self, gone: Container[str] = ()) -> list[NodeRoom]:
+        """Return the room of the other nodes that are alive and up, without these attempts."""
         return [
-            self.without(capacity, ())
+            self.without(capacity, gone)
             for node, capacity in self._peers.capacities().items()
             if node != self._peers.node and self._is_up(node)
         ]

@@ -39,6 +39,7 @@ from actors.runtime.link.link import Link
 from actors.runtime.link.mesh import LinkRow, Mesh
 from actors.runtime.messages.address import node_of
 from actors.store.forwarding import Forward, Judged
+from actors.store.replica_messages import HAND_OVER_TYPES
 from jobd.config_sections.cluster import ClusterSection
 from jobd.node.data.identities import Identities
 from jobd.node.data.invite_note import Contacts
@@ -61,6 +62,7 @@ NODE_TYPES: Final = (
     *FOLDER_TYPES,
     *MOVE_TYPES,
     *FORMATION_TYPES,
+    *HAND_OVER_TYPES,
     *JOIN_TYPES,
     *NEWER_STATE_TYPES,
     *PEER_TYPES,

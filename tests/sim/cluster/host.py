@@ -79,6 +79,7 @@ class ClusterHost(SimHost):
         self._one_way: set[tuple[str, str]] = set()
         self._resume_s: dict[str, float] = {}
         self._online_s: dict[str, float] = {}
+        self.on_send: Callable[[str, Any], None] = lambda _source, _message: None
 
     # -- clocks
 
@@ -168,6 +169,7 @@ class ClusterHost(SimHost):
     def transmit(self, source: str, target: str, letter: Letter) -> None:
         """Carry a letter."""
         target = _of(source, target)
+        self.on_send(source, letter.message)
         self._carry(source, target, self.deliver, (target, letter))
 
     def carry_answer(

@@ -13,14 +13,13 @@ C-h  open tasks never exceed the parallelism
 C-i  an attempt is claimed by a node that its job allows, in a session that is up
 C-j  what the actors derive equals a rescan of the state; reconcile repairs nothing
 C-k  no actor crashes
-C-l  nobody but its node ends an attempt whose node's session is up
 C-m  who is cut off for long spawns nothing
 C-n  when the faults end, every job ends and nothing is left, not on a drained node either
 C-o  no node is lost that a majority could hear
 C-p  a node claims nothing once it has seen that it is cordoned
 C-q  all nodes execute the same command at the same place
 
-Those of pipelines, C-r to C-t, are in run_monitor.py.
+Those of pipelines, C-r to C-t, are in run_monitor.py, and C-l and C-v in end_monitor.py.
 """
 
 from __future__ import annotations
@@ -38,6 +37,7 @@ from actors.execution.scheduler import Scheduler
 from actors.homes.jobs import JobHome
 from actors.model import keys
 from actors.model.job import TERMINAL
+from tests.sim.cluster.end_monitor import EndMonitor
 from tests.sim.cluster.machine import SLOTS, TIMEOUT_MS, Machine, Process
 from tests.sim.cluster.run_monitor import RunMonitor
 from tests.sim.cluster.shared_order import SharedOrder
@@ -71,6 +71,8 @@ class Monitor:
         self.accepted: dict[str, int] = {}
         self.coverage: Counter[str] = Counter()
         self.runs = RunMonitor(self.truth, self.coverage)
+        self.ends = EndMonitor(machines, self.coverage)
+        order.host.on_send = self.ends.sent
 
     # -- what clients were told
 
@@ -97,6 +99,7 @@ class Monitor:
         """Judge what was ordered since."""
         entries = self._order.entries
         if self._judged < len(entries):
+            self.ends.look()
             for node, _, _, txn in entries[self._judged :]:
                 self._commit(node, txn)
             self._judged, self._stored_leftover = len(entries), None
@@ -133,7 +136,8 @@ class Monitor:
         truth = self.truth
         before = {key: truth.get(key) for key, _ in txn.ops}
         ended = [k for k, v in txn.ops if v is None and k.startswith("attempt/")]
-        of_lost = [k for k in ended if (e := before[k]) and not self._is_up(e.record.node)]
+        holders = {key: entry.record.node for key in ended if (entry := before[key])}
+        sessions = {holder: self._session_of(holder) for holder in holders.values()}
         revision = truth.revision
         result = truth.apply(txn)
         events = truth.take_events()
@@ -152,10 +156,8 @@ class Monitor:
             if key.startswith("attempt/") and value is not None:
                 self._rates(key)
         for key in ended:
-            entry = before[key]
-            own = entry is not None and entry.record.node == node
-            need(own or key in of_lost, "C-l", f"{node} ends {key} of a node that is up")
-            self.coverage["ended by another node"] += not own
+            need(key in holders, "C-l", f"{node} ends {key}, which had ended")
+            self.ends.ended(key, holders[key], sessions[holders[key]], node, txn)
         self._slots()
         self._permits()
 
@@ -175,9 +177,10 @@ class Monitor:
         if parts[0] in ("job", "task", "attempt"):
             self._running(parts[1])
 
-    def _is_up(self, node: str) -> bool:
+    def _session_of(self, node: str) -> int:
+        """Return the revision of a node's session, or 0 unless it is up."""
         entry = self.truth.get(keys.session(node))
-        return entry is not None and entry.record.state == "up"
+        return entry.revision if entry is not None and entry.record.state == "up" else 0
 
     def _record(self, key: str, gone: bool) -> None:
         known = self._ended.get(key)
@@ -209,7 +212,7 @@ class Monitor:
         need(allowed and entry.record.node == node, "C-i", f"{key} claimed by {node}: {wanted}")
         seen_ms = self._cordoned_ms.get(node, now_ms)
         need(now_ms - seen_ms < _CLOCKS_MS, "C-p", f"{key} claimed by {node}, which is cordoned")
-        need(self._is_up(node), "C-i", f"{key} claimed by {node}, which has no session")
+        need(self._session_of(node) > 0, "C-i", f"{key} claimed by {node}, which has no session")
 
     def _running(self, job_id: str) -> None:
         truth, job = self.truth, self.truth.get(keys.job(job_id))

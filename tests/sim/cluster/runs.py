@@ -14,6 +14,9 @@ from multiprocessing import get_context
 from typing import Any, Final
 
 from actors.model import keys
+from actors.model.codec import SCHEMA
+from tests.sim.cluster.hand_overs import chain, on
+from tests.sim.cluster.machine import Machine
 from tests.sim.cluster.shared_order import SharedOrder
 from tests.sim.cluster.simulation import Campaign, run_seed
 from tests.sim.cluster.tempo_order import TempoOrder
@@ -109,6 +112,34 @@ class RunCampaign(Campaign):
         """Jobs stay as long as their run, which is an hour."""
 
 
+class ChainCampaign(RunCampaign):
+    """Chains of steps run too, whose ends are handed over. One seed in four has an older node."""
+
+    def __init__(self, seed: int, size: int, order: type[SharedOrder]) -> None:
+        super().__init__(seed, size, order)
+        rng, sim = random.Random(f"{seed}/chains"), self.sim
+        for machine in sim.machines.values():
+            machine.level = SCHEMA
+        if seed % 4 == 3:
+            older = sim.machines[rng.choice(sim.names)]
+            older.level = SCHEMA - 1
+            sim.host.call_later(rng.uniform(5, 30), self._upgrade, older)
+        steps = [self._draw_link(rng) for _ in range(rng.randint(4, 10))]
+        sim.clients.put_pipeline({"name": "chain", "jobs": chain(*steps)})
+        for _ in range(rng.choice((1, 3, 6))):
+            sim.host.call_later(
+                rng.uniform(1, 22), sim.clients.trigger, "chain", self._begun.append
+            )
+
+    def _draw_link(self, rng: random.Random) -> dict[str, Any]:
+        placed = on(rng.choice(self.sim.names)) if rng.random() < 0.2 else {}
+        return _draw_job(rng) | placed | {"continue_on_failure": True}
+
+    def _upgrade(self, machine: Machine) -> None:
+        self.sim.crash(machine.name, back_s=0.1)
+        machine.level = SCHEMA
+
+
 def live(seed: int, size: int = 3, order: type[SharedOrder] = SharedOrder) -> Outcome:
     """Run a seed to its end or its first violation."""
     return run_seed(seed, size, order, RunCampaign)
@@ -125,7 +156,8 @@ def main(argv: list[str] | None = None) -> int:
     seeds = range(options.seed, options.seed + options.seeds)
     with get_context("fork").Pool() as pool:
         order = TempoOrder if options.tempo else SharedOrder
-        outcomes = pool.imap(partial(live, size=options.size, order=order), seeds)
+        run = partial(run_seed, size=options.size, order=order, kind=ChainCampaign)
+        outcomes = pool.imap(run, seeds)
         return report(f"{options.size} nodes, {options.seeds} seeds from {options.seed}", outcomes)
 
 

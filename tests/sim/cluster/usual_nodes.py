@@ -58,7 +58,7 @@ class MoveMonitor(Monitor):
 
     def takes_jobs(self, node):
         record = self.truth.get(keys.node(node))
-        return bool(record) and self._is_up(node) and not record.record.cordoned
+        return bool(record) and self._session_of(node) > 0 and not record.record.cordoned
 
     def alerts(self, subject):
         notices = [notice for notices in self.deliveries.values() for notice in notices]

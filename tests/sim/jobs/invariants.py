@@ -34,7 +34,7 @@ LETTERS = {
     "I-h": "a running job or task has exactly one attempt key, with the number in its record",
     "I-j": "a job id is accepted only once",
     "I-k": "a node never holds more attempts than slots",
-    "I-l": "while a node's session is up, only that node ends its attempts",
+    "I-l": "while a node's session is up, only that node decides how its attempts end",
     "I-n": "an attempt is not reported lost by its own node while its process runs",
     "I-o": "an attempt is never spawned after its own node has ended it",
     "I-s": "each (session, seq) has one result, and two processes never share a session",
@@ -69,16 +69,18 @@ def _transaction(world: World, msg: Msg, before: dict[str, Entry | None]) -> Non
         job_id = keys.attempt_parts(msg.about)[0]
         need(job_id not in world.stopped, "I-f", f"{msg.about} claimed after its stop")
     if kind in ("finish", "lost"):
-        _ended(world, msg, before)
+        ended(world, msg, before)
 
 
-def _ended(world: World, msg: Msg, before: dict[str, Entry | None]) -> None:
+def ended(world: World, msg: Msg, before: dict[str, Entry | None]) -> None:
+    """Judge the end of an attempt, which the message's node has decided."""
     key, fence, outcome = msg.about
     held = before.get(key)
     need(held is not None and held.revision == fence, "I-b", f"{key} ended under fence r{fence}")
     assert held is not None
     host = world.hosts[int(held.record.node[1:])]
     if msg.kind == "finish":
+        need(host is world.hosts[msg.node], "I-l", f"n{msg.node} finishes {key} of another node")
         world.finished.add(key)
         world.cover("finish of an attempt claimed in an earlier session", fence < msg.session)
         late = outcome != "lost" and held.record.supervisor != world.hosts[msg.node].instance
