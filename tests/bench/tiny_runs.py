@@ -46,6 +46,7 @@ TINY_RUNS = {
     "screens": "--rounds 1",
     "send": "--mib 1 --files 100 --rounds 1",
     "servers": "10",
+    "steps": "--steps 20 --rounds 1",
     "store": "--rounds 1",
     "store_disk": "{folder} 0.02",
     "streams": "publish consume --rounds 1 --scale 0.05",
