@@ -20,6 +20,7 @@ from actors.core.spec.quantity import (
     size,
 )
 from actors.errors import InvalidInput
+from actors.model.ids import is_id
 from jobd.api.base.pacing import paced
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
@@ -75,10 +76,11 @@ async def preview_retention(call: Call[NewAges, None]) -> Reply:
     view, query, now_ms = call.gateway.view, call.query, call.clock()
     policy = changed_policy(view, _ages_ms(query), now_ms)
     doomed = doomed_by(view, policy, now_ms)
-    if query.folders is not None:
-        if query.node is None or (keep_ms := duration_ms(query.folders)) is None:
-            raise InvalidInput("`folders` must be an age such as 12h, and needs a `node`")
-        doomed = chain(doomed, doomed_on(view, query.node, keep_ms, now_ms))
+    if query.folders is not None or query.node is not None:
+        node, keep_ms = query.node or "", duration_ms(query.folders or "")
+        if not is_id(node) or keep_ms is None:
+            raise InvalidInput("give both `folders`, such as 12h, and the id of a `node`")
+        doomed = chain(doomed, doomed_on(view, node, keep_ms, now_ms))
     found = [result async for result in paced(doomed) if result]
     found.sort(key=lambda result: -result.size_bytes)
     items = [
