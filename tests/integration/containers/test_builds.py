@@ -238,7 +238,7 @@ def test_a_resume_keeps_its_build_until_the_folder_is_sent_again(node, tmp_path)
     (tmp_path / "code").write_text("new")
     kept = jobctl("run", "--resume=fix", code=1)
     assert kept.text == "a old\n"
-    assert "yours differ: code" in kept.err and "--build PATH" in kept.err
+    assert "yours differ: code" in kept.err and "--resume fix --build ." in kept.err
     assert jobctl("run", "--resume=fix", "--build=.", code=1).text == "a new\n"
 
 

@@ -9,6 +9,7 @@ UI links to the archive that HTTP fetches here, and the jobs of a sweep are star
 from __future__ import annotations
 
 from contextlib import ExitStack
+from functools import cache
 from itertools import product
 
 import pytest
@@ -138,19 +139,18 @@ class Home:
 
 
 @pytest.fixture(scope="module")
-def homes(request, engine, tmp_path_factory):
-    """The cluster of each release, which has run only the selected cases."""
+def homes(engine, tmp_path_factory):
+    """Return the cluster of a release, which runs all of its cases when it is first needed."""
     need_isolation()
-    chosen = [
-        each.callspec.params for each in request.session.items if "homes" in each.fixturenames
-    ]
     with ExitStack() as stack:
-        homes = {}
-        for release in {each["release"] for each in chosen}:
+
+        @cache
+        def home_of(release):
             home = Home(tmp_path_factory.mktemp("home"), engine.environment, release, stack)
-            home.train({each["case"]: 0 for each in chosen if each["release"] == release})
-            homes[release] = home
-        yield homes
+            home.train(RELEASES[release])
+            return home
+
+        yield home_of
 
 
 def fetched(client, node, job_id, path, folder, jobctl):
@@ -180,7 +180,7 @@ def test_each_type_with_a_folder_has_cases():
     ids=str,
 )
 def test_the_rule(homes, release, event, case, tmp_path, monkeypatch, capfdbinary):
-    (home := homes[release]).live_until(event)
+    (home := homes(release)).live_until(event)
     if isinstance(job_id := home.jobs[case], Exception):
         raise job_id
     job = home.cloud.job(job_id)
