@@ -5,12 +5,14 @@ from __future__ import annotations
 import os
 import signal
 import sys
+import time
 from contextlib import suppress
 from typing import Any, Final
 
 from actors.backends.proc import read_proc
 
 PACKAGE_FOLDERS: Final = ("/site-packages/", "/dist-packages/")
+_EXEC_S: Final = 1.0
 
 
 def children() -> set[int]:
@@ -23,13 +25,23 @@ def children() -> set[int]:
 
 def is_helper(pid: int) -> bool:
     """Return whether a process serves Python or a library, and so may stay for later calls."""
-    command = read_proc(f"/proc/{pid}/cmdline")
+    command = _command_of(pid)
     if command == read_proc("/proc/self/cmdline"):
         return False  # a fork runs the call's own code
     if b".resource_tracker import main" in command:
         return True  # multiprocessing starts it for the first lock, as in tqdm
     program_and_script = os.fsdecode(b" ".join(command.split(b"\0")[:2]))
     return any(folder in program_and_script for folder in PACKAGE_FOLDERS)
+
+
+def _command_of(pid: int) -> bytes:
+    """A process has no command line in the middle of its `exec`, nor once it has exited."""
+    until_s = time.monotonic() + _EXEC_S
+    while not (command := read_proc(f"/proc/{pid}/cmdline")) and time.monotonic() < until_s:
+        if read_proc(f"/proc/{pid}/stat").rpartition(b")")[2][:2] in (b"", b" Z"):
+            break
+        time.sleep(0.001)
+    return command
 
 
 def stop_idle_fork_server(among: set[int]) -> None:
