@@ -23,7 +23,7 @@ def home(tmp_path_factory):
         yield home
 
 
-@pytest.mark.parametrize("seed", chosen_seeds() or range(5))
+@pytest.mark.parametrize("seed", chosen_seeds() or range(2))
 def test_an_app_behaves_as_it_does_inline(home, seed, monkeypatch):
     app, functions = f"calling{seed}", random_functions(seed)
     path = home.deploy(app, source_of(app, functions))

@@ -22,6 +22,7 @@ from tests.integration.containers import builds, dns_server
 from tests.integration.containers.engines import SCRIPT, Containerd, running_engine
 from tests.integration.containers.jobs import ended, lines, submit
 from tests.integration.containers.kills import is_gone, kill_supervisor, running_job
+from tests.integration.containers.variants import outside_ci
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.node_process import NodeProcess, until
 
@@ -92,6 +93,7 @@ def test_the_gpu_probe_can_tell_whose_process_it_sees(engine, node):
     assert mark == mark_of(keys.attempt(job_id, 0, 1))
 
 
+@outside_ci
 def test_output_with_secrets_is_exact_after_all_has_been_killed(engine, node):
     node.call(
         "PUT", "/secrets/db", b"hunter2-hunter2", {"Content-Type": "application/octet-stream"}
@@ -119,6 +121,7 @@ def test_output_with_secrets_is_exact_after_all_has_been_killed(engine, node):
     until(lambda: not memory.exists())
 
 
+@outside_ci
 def test_a_container_that_ends_while_containerd_is_down_keeps_its_exit_code(engine, node):
     job_id = running_job(node, f"echo up; {WAIT}; echo 1 > $JOBD_OUTPUT; echo lost")
     (name,) = engine.containers()

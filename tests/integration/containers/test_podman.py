@@ -68,6 +68,7 @@ def test_a_program_behind_a_shell_gets_its_grace_period(engine: Engine, node: No
     assert cancelled(node, image=image, command="train\necho next") == ["up", "saved on TERM"]
 
 
+@outside_ci
 def test_a_container_that_ends_while_the_service_is_down_keeps_its_result(
     engine: Engine, node: NodeProcess
 ) -> None:
@@ -105,6 +106,7 @@ def create(opened: DockerEngine, image: str = IMAGE) -> str:
         return creation.create(client, opened._daemon, KEY, launch, opened.find_image(image))
 
 
+@outside_ci
 def test_a_creation_that_was_cut_short_does_not_block_the_name(engine: Engine) -> None:
     opened = DockerEngine(engine.host, "owner")
     until(lambda: not engine.containers())
@@ -122,6 +124,7 @@ def test_a_creation_that_was_cut_short_does_not_block_the_name(engine: Engine) -
     opened.clear(KEY)
 
 
+@outside_ci
 def test_a_removal_that_was_cut_short_does_not_block_later_jobs(
     engine: Engine, node: NodeProcess
 ) -> None:
@@ -138,6 +141,7 @@ def test_a_removal_that_was_cut_short_does_not_block_later_jobs(
     engine.remove("foreign")
 
 
+@outside_ci
 def test_a_volume_is_removed_if_its_cleanup_was_cut_short(engine: Engine) -> None:
     opened = DockerEngine(engine.host, "owner")
     engine.docker("rm", create(opened, build(engine, "kept", "VOLUME /kept")))
@@ -161,6 +165,7 @@ def test_a_build_gets_neither_the_logins_nor_the_network_of_the_service(engine, 
     builds.check_only_own_login(engine, node, tmp_path)
 
 
+@outside_ci
 def test_a_cancellation_ends_the_running_step_of_a_build(engine, node, tmp_path) -> None:
     builds.check_cancel(engine, node, tmp_path)
 

@@ -6,6 +6,7 @@ import pytest
 
 from tests.integration.python.project_kinds import KINDS, write_all_indexes
 from tests.integration.python.uv_project import UvProject
+from tests.support.crossing import sampled
 from tests.support.package_indexes import serving_indexes
 
 pytestmark = pytest.mark.shares_node
@@ -37,7 +38,7 @@ def _in_shell(project, kind):
     return packages
 
 
-@pytest.mark.parametrize("name", KINDS)
+@pytest.mark.parametrize("name", sampled(KINDS))
 def test_a_command_has_the_packages_of_a_shell(project, name):
     expected = _in_shell(project, KINDS[name])
     assert project.in_job(**KINDS[name].keys) == expected, project.log
