@@ -25,7 +25,6 @@ from jobd.cli.pipelines.starting import after_start, stay_with_run
 from jobd.client.endpoints import Ops
 from jobd.client.flow import run_flow
 from jobd.client.operation import as_it_is, json_body
-from jobd.client.rerun_notices import warn_of_rerun
 from jobd.client.retry import without_waiting
 
 _PLAN: Final[tuple[Column, ...]] = (
@@ -94,6 +93,8 @@ def rerun(
 
 def _note_reuse(client: Client, old_id: str, begun: dict[str, Any]) -> None:
     """Say what the new run takes from the old run, or can't take."""
+    from jobd.client.rerun_notices import warn_of_rerun  # it loads msgspec
+
     is_outdated, unused = bool(begun.get("outdated")), begun.get("unused_checkpoints", ())
     with without_waiting():  # the run has begun, so its id must be printed
         run_flow(warn_of_rerun(old_id, begun["run_id"], is_outdated, unused), client.call)

@@ -23,7 +23,6 @@ from jobd.cli.specs.job_spec import environment_of, pairs, read_spec, what_runs
 from jobd.cli.specs.module_files import with_module_files
 from jobd.cli.specs.program import with_program, with_typed_program
 from jobd.cli.specs.run_command import apply_ignore
-from jobd.cli.specs.settings import with_settings
 from jobd.cli.specs.working_directory import with_sent_files
 
 _F = TypeVar("_F", bound=Callable[..., Any])
@@ -120,9 +119,16 @@ def make_broadcast(
         },
         "reduce": _reduce(options),
     }
-    spec = with_settings(spec | input_key(options["inputs"]), settings)
-    apply_ignore(click.get_current_context(), spec)
+    spec = _finished(spec | input_key(options["inputs"]), settings)
     return json.dumps(with_sent_files(session, spec, Path.cwd())).encode()
+
+
+def _finished(spec: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
+    """Return a spec with the keys of --set, and follow its `ignore` from now on."""
+    from jobd.cli.specs.settings import with_settings  # it loads the spec reader
+
+    apply_ignore(click.get_current_context(), spec := with_settings(spec, settings))
+    return spec
 
 
 def _job(argv: Sequence[str] | None, options: dict[str, Any]) -> dict[str, Any]:
@@ -175,10 +181,7 @@ def _from_file(session: Session, file: str, settings: Sequence[str]) -> bytes:
     text, start = read_spec(file), Path(file).absolute().parent
     with suppress(InvalidSpec, TooLarge):  # the node says where it makes no sense
         spec = values_of(Document(file, 1, text))
-        whole = spec
-        if isinstance(spec, dict):
-            apply_ignore(click.get_current_context(), whole := with_settings(spec, settings))
-            whole = with_program(whole, start)
+        whole = with_program(_finished(spec, settings), start) if isinstance(spec, dict) else spec
         whole = with_sent_files(session, with_module_files(whole, start), start)
         if isinstance(whole, dict) and "reduce" in whole:
             whole = whole | {"reduce": with_module_files(whole["reduce"], start)}
