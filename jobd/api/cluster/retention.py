@@ -10,6 +10,7 @@ from msgspec import Meta
 from msgspec.structs import asdict
 
 from actors import limits
+from actors.core.cluster.adoption import is_member
 from actors.core.records.retention_policy import policy_of
 from actors.core.retention.new_ages import changed_policy, doomed_by, doomed_on
 from actors.core.spec.quantity import (
@@ -20,7 +21,6 @@ from actors.core.spec.quantity import (
     size,
 )
 from actors.errors import InvalidInput
-from actors.model.ids import is_id
 from jobd.api.base.pacing import paced
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
@@ -78,7 +78,7 @@ async def preview_retention(call: Call[NewAges, None]) -> Reply:
     doomed = doomed_by(view, policy, now_ms)
     if query.folders is not None or query.node is not None:
         node, keep_ms = query.node or "", duration_ms(query.folders or "")
-        if not is_id(node) or keep_ms is None:
+        if keep_ms is None or not is_member(view, node):
             raise InvalidInput("give both `folders`, such as 12h, and the id of a `node`")
         doomed = chain(doomed, doomed_on(view, node, keep_ms, now_ms))
     found = [result async for result in paced(doomed) if result]
