@@ -1,23 +1,26 @@
 """`LoopFuture`: a response that you can await on the event loop or wait for in another thread.
 
-Pykka's own future blocks the whole event loop when it is awaited.
+Pykka's own future blocks the whole event loop when it is awaited. Its `map` and `join` compute
+their result inside `get`. Here they compute it as soon as they can, so it can be awaited too.
 """
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 import sys
 import threading
+from collections import deque
 from collections.abc import Callable, Generator
-from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, ClassVar, Final, TypeVar
 
 import pykka
 
 from actors.errors import AskTimeout
 
 T = TypeVar("T")
+M = TypeVar("M")
 _FIRST: Final = threading.Lock()
 
 
@@ -25,6 +28,8 @@ class LoopFuture(pykka.Future[T]):
     """A value or an error that the host's thread sets once. Later results are ignored."""
 
     __slots__ = ("_callbacks", "_error", "_value", "bucket", "done")
+
+    _may_block: ClassVar[bool] = False  # whether `_compute` runs in a thread of its own
 
     def __init__(self) -> None:
         # Pykka's part is left out: it is for get hooks, which this future doesn't have.
@@ -105,11 +110,66 @@ class LoopFuture(pykka.Future[T]):
         """Raise NotImplementedError: only the host sets the result, so `get` computes nothing."""
         raise NotImplementedError("a LoopFuture has no get hook")
 
+    def map(self, func: Callable[[T], M]) -> LoopFuture[M]:
+        """Return a future of `func(value)`. It fails if this future or the function does."""
+        return self._then((self,), lambda: func(self._result()))
+
+    def filter(self, func: Callable[[Any], object]) -> LoopFuture[Any]:
+        """Return a future of the list of the value's items for which `func` is true."""
+        return self.map(lambda items: list(filter(func, items)))  # type: ignore[call-overload]
+
+    def reduce(self, func: Callable[[Any, Any], Any], *args: Any) -> LoopFuture[Any]:
+        """Return a future of `functools.reduce(func, value, *args)`."""
+        return self.map(lambda items: functools.reduce(func, items, *args))  # type: ignore[arg-type]
+
+    def join(self, *futures: pykka.Future[Any]) -> LoopFuture[Any]:
+        """Return a future of the list of all values, or of the first error in that order."""
+        for other in futures:
+            if not isinstance(other, pykka.Future if self._may_block else LoopFuture):
+                raise TypeError(f"expected a future, but got {other!r}")
+        joined = (self, *futures)
+        awaited = tuple(each for each in joined if isinstance(each, LoopFuture))
+        return self._then(awaited, lambda: [each.get() for each in joined])
+
+    def _then(self, awaited: tuple[LoopFuture[Any], ...], call: Callable[[], M]) -> LoopFuture[M]:
+        """Return a future of a call that is made once these futures are done, or one has failed."""
+        derived: LoopFuture[M] = self._derived()
+
+        def go_on(places: deque[int]) -> None:
+            try:
+                begin = places.pop()
+            except IndexError:  # the callback was called twice
+                return
+            for place in range(begin, len(awaited)):
+                if not awaited[place].done:
+                    awaited[place].add_done_callback(functools.partial(go_on, deque([place])))
+                    return
+                if awaited[place]._error is not None:
+                    break
+            derived._compute(call)
+
+        go_on(deque([0]))
+        return derived
+
+    def _derived(self) -> LoopFuture[Any]:
+        return LoopFuture()
+
+    def _compute(self, call: Callable[[], T]) -> None:
+        self._settle_with(call)
+
+    def _settle_with(self, call: Callable[[], T]) -> None:
+        try:
+            value = call()
+        except BaseException as error:
+            self.fail(error)
+        else:
+            self.set(value)
+
     def __await__(self) -> Generator[Any, None, T]:
         if not self.done:
             loop = asyncio.get_running_loop()
             waiter = loop.create_future()
-            wake = partial(_wake, loop, waiter)
+            wake = functools.partial(_wake, loop, waiter)
             self.add_done_callback(wake)
             try:
                 yield from waiter

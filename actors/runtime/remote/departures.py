@@ -26,10 +26,15 @@ def refs_in(args: tuple[Any, ...], kwargs: dict[str, Any]) -> list[Ref[Any]]:
 
 
 class Departures:
-    """`deliver(address, letter)` is the engine's."""
+    """`deliver(address, letter)` is the engine's. `on_loop` makes a call on the loop's thread."""
 
-    def __init__(self, deliver: Callable[[str, Letter], None]) -> None:
+    def __init__(
+        self,
+        deliver: Callable[[str, Letter], None],
+        on_loop: Callable[[Callable[[], object]], None],
+    ) -> None:
         self._deliver = deliver
+        self._on_loop = on_loop
         self._held: dict[str, deque[Letter]] = {}
 
     def send(self, address: str, letter: Letter) -> None:
@@ -57,8 +62,8 @@ class Departures:
             letter = held[0]
             call: Invoke = letter.message
             for ref in refs_in(call.args, call.kwargs):
-                if not ref.done:
-                    ref.add_done_callback(partial(self._go_on, address))
+                if not ref.done:  # another thread completes it if it is mapped, or a proxy's
+                    ref.add_done_callback(partial(self._on_loop, partial(self._go_on, address)))
                     return
             held.popleft()
             self._depart(address, letter)

@@ -106,7 +106,7 @@ class Process:
     async def _main(self) -> None:
         self._closing = asyncio.Event()
         self.host = _Host(self._prefix)
-        self.departures = Departures(self.host.deliver)
+        self.departures = Departures(self.host.deliver, self.on_loop)
         Ref.loop_thread = threading.get_ident()
         self._started.set_result(None)
         await self._closing.wait()

@@ -5,6 +5,8 @@
     await ref                   # in a coroutine
 
 You can pass a ref as an argument to another call, which is sent once the ref has its value.
+`map`, `filter`, `reduce` and `join` return refs too. Their functions may block, because each runs
+in a thread of its own.
 """
 
 from __future__ import annotations
@@ -13,15 +15,19 @@ import contextlib
 import time
 from _thread import allocate_lock
 from collections import deque
-from collections.abc import Sequence
-from threading import get_ident
-from typing import Any, Final, TypeVar
+from collections.abc import Callable, Sequence
+from threading import Thread, get_ident
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from actors.errors import ActorDied, AskTimeout, DeadLetter, TaskError
 from actors.runtime.engine.future import LoopFuture
 from actors.runtime.remote.task_error import as_raised_here
 
+if TYPE_CHECKING:
+    import pykka
+
 T = TypeVar("T")
+M = TypeVar("M")
 _INTERESTED: Final[set[_Gate]] = set()  # who wants to know at once when a ref fails
 
 
@@ -32,6 +38,7 @@ class Ref(LoopFuture[T]):
 
     # The actor loop's thread: blocking it would block the answer, too.
     loop_thread = 0
+    _may_block = True
 
     def __init__(self, address: str, call: int) -> None:
         # All of LoopFuture's own, without the call: there is a ref for each call.
@@ -77,6 +84,25 @@ class Ref(LoopFuture[T]):
     def value(self) -> T | None:
         """Return the call's value, or None if it failed or isn't done."""
         return self._value  # type: ignore[no-any-return]
+
+    if TYPE_CHECKING:
+
+        def map(self, func: Callable[[T], M]) -> Ref[M]: ...  # noqa: D102
+
+        def filter(self, func: Callable[[Any], object]) -> Ref[Any]: ...  # noqa: D102
+
+        def reduce(self, func: Callable[[Any, Any], Any], *args: Any) -> Ref[Any]: ...  # noqa: D102
+
+        def join(self, *futures: pykka.Future[Any]) -> Ref[Any]: ...  # noqa: D102
+
+    def _derived(self) -> Ref[Any]:
+        return Ref(self.address, self.call)  # so cancelling it cancels the call
+
+    def _compute(self, call: Callable[[], T]) -> None:
+        try:
+            Thread(target=self._settle_with, args=(call,), name="ref", daemon=True).start()
+        except RuntimeError as error:  # the process has too many threads, or is exiting
+            self.fail(error)
 
     def _result(self) -> T:
         error = self._error

@@ -69,7 +69,7 @@ def cancel(ref: Ref[Any], *, timeout: float | None = None) -> bool:
     A queued call is dropped, and a coroutine is cancelled where it awaits. The result is False if
     the call has finished, or if it is a regular method that is already running.
     """
-    if ref.done:
+    if ref.done or not ref.call:  # a proxy's call has no number, and can't be cancelled
         return False
     fate = process().ask(ref.address, CancelCall(ref.call)).get(timeout=timeout)
     return fate in ("dropped", "cancelling")
