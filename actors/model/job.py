@@ -24,6 +24,7 @@ Standing = Literal["running", "queued", "waiting", "held"]  # of an unfinished j
 
 TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 OWNER: Final = "jobd.owner"  # the label that ties a job to its submitter
+SUBMITTER_SCHEMA: Final = 11
 IGNORED_JSON_SCHEMA: Final = 10
 UNUSED_GPU_SCHEMA: Final = 9
 QUEUE_SCHEMA: Final = 7  # of the fields that change how a job waits
@@ -131,7 +132,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     cause: Cause | None = None  # what started it; None: a request
     run: str = ""  # the run that it is a step of
     step: str = ""  # likewise: the step's name
-    parent: str = ""  # the durable function's job that called it
+    parent: str = ""  # its submitter's job, if that is a durable function, which replays its result
     awaits: int = 0  # the number of the call for which it is suspended
     is_awaited: bool = False  # a server's job for which a running job waits; it takes no slot
     child_inputs: ChildInputs | None = None  # for its cached result, and for a durable parent
@@ -158,6 +159,12 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     move_warning: str = ""  # about its latest attempt away from its usual node
     workspace: str = ""  # the id of the workspace in which it runs
     after_failure: str = ""  # the run for which it has waited there, if that didn't succeed
+    submitter: str = ""  # the key of the attempt that has submitted it, unless it is detached
+
+    @property
+    def submitted_by(self) -> str:
+        """The id of the job that it belongs to, or "". An older release stored only a `parent`."""
+        return self.submitter.split("/")[1] if self.submitter else self.parent
 
     @property
     def repeats(self) -> str:

@@ -32,7 +32,16 @@ from actors.model.health import (
 )
 from actors.model.hook import Delivery, HookRecord
 from actors.model.invite import Invite
-from actors.model.job import IGNORED_JSON_SCHEMA, Attempt, FreshStart, Job, Output, Permit, Task
+from actors.model.job import (
+    IGNORED_JSON_SCHEMA,
+    SUBMITTER_SCHEMA,
+    Attempt,
+    FreshStart,
+    Job,
+    Output,
+    Permit,
+    Task,
+)
 from actors.model.job_files import ArtifactRecord
 from actors.model.keeping import (
     KEEPING_SCHEMA,
@@ -214,6 +223,8 @@ def _of_hook(hook: HookRecord) -> int:
 
 
 def _of_job(job: Job) -> int:
+    if job.submitter:
+        return SUBMITTER_SCHEMA
     if job.workspace:
         return WORKSPACE_SCHEMA
     if _has_notices(job):

@@ -21,13 +21,19 @@ class RepeatedSpec:
     def __init__(self) -> None:
         self._known: tuple[object, str] = (None, "")
 
-    def submit(self, spec: Mapping[str, Any], key: str | None = None) -> Flow[Accepted]:
+    def submit(
+        self,
+        spec: Mapping[str, Any],
+        key: str | None = None,
+        headers: Mapping[str, str] | None = None,
+    ) -> Flow[Accepted]:
         """Submit a spec that has no local paths and no `timedelta`."""
         keys = dict(spec)
         own = {"input": keys.pop("input")} if "input" in keys else {}
         # The caller may change a nested value in place, so only the code is compared as it is.
         shared = (keys.get("code"), json_of(keys | {"code": ""}), bool(own))
         request, (known, base) = Ops.submit_job().with_key(key), self._known
+        request = request.with_headers(headers) if headers else request
         if shared == known:
             with suppress(NotFound, InvalidInput):  # another node, which may be older
                 short = request.with_query(base=base).with_body(json_of(own))

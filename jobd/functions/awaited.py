@@ -30,6 +30,12 @@ def own_job_label(*, of_attempt: bool) -> dict[str, str]:
     return {OWNER: "/".join(parts)} if all(parts) else {}
 
 
+def claim(detached: bool | None) -> dict[str, str]:
+    """Return the header with which the attempt that runs this process claims a call as its own."""
+    number = os.environ.get("JOBD_ATTEMPT", "")
+    return {"JobD-Attempt": number} if number.isdecimal() and not detached else {}
+
+
 @contextmanager
 def cancelling_kept_calls() -> Iterator[None]:
     """Handle SIGTERM during a wait, unless the job has a handler of its own."""

@@ -28,7 +28,7 @@ from jobd.client.operation import mint_key
 from jobd.client.retry import REFUSALS, briefly, outlasting
 from jobd.client.sent_files import sent_values
 from jobd.functions.arguments import Arguments, with_argument_files
-from jobd.functions.awaited import kept, own_job_label
+from jobd.functions.awaited import claim, kept, own_job_label
 from jobd.functions.call import Call
 from jobd.functions.clients import async_client, blocking_client
 from jobd.functions.failure import JobFailed
@@ -232,7 +232,7 @@ class DeployedFunction(Generic[R]):
 
     def _calling(self, body: dict[str, Any], key: str | None) -> Flow[Accepted]:
         request = Ops.call_function(self._app, self._name, body=json_of(body)).with_key(key)
-        accepted: Accepted = yield request.into(Accepted)
+        accepted: Accepted = yield request.with_headers(claim(self._detached)).into(Accepted)
         return accepted
 
     @property

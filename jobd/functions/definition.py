@@ -24,7 +24,7 @@ from jobd.files.large_module import with_large_code, without_large_code
 from jobd.files.project import with_defaults, with_script_lock
 from jobd.files.sources import with_absolute_paths
 from jobd.functions.arguments import Arguments, with_argument_files
-from jobd.functions.awaited import own_job_label
+from jobd.functions.awaited import claim, own_job_label
 from jobd.functions.clients import blocking_client
 from jobd.functions.env_file import with_env_file
 from jobd.functions.key_templates import arguments_in_keys, form_for
@@ -133,12 +133,12 @@ class Definition:
         return accepted
 
     def _send(self, spec: dict[str, Any], key: str | None) -> Accepted:
-        client = self.client
+        client, headers = self.client, claim(self.detached)
         if self._tries_large_code:
             with suppress(TooLarge):  # as in a cluster with older nodes
                 whole = self.prepared(with_large_code(spec, self.code), client)
-                return client.run(self._repeated.submit(whole, key))
-        accepted = client.run(self._repeated.submit(self.prepared(spec, client), key))
+                return client.run(self._repeated.submit(whole, key, headers))
+        accepted = client.run(self._repeated.submit(self.prepared(spec, client), key, headers))
         self._tries_large_code = False
         return accepted
 

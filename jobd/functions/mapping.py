@@ -44,12 +44,15 @@ from actors.errors import AskTimeout, Conflict, JobdError, NodeUnreachable, NotF
 from actors.limits import MAP_WAITING_BYTES, REQUEUES
 from actors.model.notice import Notice
 from actors.model.spec import Retry
-from jobd.client import JobDetail
+from jobd.client import Accepted, JobDetail
+from jobd.client.endpoints import Ops
 from jobd.client.jobs import wait_for
 from jobd.client.operation import mint_key
 from jobd.client.retry import REFUSALS, outlasting
+from jobd.client.sent_files import with_spec
 from jobd.client.work_notices import notices_of
 from jobd.functions.arguments import with_argument_files
+from jobd.functions.awaited import claim
 from jobd.functions.call import failure_of
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
@@ -235,9 +238,11 @@ class _Map:
         group.job_id = mint_key()  # known in advance, in case Ctrl-C interrupts the request
         group.submitted_s = time.monotonic()
         self._window[group.first] = group
+        request = Ops.submit_job().with_key(group.job_id).into(Accepted)
+        request = request.with_headers(claim(self._definition.detached))
         try:
             with outlasting(unless=REFUSALS):
-                sent = self._client.submit(keys, idempotency_key=group.job_id)
+                sent = self._client.run(with_spec(request, keys))
         except TooLarge as error:
             raise TooLarge(f"the job of item {group.first}: {error.message}") from None
         group.job_id = sent.id

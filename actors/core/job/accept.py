@@ -8,6 +8,7 @@ Rules:
   also a blob, and the job refers to its current version. So is a Python function's code.
 - The same transaction refers to the file sets of the job's `files` (see `files.py`).
 - A job whose result is cached is created as `succeeded`, without an attempt (see `cache.py`).
+- A call records the attempt that has submitted it (see `parents.py`).
 - A run of a workspace gets its place in that workspace's line (see `workspace_turns.py`).
 - A call by name gets its app's current version (see `deployed.py`). If that fails, the job is
   stored as outdated, and its controller fails it with the cause.
@@ -28,6 +29,7 @@ from actors.core.job.files import keep_files
 from actors.core.job.input import keep_input, whole
 from actors.core.job.lost_inputs import check_inputs
 from actors.core.job.modules import keep_module
+from actors.core.job.parents import tie
 from actors.core.job.resume import resumed_spec, take_checkpoint
 from actors.core.job.run_changes import changed_files, changes_of_repeat
 from actors.core.job.run_date import inherited_date
@@ -75,6 +77,7 @@ def accept(
     run: str = "",
     step: str = "",
     parent: str = "",
+    submitter: str = "",
     resumes: str = "",
     older_copy: bool = False,
     date: str = "",
@@ -88,7 +91,8 @@ def accept(
     input that is too large, and Busy if the store holds too many large inputs or permits.
 
     `resumes` is a job whose checkpoint the new job takes over. That raises NotFound or Conflict.
-    `caller` is the narrow token that has started a saved job.
+    `caller` is the narrow token that has started a saved job, and `submitter` the attempt that asks
+    for the job as its own call.
     """
     spec = _with_inherited_changes(view, retry_of, spec)
     if spec.app_call is not None:
@@ -116,6 +120,7 @@ def accept(
         run=run,
         step=step,
         parent=parent,
+        submitter=tie(view, spec, submitter, is_durable=bool(parent)),
         resumes=directory,
         date=date,
     )

@@ -77,6 +77,7 @@ class Jobs:
         body_hash: str,
         retry_of: str | None = None,
         cause: Cause | None = None,
+        submitter: str = "",
         may_start: bool = True,
         resumes: str = "",
         new_id: str = "",
@@ -113,6 +114,7 @@ class Jobs:
                 resumes=resumes,
                 trace=CURRENT.get() or "",
                 cause=cause,
+                submitter=submitter,
             )
 
         return await self._once(make, known_as, principal, body_hash, now_ms, may_start=may_start)
@@ -208,6 +210,7 @@ class Jobs:
                 trace=CURRENT.get() or "",
                 cause=within(self._state, parent),
                 parent=parent,
+                submitter=attempt,
             )
             txn = with_checks(txn, self._check(child))
             return record_call(self._state, attempt, number, call, txn)

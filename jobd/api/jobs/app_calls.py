@@ -40,7 +40,7 @@ from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import named
 from jobd.api.routing.query import ChangeQuery, Wait, wait_seconds
 from jobd.api.routing.route import ANY_TYPE, decode_body
-from jobd.api.routing.submitter import permitted, submitter_of
+from jobd.api.routing.submitter import claiming_attempt, permitted, submitter_of
 from jobd.api.routing.validity import Validity
 from jobd.api.routing.waiter import wait_for_job
 from jobd.api.views.job_views import Accepted, CallOutcome
@@ -249,12 +249,15 @@ async def _submit(call: _Calling) -> Submitted:
     body, app, name = call.body, call.path("name"), call.path("function")
     candidates = _candidates(call)
     fill = partial(_spec_of, call, body.idempotency_key and _scoped_key(call), call.clock())
+    spec = permitted(call, await read_text(lambda: first_fitting(candidates, fill), len(call.raw)))
+    cause = None if call.principal.is_narrow else await submitter_of(call)
     made = await call.gateway.jobs.submit(
-        permitted(call, await read_text(lambda: first_fitting(candidates, fill), len(call.raw))),
+        spec,
         principal=call.principal.token_id,
         idempotency_key=call.idempotency_key,
         body_hash=hashlib.sha256(f"{app}/{name} ".encode() + call.raw).hexdigest(),
-        cause=None if call.principal.is_narrow else await submitter_of(call),
+        cause=cause,
+        submitter=claiming_attempt(call, cause),
         admit=partial(_check_narrow, call) if call.principal.is_narrow else None,
     )
     if made.replayed and call.principal.is_narrow:

@@ -63,7 +63,7 @@ from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import permitted, submitter_of, with_origin
+from jobd.api.routing.submitter import claiming_attempt, permitted, submitter_of, with_origin
 from jobd.api.routing.waiter import wait_for_job
 from jobd.api.view_builders.jobs import detail_of, find_job
 from jobd.api.view_builders.kept import with_kept
@@ -172,6 +172,7 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
     if resumes := call.query.resume or "":
         await check_present(call.gateway, resumes)
         body_hash = hashlib.sha256(resumes.encode() + call.body).hexdigest()
+    cause = await submitter_of(call)
     made = await call.gateway.jobs.submit(
         with_old_files(call.gateway.view, resumes, spec) if resumes else spec,
         principal=call.principal.token_id,
@@ -179,7 +180,8 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
         body_hash=body_hash,
         resumes=resumes,
         retry_of=call.query.retry_of,
-        cause=await submitter_of(call) or await _stated_cause(call),
+        cause=cause or await _stated_cause(call),
+        submitter=claiming_attempt(call, cause),
     )
     warnings += artifact_warnings(call.gateway.view, spec)
     if resumes:

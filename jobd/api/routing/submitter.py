@@ -2,13 +2,14 @@
 
 A process inside a job names that job in the `JobD-Job` header, which `jobctl` and the client
 library set automatically. Like `traceparent`, the header is taken on trust and grants no access.
-The same holds for `JobD-Origin`.
+The same holds for `JobD-Origin`, and for `JobD-Attempt`, with which a job claims a call as its own.
 """
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
-from typing import Any
+from typing import Any, Final
 
 from msgspec.structs import replace
 
@@ -26,6 +27,8 @@ from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.origin_header import ORIGIN_HEADER, read_origin
 from jobd.api.routing.call import Call
 
+_NUMBER: Final = re.compile("[0-9]{1,9}")
+
 
 def calling_job(call: Call[Any, Any]) -> str:
     """Return the id of the job that a request's token or header names, or ""."""
@@ -33,6 +36,14 @@ def calling_job(call: Call[Any, Any]) -> str:
         return keys.attempt_parts(call.principal.attempt)[0]
     job_id = call.headers.get("JobD-Job", "")
     return job_id if is_id(job_id) else ""
+
+
+def claiming_attempt(call: Call[Any, Any], cause: Cause | None) -> str:
+    """Return the attempt of `submitter_of` if the request says that a call is its own, or ""."""
+    numbers = call.headers.get("JobD-Task", "0"), call.headers.get("JobD-Attempt", "")
+    if cause is None or cause.kind != "job" or not all(map(_NUMBER.fullmatch, numbers)):
+        return ""
+    return call.principal.attempt or keys.attempt(cause.id, *map(int, numbers))
 
 
 def permitted(call: Call[Any, Any], spec: JobSpec) -> JobSpec:

@@ -137,7 +137,7 @@ class JobCalls(LoopActor):
         if done := self._done_before(which):
             yield from (*self._set_waits(self._waits - {which}), done)
             return
-        job_id, _, _ = keys.attempt_parts(call.attempt)
+        job_id, task, n = keys.attempt_parts(call.attempt)
         job = self._view.get(keys.job(job_id))
         assert job is not None, "an attempt has its job"
         caller = self._principal(job.record.principal, call.attempt)
@@ -165,7 +165,7 @@ class JobCalls(LoopActor):
             call.operation,
             asked.params,
             tuple(asked.query.items()),
-            {**asked.headers, "JobD-Job": job_id},
+            {**asked.headers, "JobD-Job": job_id, "JobD-Task": str(task), "JobD-Attempt": str(n)},
             bytes(asked.body),
         )
         write = next_write(self._view, call.attempt, call.fence, call.call)
