@@ -8,7 +8,7 @@ from tests.docs.example_folders import check_folder
 from tests.docs.pages import EXAMPLE_FOLDERS, commented_session
 from tests.integration.node_process import running
 
-# The stage `recipes` runs these, and checks them for warnings.
+# The stage `recipes` runs each of these three times, and checks them for warnings.
 NEED_A_GPU = ("embeddings", "fine-tune", "ollama-batch", "ollama-client")
 SPECS = [
     spec for spec in sorted(EXAMPLE_FOLDERS.glob("*/*.yaml")) if spec.parent.name not in NEED_A_GPU

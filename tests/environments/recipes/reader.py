@@ -23,6 +23,11 @@ def example(page: str, containing: str) -> str:
     return code
 
 
+def real_warnings(output: str) -> list[str]:
+    """Return the warnings that a reader would get too. No program can use the GPU's stand-in."""
+    return [line for line in printed_warnings(output) if "[unused_gpu]" not in line]
+
+
 class Reader:
     def __init__(self, node: NodeProcess, home: Path) -> None:
         self.node, self.folder = node, home / "project"
@@ -50,9 +55,8 @@ class Reader:
         finally:
             shell.kill()
         assert shell.returncode == 0, output
-        if self._has_example:  # its programs can't use the stand-in for a GPU
-            warnings = [line for line in printed_warnings(output) if "[unused_gpu]" not in line]
-            assert not warnings, warnings
+        if self._has_example:
+            assert not real_warnings(output), output
         return output
 
 

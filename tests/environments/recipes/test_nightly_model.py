@@ -103,10 +103,15 @@ def test_each_night_has_its_own_index_and_the_model_is_downloaded_once(tmp_path)
         assert "3 notes of 1 files" in log
         assert "warning:" not in log
         [first] = reader.node.call("GET", "/jobs")["items"]
-        reader.run("jobctl schedule backfill nightly --from 2026-01-01 --to 2026-01-01")
-        until(lambda: len(reader.node.call("GET", "/jobs?state=succeeded")["items"]) == 2, 120)
+        reader.run("jobctl schedule backfill nightly --from 2026-01-01 --to 2026-01-02")
+        until(lambda: len(reader.node.call("GET", "/jobs?state=succeeded")["items"]) == 3, 240)
+        for job in reader.node.call("GET", "/jobs")["items"]:
+            assert {each["code"] for each in reader.node.job(job["id"])["notices"]} <= {
+                "unused_gpu"
+            }
 
-        keys = [f"indexes/{day}/index.npz" for day in ("2026-01-01", first["submitted_at"][:10])]
+        days = ("2026-01-01", "2026-01-02", first["submitted_at"][:10])
+        keys = [f"indexes/{day}/index.npz" for day in days]
         stored = s3.list_objects_v2(Bucket=BUCKET, Prefix="indexes/")["Contents"]
         assert [item["Key"] for item in stored] == keys
         assert sorted(downloads) == ["onnx/model.onnx", "tokenizer.json"]

@@ -6,7 +6,7 @@ import pytest
 
 from tests.environments.install.mirror import conda_package
 from tests.environments.reach.llama import client_python, model_file
-from tests.environments.recipes.reader import example, reading
+from tests.environments.recipes.reader import example, reading, real_warnings
 from tests.integration.containers.engines import running_engine
 from tests.integration.containers.local_images import import_image
 from tests.integration.node_process import until
@@ -76,6 +76,12 @@ def test_an_interrupted_batch_continues_and_long_answers_arrive_as_plain_text(re
     assert max(map(len, answers.splitlines())) > 100
 
 
+def test_the_batch_runs_three_times_without_a_warning(reader, log):
+    assert not real_warnings(log)
+    for _ in range(2):
+        reader.run("jobctl run -f answers.yaml --get answers.txt")
+
+
 def test_the_saved_job_takes_other_prompts(reader, log):
     reader.run("jobctl apply -f answers.yaml")
     reader.run(f"jobctl start answers --wait -- '{PROMPTS[0].replace('France', 'Italy')}'")
@@ -91,4 +97,5 @@ def test_a_container_calls_the_server(reader, log):
     spec = reader.folder / "ask.yaml"
     local = spec.read_text().replace("https://jobs.example.org:8443", reader.node.url)
     spec.write_text(f"{local}network: host\n")
-    assert "Paris" in reader.run(example(PAGE, "ask.yaml").replace("Why?", PROMPTS[0]))
+    for _ in range(3):
+        assert "Paris" in reader.run(example(PAGE, "ask.yaml").replace("Why?", PROMPTS[0]))

@@ -54,9 +54,10 @@ def test_a_model_is_fine_tuned_and_then_trained_for_more_epochs(reader):
     assert "+ transformers==" in first and epochs(first) == ["1", "2", "3"]
     assert (reader.folder / "model" / "model.safetensors").stat().st_size > 300_000_000
 
-    script.write_text(script.read_text().replace("epochs=3", "epochs=5"))
-    second = reader.run(command)
-    assert "+ transformers==" not in second and epochs(second) == ["4", "5"]
+    for more in (4, 5):
+        script.write_text(script.read_text().replace(f"epochs={more - 1}", f"epochs={more}"))
+        later = reader.run(command)
+        assert "+ transformers==" not in later and epochs(later) == [str(more)]
 
     reader.run(example(FINE_TUNE, "rm -r checkpoints"))
     assert "checkpoints" not in reader.run("jobctl run --workspace . -- ls")
