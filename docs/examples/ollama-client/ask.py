@@ -6,7 +6,7 @@ from pathlib import Path
 from urllib.request import Request, urlopen
 
 URL = os.environ["CLUSTER_URL"] + "/api/v1/servers/ollama/api/generate"
-HEADERS = {"Authorization": f"Bearer {os.environ['TOKEN'].strip()}"}
+HEADERS = {"Authorization": f"Bearer {os.environ['TOKEN']}"}
 
 
 def answer(prompt):

@@ -1,6 +1,6 @@
 # A container that calls the server `ollama` through the cluster, which starts that server on demand.
 # It reserves no GPU, because the server needs it. Define the server as in docs/guides/servers.md, and run:
-#   jobctl token create ask --only trigger/ollama | jobctl secret put ollama-token
+#   jobctl token create ask --only trigger/ollama | tr -d '\n' | jobctl secret put ollama-token
 #   jobctl run -f ask.yaml --input 'prompts=["Why?"]'
 name: ask
 type: container

@@ -77,7 +77,7 @@ def save_recipe(reader):
     assert for_cpu in (reader.folder / "Dockerfile").read_text()
     spec.write_text(spec.read_text().replace("build: .", for_cpu))
     for name, key in zip(("s3-access-key", "s3-secret-key"), KEYS, strict=True):
-        reader.run(f"echo {key} | jobctl secret put {name}")
+        reader.run(f"printf %s {key} | jobctl secret put {name}")
 
 
 @pytest.mark.timeout(900)
