@@ -21,6 +21,7 @@ from jobd.client import AsyncClient, AsyncConsumer, Client, Consumer
 from tests.integration.client.conftest import cluster_of
 from tests.integration.groups.conftest import Topic
 from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import Jobctl
 
 # Takes one record, says so, and works on it until its input ends. Then it commits.
 BUSY = """
@@ -151,7 +152,10 @@ def test_a_consumer_that_was_frozen_is_fenced(topic: Topic, node: NodeProcess, c
     assert "[lost_membership]" in capfd.readouterr().err
 
 
-def test_a_consumer_names_the_records_that_retention_has_removed(topic, client, caplog):
+@pytest.mark.parametrize("in_python", [True, False])
+def test_a_consumer_names_the_records_that_retention_has_removed(
+    node, topic, client, caplog, in_python
+):
     with Consumer(client, topic.name, "g", start_from="earliest"):
         pass
     topic.produce(3)
@@ -159,9 +163,13 @@ def test_a_consumer_names_the_records_that_retention_has_removed(topic, client, 
     until(lambda: topic.call("GET")["expired"] == 6)
     client.streams.create(topic.name, retention="1h")
     topic.produce(1)
-    with Consumer(client, topic.name, "g") as consumer:
-        assert sorted(places(consumer, 2)) == [(0, 3), (1, 3)]
-    assert "[records_removed]" in caplog.text
+    if in_python:
+        with Consumer(client, topic.name, "g") as consumer:
+            assert sorted(places(consumer, 2)) == [(0, 3), (1, 3)]
+        said = caplog.text
+    else:
+        said = Jobctl(node.data)("stream", "consume", topic.name, "--group", "g", code=0).err
+    assert "[records_removed]" in said
 
 
 def test_prefetch_is_bounded(topic: Topic, client: Client, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -5,13 +5,14 @@ from __future__ import annotations
 import re
 from contextlib import ExitStack
 
+from jobd.client import Client
 from tests.integration.job_files.conftest import LATER, artifacts, succeeded
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import InProcess
 
 
 def test_a_model_outlasts_small_jobs_and_two_weeks_without_power(
-    tmp_path, monkeypatch, capfdbinary
+    tmp_path, monkeypatch, capfdbinary, caplog
 ) -> None:
     with ExitStack() as stack:
         node = NodeProcess(tmp_path / "data").lower(RESULTS=6)
@@ -37,6 +38,9 @@ def test_a_model_outlasts_small_jobs_and_two_weeks_without_power(
         partial = jobctl("job", "download", small, "--to", str(tmp_path / "got"), code=0)
         assert "the files of some tasks were deleted on" in partial.err
         assert "[task_files_deleted]" in partial.err
+        with Client() as client:
+            client.download_files(small, to=tmp_path / "all", task=None)
+        assert "[task_files_deleted]" in caplog.text
         assert "until you delete the job" in jobctl("job", "keep", small, code=0).text
 
         node.ended(failed)

@@ -152,6 +152,16 @@ def test_jobctl_continues_at_the_next_node(facades, capfd):
     assert "[no_majority]" in capfd.readouterr().err
 
 
+def test_the_library_warns_when_it_waits_at_a_node_without_a_majority(facades, caplog):
+    served = facades[0]
+    hears(served, majority=True)
+    job = submit(served)
+    hears(served, majority=False)
+    with Client(served.url, token=served.token) as client, pytest.raises(TimeoutError):
+        client.wait(job, timeout_s=0.05)
+    assert "[no_majority]" in caplog.text
+
+
 def test_jobctl_waits_at_the_next_node_after_a_stale_answer(facades):
     hears(facades[0], majority=True)
     job = submit(facades[0])

@@ -7,31 +7,41 @@ warning. Each job of the desk has the keys `ignore`, if the test asks for that.
 from __future__ import annotations
 
 import errno
+import json
 import os
 import shutil
+import subprocess
+import sys
 from contextlib import suppress
 from functools import partial
+from importlib import import_module
 from itertools import count
 from pathlib import Path
 from unittest.mock import Mock
 
 from msgspec.structs import replace
 
+import jobd
 from actors import addresses, limits
 from actors.core.job.finish import Ending
 from actors.core.store.txn import Txn
 from actors.errors import Unavailable
 from actors.files.keeper import FileKeeper
+from actors.folders.uv_program import find_uv
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job_files import ArtifactRecord
 from actors.model.node import NodeRecord
 from actors.model.session import Session
 from jobd.client import Client
+from jobd.transport import http_connection
+from tests.integration.python.conftest import write_wheel
+from tests.unit.cluster.test_streams_without_quorum import hears
 from tests.unit.http.members import populate
 from tests.unit.rules.work import JOB, set_level, settle
 
 RESUMABLE = {"checkpoint": {}}
+LOCKED_SCRIPT = "# /// script\n# dependencies = ['one']\n# ///\ndef main(): ...\n"
 
 
 class Desk:
@@ -123,6 +133,30 @@ def resume_keeps_python(desk):
     return _resume(job_id)
 
 
+def builds_not_locked(desk):
+    Path("wheels").mkdir()
+    write_wheel(Path("wheels"), "one", "")
+    offline = {"FIND_LINKS": Path("wheels").absolute(), "OFFLINE": 1, "PYTHON_DOWNLOADS": "never"}
+    for name, value in offline.items():
+        desk.patch.setenv(f"UV_{name}", str(value))
+    script = Path("locked.py").absolute()
+    script.write_text(LOCKED_SCRIPT)
+    subprocess.run([find_uv(), "lock", "--quiet", "--script", script], check=True)
+    keys = {"cwd": "/srv"} | desk.ignore
+    spec = {"name": "j", "type": "python", "module": script.name}
+    Path("job.json").write_text(json.dumps(spec | keys))
+
+    def call(client):
+        desk.patch.syspath_prepend(script.parent)
+        function = import_module(script.stem).main
+        try:
+            jobd.job(**keys)(function).options(client=client).submit()
+        finally:
+            del sys.modules[script.stem]
+
+    return "job create -f job.json", call
+
+
 def download_conflict(desk):
     """Neither this machine nor the node knows any more what the job was sent."""
     Path("a").write_text("sent")
@@ -135,6 +169,12 @@ def download_conflict(desk):
 
 def file_not_downloaded(desk):
     return _download(desk.leave("a", skipped=("a.sock",)))
+
+
+def incomplete_download(desk):
+    job_id = desk.leave("a")
+    hears(desk.served, majority=False)
+    return _download(job_id)
 
 
 def link_not_created(desk):
@@ -203,6 +243,11 @@ def log_expired(desk):
     job_id = desk.fail()
     desk.node.clock.time_ms += 2 * 3_600_000
     return f"logs {job_id}", lambda client: list(client.logs(job_id))
+
+
+def unencrypted_token(desk):
+    desk.patch.setattr(http_connection, "is_readable_on_the_way", lambda connection: True)
+    return "run -d true", lambda client: client.submit(JOB | {"name": "j"})
 
 
 def volumes_stay_behind(desk):

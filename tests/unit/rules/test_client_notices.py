@@ -104,7 +104,7 @@ def restores_from_a_script(served):
 ROWS = {
     "all_files_ignored": Sent({"d/.gitignore": "*", "d/a": ""}, COMMAND | {"files": ["d"]}),
     "backup_lacks_results": Elsewhere(JOBCTL, "integration/job_files/test_worker_results.py"),
-    "builds_not_locked": Elsewhere(BOTH, "unit/python/test_project.py"),
+    "builds_not_locked": Scene(BOTH, has_spec=True),
     "bundler_warning": Sent(
         {"a.js": "import 'zod'", "node_modules/.bin/esbuild": program(ESBUILD)},
         {"type": "js", "module": "a.js"},
@@ -167,7 +167,7 @@ ROWS = {
     # Downloads
     "download_conflict": Scene(BOTH, has_spec=True),
     "file_not_downloaded": Scene(BOTH, has_spec=True),
-    "incomplete_download": Elsewhere(BOTH, "integration/job_files/test_kept_folders.py"),
+    "incomplete_download": Scene(BOTH, has_spec=True),
     "link_not_created": Scene(BOTH, has_spec=True),
     "link_target_not_downloaded": Scene(BOTH, has_spec=True),
     "make_may_skip_edits": Elsewhere(JOBCTL, "integration/python/test_command_projects.py"),
@@ -206,7 +206,7 @@ ROWS = {
     "restore_without_hold": restores_from_a_script,
     "server_unavailable": Elsewhere(PYTHON, "integration/gpu/test_classes.py"),
     "still_needed": Scene(JOBCTL),
-    "unencrypted_token": Elsewhere(BOTH, "integration/access/test_login.py"),
+    "unencrypted_token": Scene(BOTH),
     "unsearched_folders": Elsewhere(JOBCTL, "unit/cli/test_apply_repository.py"),
     "unused_url_part": Command("--url {url}?a=1 ps"),
     "volumes_stay_behind": Scene(BOTH, has_spec=True),
