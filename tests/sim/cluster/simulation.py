@@ -182,8 +182,8 @@ class Campaign:
             drain = [name for name, entry in records.items() if entry and entry.record.drain]
             return [name for name in drain if running_on(truth, name)]
 
-        def answered() -> bool:  # nor will a node that stands still begin a drain later
-            return not sim.clients.waiting and not any(map(sim.host.is_paused, sim.names))
+        def answered() -> bool:  # or else an abandoned drain could follow the uncordon
+            return sim.clients.is_handled and not any(map(sim.host.is_paused, sim.names))
 
         need(sim.run_until(answered, 60), "C-n", f"{sim.clients.waiting} requests wait")
         need(sim.run_until(lambda: not left(), 60), "C-n", f"{left()} do not become empty")

@@ -78,6 +78,14 @@ class Clients:
         self._rng = rng
         self.waiting = 0
         self.avoided: set[str] = set()  # nodes that nobody asks
+        self._handling: list[object] = []  # a node's process, for each request that it works on
+
+    @property
+    def is_handled(self) -> bool:
+        """Whether no node works on a request any more, not even for a client that has gone."""
+        return not self.waiting and not any(
+            machine.process in self._handling for machine in self._machines.values()
+        )
 
     def submit(self, spec: JobSpec) -> str:
         """Submit a job until it is accepted; return its id."""
@@ -147,7 +155,9 @@ class Clients:
         if not ready:
             self._host.call_later(_AGAIN_S, self._send, request)
             return
-        door, over = self._rng.choice(ready).door, list[Any]()
+        process, over = self._rng.choice(ready), list[Any]()
+        door = process.door
+        self._handling.append(process)
 
         def answered(answer: Any) -> None:
             over.append(answer)
@@ -164,8 +174,12 @@ class Clients:
             else:
                 request.done(answer)
 
+        def handled(answer: Any) -> None:
+            self._handling.remove(process)
+            answered(answer)
+
         def begin() -> None:
-            door.loop.start(request.send(door.gateway), answered)
+            door.loop.start(request.send(door.gateway), handled)
 
         door.loop.call_soon(begin)  # later where the node stands still
         self._host.call_later(_ANSWER_S, answered, AskTimeout("the client has waited long enough"))
