@@ -1278,5 +1278,9 @@ GPU_UNUSED_S: Final = 60
 GPU_UNUSED_RUNNING_S: Final = 300
 # The wait for another node's GPU measurements. After that, the response goes without them.
 GPU_USE_WAIT_S: Final = 1.5
+# The wait for an actor's report. After that, the actor is said to be stuck.
+REPORT_WAIT_S: Final = 0.8
+# The entries in each list of an actor's report. Further entries are only counted.
+REPORT_ITEMS: Final = 20
 # The longest `wait` of a request. A longer one is rejected.
 WAIT_S: Final = 60

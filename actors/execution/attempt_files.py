@@ -52,10 +52,21 @@ from actors.files.keeper import RunFileTask
 from actors.files.node_files import NodeFiles
 from actors.model import keys
 from actors.model.leftovers import Leftovers
+from actors.model.reports import SlotPhase
 from actors.model.spec import JobSpec
 from actors.runtime import Ask, Effect, Tell
 
 _Step = Literal["move", "enter", "prepare", "worker", "look", "check", "collect", "keep", "discard"]
+_PHASES: Final[dict[_Step | None, SlotPhase]] = {
+    "move": "preparing",
+    "enter": "preparing",
+    "prepare": "preparing",
+    "worker": "preparing",
+    "look": "preparing",
+    "check": "collecting",
+    "collect": "collecting",
+    "keep": "collecting",
+}
 
 INTERRUPTED: Final = Ending(
     "preempted", "interrupted", detail="its node restarted while it was fetching the job's files"
@@ -105,6 +116,11 @@ class AttemptFiles:
             directories.folders.kept.in_slots[attempt] = self._in_slot
         if spec.checkpoint is not None and not needs_directory(spec):
             self._problem, self.may_have_run = "", True
+
+    @property
+    def phase(self) -> SlotPhase | None:
+        """The slot's phase, if it waits for a step."""
+        return _PHASES.get(self._asked)
 
     def _ask(self, step: _Step, work: Callable[[NodeFiles], Awaitable[Any]]) -> Iterator[Effect]:
         """Ask for a step. It cancels an earlier step, because both tasks have the same name."""

@@ -30,7 +30,8 @@ from actors.core.supervisor.attempt_mark import mark_of
 from actors.execution.scheduler import CardsChanged
 from actors.model import keys
 from actors.model.event import EventDraft
-from actors.model.gpu import Card, GpuGrant, GpuWorker
+from actors.model.gpu import Card, GpuGrant, GpuUse, GpuWorker
+from actors.model.reports import CardHolder, CardReport, GpusReport, Report
 from actors.runtime import (
     After,
     Answered,
@@ -40,6 +41,7 @@ from actors.runtime import (
     Effects,
     Failed,
     LoopActor,
+    Reply,
     Tell,
     handles,
 )
@@ -103,6 +105,7 @@ class Gpus(LoopActor):
         self._told: dict[str, str] = {}  # the last event of each, empty: not taken
         self._announced: tuple[Card, ...] = ()
         self._measured_offset_s: float | None = None
+        self._measured_s: float | None = None
         self.meter = GpuMeter()
 
     @property
@@ -150,7 +153,7 @@ class Gpus(LoopActor):
         if self._has_slept:
             self._announced = ()
         running, self._measured_offset_s = self._running(), self._clock_offset_s
-        calls = self._workers()
+        self._measured_s, calls = self.clock.monotonic_s(), self._workers()
         users = {each.pid: call or each.key for each, call in calls.items()}
         idle = {each: call for each, call in calls.items() if not call}
         self.meter.read(marked(message.cards, users), with_workers(running, idle))
@@ -171,6 +174,47 @@ class Gpus(LoopActor):
     def look(self, message: _Look, context: Context) -> Effects:
         """Follow the pause while the driver is silent."""
         return self._changed()
+
+    @handles(Report)
+    def report(self, message: Report, context: Context) -> Effects:
+        """Say how each card is, who holds it, and how old the measurement is."""
+        cards, limit, since_s = self.cards, message.limit, self._measured_s
+        report = GpusReport(
+            cards=tuple([self._report_on(card, limit) for card in cards[:limit]]),
+            cards_total=len(cards),
+            age_s=None if since_s is None else round(self.clock.monotonic_s() - since_s, 3),
+        )
+        return [Reply(context.reply, report)]
+
+    def _report_on(self, card: Card, limit: int) -> CardReport:
+        holders = list(self._holders_of(card.uuid))
+        reading = next((each for each in self.meter.readings if each.uuid == card.uuid), None)
+        return CardReport(
+            uuid=card.uuid,
+            index=card.index,
+            name=card.name,
+            state=card.state,
+            reason=card.reason,
+            holders=tuple(holders[:limit]),
+            holders_total=len(holders),
+            load_percent=None if reading is None else reading.busy_percent,
+            used_bytes=None if reading is None else reading.used_bytes,
+            temperature_c=None if reading is None else reading.temperature_c,
+        )
+
+    def _holders_of(self, uuid: str) -> Iterator[CardHolder]:
+        """An idle worker is named by its last call, and measured under its own key."""
+        attempts = self._view.scan(keys.ATTEMPTS)
+        held = [(k, k, e.record.gpus) for k, e in attempts if e.record.node == self._node]
+        idle = [
+            (each.call, each.key, each.gpus) for each, call in self._workers().items() if not call
+        ]
+        for attempt, user, grants in (*held, *idle):
+            for grant in (each for each in grants if each.uuid == uuid):
+                uses = self.meter.uses_of(mark_of(user))
+                use = next((GpuUse(**each._asdict()) for each in uses if each.uuid == uuid), None)
+                job_id, task, n = keys.attempt_parts(attempt)
+                yield CardHolder(job_id, task, n, grant.memory_bytes, user != attempt, use)
 
     def _running(self) -> dict[int, Running]:
         """Return the attempts of this node by their marks."""

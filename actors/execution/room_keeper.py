@@ -9,6 +9,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any
 
+from actors import addresses
+from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.admission import beside
@@ -31,19 +33,22 @@ from actors.core.scheduling.precedence import lends_on
 from actors.core.scheduling.room import cordoned, room_beside
 from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.tenancy import STARTING, ServerUse, Tenancy, return_order
-from actors.core.scheduling.waiting import Asker
+from actors.core.scheduling.waiting import Asker, work_of
 from actors.core.scheduling.worker_calls import calls_of
 from actors.core.scheduling.worker_tenants import WorkerTenants
 from actors.core.server.chance import no_chance
 from actors.core.server.status import attempt_of, node_of
 from actors.core.store.state import State
 from actors.core.supervisor.isolation import offered
+from actors.errors import NotFound
 from actors.execution.agent import ClaimsAllowed
 from actors.execution.slot_keeper import SlotKeeper
 from actors.model import keys
 from actors.model.devices import NodeDevices
 from actors.model.gpu import Card, GpuGrant, GpuWorker
+from actors.model.reports import IdleReason, Report, ReportAttempt, SchedulerReport, SlotHolder
 from actors.model.spec import JobSpec
+from actors.runtime import Context, Effects, Fail, PassOn, Reply, handles
 
 
 class RoomKeeper(SlotKeeper):
@@ -185,6 +190,52 @@ class RoomKeeper(SlotKeeper):
     ) -> Iterator[Plan | NoPlan]:
         askers = askers_on(node, self._waiting, with_queue=with_queue, last=last)
         return plan(askers, node, [each for each in rooms if each.node != node.room.node])
+
+    # -- reporting
+
+    @handles(Report)
+    def report(self, message: Report, context: Context) -> Effects:
+        """Say who holds the slots, and why nothing more is being claimed."""
+        attempts, claims = list[SlotHolder](), list[SlotHolder]()
+        for slot, key in enumerate(self._held.holders):
+            if key is not None and keys.kind(key) == "attempt":
+                attempts.append(SlotHolder(slot, *keys.attempt_parts(key)))
+            elif key is not None:
+                claims.append(SlotHolder(slot, *work_of(key), attempt=0))
+        skipped, limit = self._turns.silent(int(self.clock.monotonic_s() * 1000)), message.limit
+        report = SchedulerReport(
+            idle_reason=None if claims else self._idle_reason(),
+            conditions=(*self._disk_conditions.values(), *self.conditions)[:limit],
+            queued=self.queue_depth,
+            holders=tuple(attempts[:limit]),
+            holders_total=len(attempts),
+            claims=tuple(claims[:limit]),
+            claims_total=len(claims),
+            skipped=tuple(skipped[:limit]),
+            skipped_total=len(skipped),
+        )
+        return [Reply(context.reply, report)]
+
+    def _idle_reason(self) -> IdleReason:
+        backlog = self._waiting.backlog
+        reasons: dict[IdleReason, object] = {
+            "shutting_down": self._machine_stops,
+            "cut_off": self._is_cut_off,
+            "unrecorded_cancel": self._local_stops().cancels,
+            "not_ready": not self._claim_as,
+            "cluster_hold": is_on_hold(self.view),
+            "cordoned": cordoned(self.view, self._node),
+            "no_work": not self.queue_depth,
+            "no_slot": len(backlog) and not self._held.free_for(backlog.executors),
+        }
+        return next((reason for reason, applies in reasons.items() if applies), "no_fit")
+
+    @handles(ReportAttempt)
+    def report_attempt(self, message: ReportAttempt, context: Context) -> Effects:
+        """Let the attempt's slot respond. Its record may name another slot."""
+        if message.attempt not in self._held:
+            return [Fail(context.reply, NotFound("no slot holds this attempt"))]
+        return [PassOn(addresses.slot(self._held.slot_of(message.attempt)), Report())]
 
     # -- explanations
 

@@ -42,7 +42,7 @@ from actors.core.supervisor.supervisor_protocol import (
     SetTimeout,
     Start,
 )
-from actors.errors import Unavailable
+from actors.errors import JobdError, Unavailable
 from actors.execution.attempt_files import INTERRUPTED, AttemptFiles, FilesStep, needs_directory
 from actors.execution.attempt_launch import LaunchBuilder
 from actors.execution.attempt_secrets import AttemptSecrets
@@ -55,6 +55,7 @@ from actors.model.end_cause import Interruption
 from actors.model.gpu import Card, GpuGrant
 from actors.model.job import Attempt
 from actors.model.keys import Key
+from actors.model.reports import Report, SlotPhase, SlotReport
 from actors.model.spec import JobSpec
 from actors.runtime import (
     After,
@@ -65,6 +66,7 @@ from actors.runtime import (
     Effects,
     Failed,
     LoopActor,
+    Reply,
     Tell,
     handles,
 )
@@ -165,6 +167,8 @@ class ExecutorSlot(LoopActor):
         self._route = route or FinishRoute(view, Peers(node))
         self._index = index
         self._node = node
+        self._phase: SlotPhase = "free"
+        self._phase_since_s = 0.0
         self._clear()
 
     def _clear(self) -> None:
@@ -181,6 +185,7 @@ class ExecutorSlot(LoopActor):
         self._can: frozenset[str] = frozenset()
         self._finishing = False
         self._was_refused = False  # a finish
+        self._finish_problem = ""
         self._late: Literal["", "telling", "told"] = ""
         self._to_file: str | bytes | None = None  # an output, before the record that names it
         self._archived: Archived | None = None
@@ -192,6 +197,11 @@ class ExecutorSlot(LoopActor):
         self._freeing_gpus = False
         self._sent = ""
         self._sent_timeout_ms = 0
+
+    def on_start(self) -> Effects:
+        """Note since when the slot is free."""
+        self._phase_since_s = self.clock.monotonic_s()
+        return None
 
     def on_stop(self) -> None:
         """Stop guarding the job folder. The next slot or the agent takes the attempt over."""
@@ -215,7 +225,7 @@ class ExecutorSlot(LoopActor):
         if has_job_folder or needs_directory(self._spec):
             self._files = self._new_files()
         self._supervisor = addresses.supervisor(entry.record.executor)
-        return [Tell(self._supervisor, Follow(message.attempt)), *(self._act() or ())]
+        return [Tell(self._supervisor, Follow(message.attempt)), *self._act()]
 
     def _new_files(self) -> AttemptFiles:
         assert self._spec is not None, "Begin brought the spec"
@@ -250,14 +260,55 @@ class ExecutorSlot(LoopActor):
         self._machine_stops = True
         return self._act()
 
+    # -- reporting
+
+    @handles(Report)
+    def report(self, message: Report, context: Context) -> Effects:
+        """Say what this slot is doing, and since when."""
+        job_id, task, n = keys.attempt_parts(self.attempt) if self.attempt else (None, 0, 0)
+        report = SlotReport(
+            phase=self._phase,
+            phase_s=round(self.clock.monotonic_s() - self._phase_since_s, 3),
+            job=job_id,
+            task=task,
+            attempt=n,
+            problem=self._finish_problem if self._phase == "recording" else "",
+        )
+        return [Reply(context.reply, report)]
+
+    def _present_phase(self) -> SlotPhase:
+        if not self.attempt:
+            return "free"
+        if self._finishing and self._late != "told":
+            return "recording"
+        if not self._instance:
+            return "connecting"
+        if self._files is not None and (phase := self._files.phase):
+            return phase
+        if self._archiving and self._archived is None:
+            return "archiving"
+        if self._exit is not None or self._finishing:
+            return "releasing"
+        if self._sent == "kill":
+            return "stopping"
+        if self._held is not None:
+            return "running" if self._held.state == "running" else "starting"
+        if self._input is not None:
+            return "reading"
+        return "cut_off" if self._is_cut_off else "preparing"
+
     # -- comparing store and supervisor
 
-    def _act(self) -> Effects:
-        # A node that restarted while cut off may have an old view, so it only sends kills.
-        if self.attempt and self._is_cut_off and not self._instance:
+    def _act(self) -> Iterator[Effect]:
+        if self.attempt and self._instance:
+            yield from self._compare()
+        elif self.attempt and self._is_cut_off:
+            # A node that restarted while cut off may have an old view, so it only sends kills.
             action = self._action(job.HeldAttempt("running"))
-            return self._kill(action.reason) if isinstance(action, job.SendKill) else None
-        return self._compare() if self.attempt and self._instance else None
+            if isinstance(action, job.SendKill):
+                yield from self._kill(action.reason)
+        if (phase := self._present_phase()) != self._phase:
+            self._phase, self._phase_since_s = phase, self.clock.monotonic_s()
 
     def _action(self, held: job.HeldAttempt | None) -> job.SlotAction:
         gpus = self._gpus
@@ -545,7 +596,7 @@ class ExecutorSlot(LoopActor):
                 self._input.take(message.value)
             case FilesStep() if self._files is not None:
                 self._files.answered(message.tag, message.value)
-        yield from self._act() or ()
+        yield from self._act()
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
@@ -561,6 +612,8 @@ class ExecutorSlot(LoopActor):
                 return self._act()
             case _Finish():
                 self._finishing = False
+                if isinstance(message.error, JobdError):
+                    self._finish_problem = message.error.message
             case _Late():
                 self._late = ""
             case _Read() if self._input is not None:

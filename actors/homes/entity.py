@@ -59,6 +59,7 @@ class Entity(LoopActor, Generic[_Part]):
         self._key = key
         self._parts = parts
         self._submitted: tuple[Key[_Part], ...] | None = None  # the pending decision's basis
+        self._submitted_s = 0.0
 
     # -- for subclasses
 
@@ -122,6 +123,7 @@ class Entity(LoopActor, Generic[_Part]):
 
     def _note_submitted(self, txn: Txn) -> None:
         self._submitted = tuple([key for key, _ in txn.checks if keys.is_under(key, self._parts)])
+        self._submitted_s = self.clock.monotonic_s()
 
     def _forget_submitted(self) -> None:
         self._refresh(self._submitted or ())

@@ -16,8 +16,9 @@ from actors.core.store.txn import Txn
 from actors.core.store.view import Entry, View
 from actors.homes.entity import Entity
 from actors.model import keys
-from actors.model.run import Step
-from actors.runtime import After, Ask, Context, Effect, Effects, PassOn, Tell, handles
+from actors.model.reports import OpenStep, Report, RunReport, Undecided
+from actors.model.run import STEP_TERMINAL, Step
+from actors.runtime import After, Ask, Context, Effect, Effects, PassOn, Reply, Tell, handles
 from actors.store.replica_messages import ExtendTxn, HandOver, SubmitTxn
 
 
@@ -127,6 +128,30 @@ class PipelineRun(Entity[Step]):
 
     def _new_id(self) -> str:
         return buckets.mint(self.view, self.clock.now_ms(), self.rng.getrandbits(80))
+
+    @handles(Report)
+    def report(self, message: Report, context: Context) -> Effects:
+        """Say which steps are open, and which transaction is undecided."""
+        items = {name: len(census.open) for name, census in self._standing.members.items()}
+        steps = [
+            OpenStep(name, step.state, step.job or None, items.get(name, 0))
+            for name, step in self._standing.steps.items()
+            if step.state not in STEP_TERMINAL
+        ]
+        undecided: Undecided | None = None
+        if self._submitted is not None:
+            undecided = "hand_over" if self._handed_on else "advance"
+        waited_s = round(self.clock.monotonic_s() - self._submitted_s, 3)
+        report = RunReport(
+            run=self._run_id,
+            owner=self._homes.owner(self._key),
+            rank=self._homes.rank(self._key),
+            steps=tuple(steps[: message.limit]),
+            steps_total=len(steps),
+            undecided=undecided,
+            undecided_s=waited_s if undecided else 0.0,
+        )
+        return [Reply(context.reply, report)]
 
     @handles(Reconsider)
     def reconsider(self, message: Reconsider, context: Context) -> Iterator[Effect]:

@@ -52,6 +52,22 @@ class GpuWorker(msgspec.Struct, frozen=True, array_like=True):
         return kind == self.kind and {e.uuid for e in gpus} == {e.uuid for e in self.gpus}
 
 
+class GpuUse(msgspec.Struct, frozen=True, kw_only=True):
+    """An attempt's measured use of a GPU, and that GPU's temperature; null if unknown.
+
+    Where the driver hides processes, `whole_card_load` and `whole_card_memory` say which figures
+    include other programs. `peak_bytes` is the highest of the readings, which are a second apart.
+    """
+
+    uuid: str
+    load_percent: int | None
+    used_bytes: int | None
+    peak_bytes: int
+    temperature_c: int | None
+    whole_card_load: bool
+    whole_card_memory: bool
+
+
 class GpuProcess(msgspec.Struct, frozen=True, array_like=True):
     """A process on a card that no job of ours started."""
 

@@ -40,6 +40,7 @@ from actors.core.store.txn import Committed, Result, SessionRef
 from actors.errors import Busy, ReadOnly, Unavailable
 from actors.model import keys
 from actors.model.epoch import Epoch
+from actors.model.reports import ReplicaPeer, ReplicaReport, Report
 from actors.runtime import (
     After,
     Answered,
@@ -125,6 +126,7 @@ class ConsensusReplica(LoopActor):
         self._early: list[tuple[SubmitTxn, Context]] = []  # submitted before there is a session
         self._forwarding = Forwarding(node, is_linked)
         self._ignored: dict[str, int] = {}  # node → its incarnation that contradicted this replica
+        self._still_ignored: set[str] = set()  # no later process of these has been heard
         self._subscribers = Subscribers()
         self._backlog = backlog
         self._write_is_due = False
@@ -153,6 +155,27 @@ class ConsensusReplica(LoopActor):
 
     def _now_ms(self) -> int:
         return int(self.clock.monotonic_s() * 1000)
+
+    @handles(Report)
+    def report(self, message: Report, context: Context) -> Effects:
+        """Say which commands are pending, and how far the other replicas have got."""
+        status, pending = self.group_status(), self._group.pending(self._now_ms())
+        others = sorted({*status.epoch.nodes, *status.peers} - {self._node})
+        peers = [ReplicaPeer(n, self._is_linked(n), status.peers.get(n)) for n in others]
+        ignored = sorted(self._still_ignored)
+        report = ReplicaReport(
+            role=status.role,
+            epoch=status.epoch.number,
+            executed=status.index,
+            waiting=len(self._waiting) + len(self._early),
+            pending=tuple(pending[: message.limit]),
+            pending_total=len(pending),
+            peers=tuple(peers[: message.limit]),
+            peers_total=len(peers),
+            ignored=tuple(ignored[: message.limit]),
+            ignored_total=len(ignored),
+        )
+        return [Reply(context.reply, report)]
 
     # -- submitting
 
@@ -229,6 +252,7 @@ class ConsensusReplica(LoopActor):
             return
         if contradiction := self._group.contradiction(message):
             self._ignored[sender] = message.incarnation
+            self._still_ignored.add(sender)
             entry = self._state.get(keys.node(sender))
             _log.error(
                 "node %s contradicts this node and is ignored until it restarts: %s; if a node runs"
@@ -237,6 +261,7 @@ class ConsensusReplica(LoopActor):
                 contradiction,
             )
             return
+        self._still_ignored.discard(sender)
         yield from self._step(Receive(sender, message))
 
     @handles(Forward)

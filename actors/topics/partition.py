@@ -28,9 +28,10 @@ from actors.core.topic.owner import Owner
 from actors.core.topic.port import LogState, Slice
 from actors.core.topic.recent_ids import RecentIds, ids_kept
 from actors.core.topic.requests import Describe, Fetch, OffsetAt, Produce, Request
-from actors.errors import Corrupt, JobdError, Unavailable
+from actors.errors import Corrupt, JobdError, NotFound, Unavailable
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.reports import PartitionReport, Report
 from actors.model.topic import Grant, Topic, partition_number
 from actors.runtime import (
     After,
@@ -142,7 +143,7 @@ class Partition(LoopActor):
             yield from self._resign()
         if is_mine and self._owner is None and self._copy is not None:
             self._owner = Owner(grant, self._copy)
-            self._replication = Replication(local, self._id, self._owner)
+            self._replication = Replication(local, self._id, self._owner, self.clock.monotonic_s)
         if self._owner is not None and self._replication is not None:
             self._owner.grant = grant
             self._replication.follow(plan.sessions)
@@ -243,6 +244,27 @@ class Partition(LoopActor):
         entry = self._local.view.get(keys.topic(self._grant.topic))
         assert entry is not None, "a topic goes with its grants"
         return entry.record
+
+    @handles(Report)
+    def report(self, message: Report, context: Context) -> Effects:
+        """Say how far this replica has got and, on the owner, how far the others have."""
+        entry, copy = self._local.view.get(self._key), self._copy
+        if entry is None:
+            return [Fail(context.reply, NotFound("the topic has been deleted"))]
+        followers = list(self._replication.followers()) if self._replication is not None else []
+        report = PartitionReport(
+            topic=entry.record.topic,
+            partition=partition_number(self._id),
+            role="none" if copy is None else "follower" if self._owner is None else "owner",
+            owner=entry.record.owner,
+            epoch=entry.record.epoch,
+            start=copy.durable.start if copy is not None else 0,
+            end=copy.durable.end if copy is not None else 0,
+            acknowledged=copy.acknowledged if copy is not None else 0,
+            followers=tuple(followers[: message.limit]),
+            followers_total=len(followers),
+        )
+        return [Reply(context.reply, report)]
 
     # -- as a follower
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final
 
 import msgspec
@@ -11,6 +11,7 @@ from actors import addresses, limits
 from actors.core.topic.messages import AppendBatches, CopyState, Seal
 from actors.core.topic.owner import Behind, Owner
 from actors.core.topic.port import Slice
+from actors.model.reports import Follower
 from actors.runtime import After, Ask, Effect
 from actors.runtime.messages.address import at_node
 from actors.topics.local import LocalNode
@@ -46,13 +47,26 @@ class PauseIsOver(msgspec.Struct, frozen=True):
 class Replication:
     """A part of the partition's actor, for one epoch."""
 
-    def __init__(self, local: LocalNode, partition: str, owner: Owner) -> None:
+    def __init__(
+        self, local: LocalNode, partition: str, owner: Owner, now_s: Callable[[], float]
+    ) -> None:
         self._local = local
         self._partition = partition
         self._owner = owner
         self._sessions: dict[str, int] = {}
         self._paused: set[str] = set()
         self._pause_s: dict[str, float] = {}
+        self._now_s = now_s
+        self._silent_since_s: dict[str, float] = {}  # of the copies that are down or owe an answer
+
+    def followers(self) -> Iterator[Follower]:
+        """Yield what the owner knows of each other copy."""
+        owner, now_s, ends = self._owner, self._now_s(), self._owner.ends
+        for node in owner.grant.nodes:
+            if node != self._local.id:
+                silent_s = round(now_s - self._silent_since_s.get(node, now_s), 3)
+                in_sync = owner.is_in_sync(node)
+                yield Follower(node, ends.get(node), in_sync, silent_s, owner.is_full(node))
 
     def follow(self, sessions: dict[str, int]) -> None:
         """Ask only nodes that are up. One with a new session may have lost its files."""
@@ -61,6 +75,8 @@ class Replication:
             if sessions.get(node) != self._sessions.get(node):
                 self._owner.forget(node)
         self._sessions = sessions
+        for node in set(self._owner.grant.nodes) - sessions.keys():
+            self._silent_since_s.setdefault(node, self._now_s())
 
     def send(self) -> Iterator[Effect]:
         """Ask each copy what it is to be asked now."""
@@ -92,6 +108,7 @@ class Replication:
             self._pause_s[node] = min(2 * pause_s, _LONGEST_PAUSE_S)
             yield self._pause(node, pause_s)
             return
+        self._silent_since_s.pop(node, None)
         if self._owner.is_in_sync(node):
             self._pause_s.pop(node, None)
         if answer.is_full:
@@ -109,6 +126,7 @@ class Replication:
         return After(pause_s, PauseIsOver(node), key=node)
 
     def _ask(self, node: str, question: Seal | AppendBatches) -> Effect:
+        self._silent_since_s.setdefault(node, self._now_s())
         timeout_s = _SEAL_S
         if isinstance(question, AppendBatches):
             timeout_s = transfer_s(len(question.batches))

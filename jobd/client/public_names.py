@@ -9,6 +9,7 @@ from actors.core.topic.batch import Record
 from actors.core.topic.json_form import Binary, RecordView
 from actors.lazy_names import export_lazily
 from actors.model.broadcast import NodeCounts
+from actors.model.gpu import GpuUse
 from actors.model.unpinned import Unpinned
 from actors.runtime.messages.actor_row import ActorRow
 from jobd.api.base.message import ApiReply
@@ -48,7 +49,7 @@ from jobd.api.views.disk_views import DiskItemView, DiskReport, DiskView
 from jobd.api.views.event_views import Emitted, EventView
 from jobd.api.views.file_views import DatasetView, FolderView, JobFileView, ResultView
 from jobd.api.views.fire_views import CronPreview, PreviewedFire, UpcomingFire
-from jobd.api.views.gpu_views import ForeignProcess, GpuHolder, GpuPause, GpuUse, GpuView
+from jobd.api.views.gpu_views import ForeignProcess, GpuHolder, GpuPause, GpuView
 from jobd.api.views.group_views import (
     CursorMove,
     CursorView,

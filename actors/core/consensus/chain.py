@@ -51,11 +51,12 @@ from actors.core.consensus.position import Position, encode_position
 from actors.core.consensus.records import EPOCH, encode_record
 from actors.core.consensus.solo import Solo
 from actors.core.consensus.statement import Statement
-from actors.core.consensus.status import status_of
+from actors.core.consensus.status import pending_of, status_of
 from actors.core.consensus.tempo import Tempo
 from actors.core.storage.ports import LogEntry
 from actors.errors import Conflict, JobdError
 from actors.model.epoch import Epoch, Member
+from actors.model.reports import PendingCommand
 
 _BUSY_TICK_MS: Final = 20
 _IDLE_TICK_MS: Final = 250
@@ -402,6 +403,10 @@ class Chain:
         """Return its status."""
         peers = {node: place.executed for node, place in self._catch_up.places.items()}
         return status_of(self._group, self._epoch, self._executed.index, peers, now_ms)
+
+    def pending(self, now_ms: int) -> list[PendingCommand]:
+        """Return the commands that are known here and not executed, oldest first."""
+        return pending_of(self._group, self._epoch, now_ms)
 
 
 def _following(message: Fetched, index: int) -> list[ExecutedCommand]:

@@ -27,6 +27,7 @@ from actors.core.storage.ports import LogEntry
 from actors.core.store.txn import Txn
 from actors.errors import InvalidInput, JobdError, TooLarge
 from actors.model.epoch import Epoch
+from actors.model.reports import PendingCommand
 
 
 class Submit(msgspec.Struct, frozen=True):
@@ -213,6 +214,9 @@ class Group(Protocol):
 
     def status(self, now_ms: int) -> GroupStatus:
         """Return its status."""
+
+    def pending(self, now_ms: int) -> list[PendingCommand]:
+        """Return the commands that are known here and not executed, oldest first."""
 
 
 _ENCODER: Final = msgspec.msgpack.Encoder()

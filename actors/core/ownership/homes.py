@@ -80,6 +80,10 @@ class Homes:
         order = ranked(up, key)
         return order.index(node) if node in order else len(order)
 
+    def owner(self, key: str) -> str:
+        """Return the node of rank 0 for a key."""
+        return ranked(self.up, key)[0]
+
     def wait_ms(self, key: str) -> int | None:
         """Return how long this node leaves a decision to the nodes before it, None forever."""
         rank = self.rank(key)

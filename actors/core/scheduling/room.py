@@ -218,6 +218,10 @@ class ClaimTurns:
         """A node claims."""
         self._silent.pop(node, None)
 
+    def silent(self, now_ms: int) -> list[str]:
+        """Return the nodes that are left out."""
+        return sorted(node for node, until_ms in self._silent.items() if until_ms > now_ms)
+
     def speaking(self, nodes: Iterable[NodeRoom], now_ms: int) -> list[NodeRoom]:
         """Return the nodes that are not left out."""
         return [each for each in nodes if self._silent.get(each.node, 0) <= now_ms]

@@ -109,11 +109,7 @@ class Owner:
     def has_room(self) -> bool:
         """Whether a majority takes records, as far as the other copies have said."""
         copies = self.grant.copies
-        full = sum(
-            node in copies and each.state is not None and each.state.is_full
-            for node, each in self._followers.items()
-        )
-        return len(copies) - full >= majority(len(copies))
+        return len(copies) - sum(map(self.is_full, copies)) >= majority(len(copies))
 
     @property
     def everywhere(self) -> int:
@@ -127,6 +123,17 @@ class Owner:
         """The damage that the other copies have reported, as (node, offset, end)."""
         states = [(node, each.state) for node, each in self._followers.items() if each.state]
         return [(node, *each) for node, state in states for each in state.damaged]
+
+    @property
+    def ends(self) -> dict[str, int]:
+        """The durable end of each copy that is known to have this epoch's marker."""
+        others = {node: each.matched for node, each in self._followers.items() if each.matched >= 0}
+        return {self.grant.owner: self._copy.durable.end, **others}
+
+    def is_full(self, node: str) -> bool:
+        """Return whether another copy has said that its disk is full."""
+        follower = self._followers.get(node)
+        return follower is not None and follower.state is not None and follower.state.is_full
 
     def is_in_sync(self, node: str) -> bool:
         """Return whether a copy answers, and has what was acknowledged when it was asked last."""

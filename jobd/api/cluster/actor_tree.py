@@ -2,31 +2,40 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any, Final
 
 import msgspec
+from msgspec.structs import replace
 
-from actors.errors import NotFound
+from actors import limits
+from actors.core.cluster.node_names import name_of
+from actors.errors import NodeUnreachable, NotFound
+from jobd.api.cluster.actor_places import Place, node_named, place_of
+from jobd.api.gateway.actor_reports import NoReport
+from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.declaration import Routes
-from jobd.api.routing.query import ListQuery, NodeId, ReadQuery
+from jobd.api.routing.query import ListQuery, ReadQuery
+from jobd.api.view_builders.reports import in_words
 from jobd.api.views.node_views import ActorPage, ActorView
 
 ROUTES: Final = Routes()
+_NO_REPORT: Final = "this kind of actor gives no report"
 
 
 class ActorQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """Actors whose address begins with `prefix`; `node` is the id of another node."""
+    """Actors whose address begins with `prefix`; `node` is another node's name or id."""
 
     prefix: str = ""
-    node: NodeId | None = None
+    node: str | None = None
 
 
 class ActorGet(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """`node` is the id of another node."""
+    """`node` is a node's name or id. A run or a partition defaults to its owner."""
 
-    node: NodeId | None = None
+    node: str | None = None
 
 
 @ROUTES.add(
@@ -39,11 +48,14 @@ class ActorGet(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True)
 )
 async def list_actors(call: Call[ActorQuery, None]) -> Reply:
     """List the running actors of this node, or of the node given by `node`."""
-    elsewhere = await _elsewhere(call, "list_actors")
-    if elsewhere is not None:
-        return elsewhere
-    query, after = call.query, read_cursor(call.query)
-    rows = sorted(call.gateway.actors(), key=lambda row: row.address)
+    query, gateway = call.query, call.gateway
+    node = gateway.node().id if query.node is None else node_named(gateway, query.node)
+    if node != gateway.node().id:
+        asked = (("prefix", query.prefix), ("limit", query.limit), ("cursor", query.cursor))
+        pairs = tuple((name, str(value)) for name, value in asked if value)
+        return Reply(await gateway.ask_node(node, "list_actors", {}, pairs))
+    after = read_cursor(query)
+    rows = sorted(gateway.actors(), key=lambda row: row.address)
     rows = [r for r in rows if r.address > after and r.address.startswith(query.prefix)]
     page = rows[: query.limit]
     more = len(rows) > len(page)
@@ -59,25 +71,52 @@ async def list_actors(call: Call[ActorQuery, None]) -> Reply:
     errors=("node_unreachable",),
 )
 async def get_actor(call: Call[ActorGet, None]) -> Reply:
-    """Return an actor. The part of the path after `/actors` is the actor's address."""
-    elsewhere = await _elsewhere(call, "get_actor")
-    if elsewhere is not None:
-        return elsewhere
-    address = "/" + call.path("address").lstrip("/")
-    for row in call.gateway.actors():
-        if row.address == address:
-            return Reply(row)
+    """Return an actor with its report. The part of the path after `/actors` is its address.
+
+    These actors report: `/scheduler`, `/slot/N`, `/run/ID`, `/partition/TOPIC/N`, `/replica` and
+    `/gpus`. If one of them doesn't respond within a second, it is `stuck`. If its node doesn't
+    respond either, the request fails.
+    """
+    gateway = call.gateway
+    place = place_of(gateway, "/" + call.path("address").lstrip("/"), call.query.node)
+    where = {"node": place.node, "node_name": name_of(gateway.view, place.node)}
+    if not place.reports:
+        return Reply(replace(await _counters(gateway, place), **where, summary=_NO_REPORT))
+    # Another node is asked for both at once. The report goes first, and starts an idle actor.
+    is_here = place.node == gateway.node().id
+    early = None if is_here else asyncio.ensure_future(_counters(gateway, place))
+    said: dict[str, Any]
+    try:
+        report = await gateway.reports.of(place.node, place.address)
+        said = {"report": report, **in_words(gateway.view, report)._asdict()}
+    except NoReport as error:
+        if error.is_stuck and early is not None and early.cancel():
+            raise _frozen(place, where["node_name"]) from error
+        said = {"summary": str(error), "stuck": error.is_stuck}
+    return Reply(replace(await (early or _counters(gateway, place)), **where, **said))
+
+
+async def _counters(gateway: Gateway, place: Place) -> ActorView:
+    if place.node == gateway.node().id:
+        rows = gateway.actors()
+    else:  # an address sorts before all others that begin with it
+        query = (("prefix", place.address), ("limit", "1"))
+        page = await gateway.ask_node(place.node, "list_actors", {}, query)
+        rows = msgspec.json.decode(page, type=ActorPage).items
+    for row in rows:
+        if row.address == place.address:
+            return row
     raise NotFound(
-        f"there is no actor at {address}", remedy="`jobctl actor list` lists the running actors."
+        f"there is no actor at {place.address}",
+        remedy="`jobctl actor list` lists the running actors.",
     )
 
 
-async def _elsewhere(call: Call[Any, None], operation: str) -> Reply | None:
-    """Return what another node answers, when the query names one."""
-    node = call.query.node
-    if node is None or node == call.gateway.node().id:
-        return None
-    query = msgspec.structs.asdict(call.query)
-    asked = ("prefix", "limit", "cursor")
-    pairs = tuple((name, str(query[name])) for name in asked if query.get(name))
-    return Reply(await call.gateway.ask_node(node, operation, dict(call.params), pairs))
+def _frozen(place: Place, name: str) -> NodeUnreachable:
+    error = NodeUnreachable(
+        f"{place.address} on {name} is stuck: neither the actor nor its node responded within "
+        f"{limits.REPORT_WAIT_S:g}s",
+        remedy="Check that its machine is awake and online, and try again.",
+    )
+    error.node = place.node
+    return error

@@ -100,7 +100,7 @@ class Cluster:
 
     def nodes(self) -> list[NodeView]:
         """Return all nodes that have a session or a record, or vote, by id."""
-        voters = self._voters
+        voters = self.voters
         known = {self._peers.node, *voters}
         for prefix in (keys.session(""), keys.node("")):
             known.update(keys.last(key) for key, _ in self._state.scan(prefix))
@@ -171,7 +171,7 @@ class Cluster:
     # -- members
 
     @property
-    def _voters(self) -> tuple[str, ...]:
+    def voters(self) -> tuple[str, ...]:
         """Who votes from the last change on; `Peers` hears of it with the next heartbeat."""
         return self._own.group().epoch.nodes
 
@@ -222,7 +222,7 @@ class Cluster:
         elsewhere = await self.at_a_voter("remove_member", {"id": node}, b"")
         if elsewhere is not None:
             return elsewhere
-        if node in self._voters:
+        if node in self.voters:
             revision = await self._write(lambda: self._without(node))
             session = self._state.get(keys.session(node))
             if session is not None and session.record.state == "up":
@@ -282,7 +282,7 @@ class Cluster:
 
     async def at_a_voter(self, operation: str, params: dict[str, str], body: bytes) -> int | None:
         """Have a voter make a change of members where this node is none; None where it is."""
-        voters, alive = self._voters, self._peers.alive()
+        voters, alive = self.voters, self._peers.alive()
         if self._peers.node in voters:
             return None
         voter = next((node for node in voters if node in alive), voters[0])

@@ -30,6 +30,7 @@ from jobd.api.base.audit import Audit
 from jobd.api.base.catch_up import StrangersBarrier
 from jobd.api.gateway import RequestKey, StagedBackup, Written
 from jobd.api.gateway.access import Access
+from jobd.api.gateway.actor_reports import ActorReports
 from jobd.api.gateway.actor_rows import ActorRows
 from jobd.api.gateway.apps import Apps
 from jobd.api.gateway.backfills import Backfills
@@ -136,6 +137,7 @@ class Gateway:
         self.barrier = writer.barrier
         self.strangers_barrier = StrangersBarrier(writer.barrier).wait
         self.actors = ActorRows(host).read
+        self.reports = ActorReports(host, state, peers.node)
 
     def _know(self, own: OwnNode) -> None:
         self._explain = own.explain

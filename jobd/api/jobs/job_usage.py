@@ -14,13 +14,13 @@ from actors.core.metrics.usage import UsageHistory
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.errors import JobdError
 from actors.model import keys
+from actors.model.gpu import GpuUse
 from actors.model.metric import Resource
 from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery, TaskIndex
 from jobd.api.view_builders.jobs import image_view, job_with_task, last_attempt_of
-from jobd.api.views.gpu_views import GpuUse
 from jobd.api.views.job_views import Usage, UsageSeries
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from actors.core.gpu.meter import GpuMeter
 from actors.core.supervisor.attempt_mark import mark_of
-from jobd.api.views.gpu_views import GpuUse
+from actors.model.gpu import GpuUse
 
 
 def gpu_uses(meter: GpuMeter, attempt: str) -> list[GpuUse]:

@@ -4,25 +4,9 @@ from __future__ import annotations
 
 import msgspec
 
-from actors.model.gpu import CardState
+from actors.model.gpu import CardState, GpuUse
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.page import Page
-
-
-class GpuUse(msgspec.Struct, frozen=True, kw_only=True):
-    """An attempt's measured use of a GPU, and that GPU's temperature; null if unknown.
-
-    Where the driver hides processes, `whole_card_load` and `whole_card_memory` say which figures
-    include other programs. `peak_bytes` is the highest of the readings, which are a second apart.
-    """
-
-    uuid: str
-    load_percent: int | None
-    used_bytes: int | None
-    peak_bytes: int
-    temperature_c: int | None
-    whole_card_load: bool
-    whole_card_memory: bool
 
 
 class GpuHolder(msgspec.Struct, frozen=True):

@@ -7,12 +7,12 @@ from typing import Any, Literal
 import msgspec
 
 from actors.model.cause import CauseKind
+from actors.model.gpu import GpuUse
 from actors.model.job import JobState, Outcome, Standing
 from actors.model.metric import Resource
 from jobd.api.base.problem import Place, ProblemDetails
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.fire_views import CronPreview
-from jobd.api.views.gpu_views import GpuUse
 from jobd.api.views.metric_views import JobProgress, MetricView
 from jobd.api.views.notice_views import NoticeView
 from jobd.api.views.page import Page

@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 import msgspec
 
+from actors.model.reports import ActorReport
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.page import Page
 
@@ -123,6 +124,10 @@ class ActorView(msgspec.Struct, frozen=True, kw_only=True):
     `rate` is the number of messages per second since the previous request to this node. `handler_s`
     is the time spent handling messages since the node started. `last_error` is the reason for the
     actor's last restart.
+
+    Lists leave the remaining fields empty. The `report` has what only this actor knows. `summary`
+    says that in one line, and `details` in lines by label. If there is no report, `summary` is the
+    reason, and `stuck` says whether the actor was asked in vain.
     """
 
     address: str
@@ -135,6 +140,12 @@ class ActorView(msgspec.Struct, frozen=True, kw_only=True):
     handler_s: float
     restarts: int
     last_error: str | None
+    node: str | None = None
+    node_name: str | None = None
+    report: ActorReport | None = None
+    summary: str | None = None
+    details: dict[str, list[str]] = {}
+    stuck: bool = False
 
 
 class ActorPage(Page[ActorView], frozen=True):

@@ -91,15 +91,23 @@ def list_(
 @output_option
 @pass_session
 def get(session: Session, address: str, node: str | None, form: str) -> None:
-    """Show the actor at ADDRESS, such as /scheduler."""
+    """Show what the actor at ADDRESS is doing.
+
+    These actors give a report: /scheduler, /slot/N, /run/ID, /partition/TOPIC/N, /replica and
+    /gpus. Without --node, a run or a partition is asked on its owner.
+    """
     body = session.client.call(Ops.get_actor(address.lstrip("/"), node=_id(session, node)))
     print_one(form, body, name=f"actor{body['address']}", screen=_screen)
 
 
 def _screen(body: dict[str, Any]) -> list[str]:
-    heading = summary(body["state"], body["address"], f"is {body['state']}")
-    apart = ("address", "state", "last_error", "handled", "rate", "handler_s")
-    rows = as_facts({field: value for field, value in body.items() if field not in apart})
+    where = f"on {body['node_name']} " if body.get("node_name") else ""  # an older node has none
+    state, text = body["state"], f"{where}is {body['state']}"
+    if body.get("stuck"):
+        state, text = "problem", f"{where}is stuck"
+    heading = [*summary(state, body["address"], text), *paragraph(body.get("summary"), "  ")]
+    rows = as_facts({field: body[field] for field in ("parent", "class", "mailbox", "restarts")})
     rows["Handled"] = f"{count(body['handled'], 'message')} in {span(body['handler_s'])}"
     rows["Rate"] = f"{body['rate']:.1f}/s"
-    return sections([*heading, *paragraph(body["last_error"], "  ")], facts(rows))
+    details = facts(body.get("details", {}))
+    return sections([*heading, *paragraph(body["last_error"], "  ")], details, facts(rows))

@@ -32,6 +32,7 @@ from actors.files.messages import FILE_TYPES
 from actors.files.pushes import PUSH_TYPES
 from actors.model import keys
 from actors.model.epoch import Epoch
+from actors.model.reports import REPORT_TYPES
 from actors.runtime import LoopHost
 from actors.runtime.codec.hello import Hello
 from actors.runtime.engine.cell import TimerHandle
@@ -66,6 +67,7 @@ NODE_TYPES: Final = (
     *JOIN_TYPES,
     *NEWER_STATE_TYPES,
     *PEER_TYPES,
+    *REPORT_TYPES,
     *REQUEST_TYPES,
     *SNAPSHOT_TYPES,
     *TREE_TYPES,

@@ -194,10 +194,10 @@ def test_actors_of_another_node_are_asked_there(three: Facade) -> None:
     assert three.api("GET", "/actors?node=n1").status == 200
     assert three.node.asked == []
     assert three.api("GET", "/actors?node=n2&prefix=/slot&limit=5").json["items"] == []
-    assert three.api("GET", "/actors/slot/0?node=n2").status == 200
+    assert three.api("GET", "/actors/slot/0?node=name-n2").status == 404  # its list is empty
     assert three.node.asked == [
         ("n2", "list_actors", {}, (("prefix", "/slot"), ("limit", "5"))),
-        ("n2", "get_actor", {"address": "slot/0"}, ()),
+        ("n2", "list_actors", {}, (("prefix", "/slot/0"), ("limit", "1"))),
     ]
 
 

@@ -7,6 +7,8 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Final
 
+from actors.core.text.amounts import count as count
+from actors.core.text.amounts import span as span
 from actors.model.ids import is_id, short_id
 from jobd.cli.base.drawing.display import coloured, legible
 
@@ -58,11 +60,6 @@ def short(reference: str | None) -> str:
     return kind + slash + (short_id(name) if is_id(name) else name)
 
 
-def count(number: int, noun: str) -> str:
-    """Return `1 job` or `1,200 jobs`."""
-    return f"1 {noun}" if number == 1 else f"{number:,} {noun}s"
-
-
 def tally(states: Mapping[str, int]) -> str:
     """Return `2 failed, 5 succeeded`."""
     return ", ".join(f"{number:,} {words(state)}" for state, number in states.items() if number)
@@ -71,22 +68,6 @@ def tally(states: Mapping[str, int]) -> str:
 def joined(*parts: str | None, by: str = ", ") -> str:
     """Join the parts that aren't empty."""
     return by.join(part for part in parts if part)
-
-
-def span(seconds: float) -> str:
-    """Return a duration with at most two units, such as `0.3s`, `12s`, `1m 04s` or `2d 3h`."""
-    if 0 < seconds < 0.95:
-        return f"{max(seconds, 0.1):.1f}s"
-    minutes, rest = divmod(max(0, round(seconds)), 60)
-    hours, minutes = divmod(minutes, 60)
-    days, hours = divmod(hours, 24)
-    if days:
-        return f"{days}d {hours}h" if hours else f"{days}d"
-    if hours:
-        return f"{hours}h {minutes:02}m" if minutes else f"{hours}h"
-    if minutes:
-        return f"{minutes}m {rest:02}s" if rest else f"{minutes}m"
-    return f"{rest}s"
 
 
 def took(work: Mapping[str, Any]) -> str:

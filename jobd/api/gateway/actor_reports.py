@@ -1,0 +1,65 @@
+"""Ask the actors of any node for their reports."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from actors import addresses, limits
+from actors.core.store.level import level_of
+from actors.core.store.view import View
+from actors.errors import AskTimeout, JobdError, MailboxFull, NotFound
+from actors.model.reports import REPORT_SCHEMA, ActorReport, Report, ReportAttempt, SlotReport
+from actors.runtime import LoopHost
+from actors.runtime.messages.address import at_node
+
+OLDER_NODE: Final = "other nodes give reports only once every node has been upgraded"
+STUCK: Final = f"the actor is stuck: it didn't respond within {limits.REPORT_WAIT_S:g}s"
+
+
+class NoReport(Exception):
+    """An actor has given no report. The message is the reason."""
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether the actor was asked in vain."""
+        return str(self) == STUCK
+
+
+class ActorReports:
+    """Each method raises NoReport, at the latest after `REPORT_WAIT_S`."""
+
+    def __init__(self, host: LoopHost, view: View, node: str) -> None:
+        self._host = host
+        self._view = view
+        self._node = node
+
+    def can_ask(self, node: str) -> bool:
+        """Return whether a node is sure to know the messages."""
+        return node == self._node or level_of(self._view) >= REPORT_SCHEMA
+
+    async def of(self, node: str, address: str, limit: int = limits.REPORT_ITEMS) -> ActorReport:
+        """Return the report of an actor. This starts an idle run or partition."""
+        return await self._ask(node, address, Report(limit))
+
+    async def of_attempt(self, node: str, attempt: str) -> SlotReport | None:
+        """Return the report of the slot that holds an attempt, or None if no slot does."""
+        try:
+            report = await self._ask(node, addresses.SCHEDULER, ReportAttempt(attempt))
+        except NoReport as error:
+            if isinstance(error.__cause__, NotFound):
+                return None
+            raise
+        assert isinstance(report, SlotReport), "the scheduler has passed the request to a slot"
+        return report
+
+    async def _ask(self, node: str, address: str, message: Report | ReportAttempt) -> ActorReport:
+        if not self.can_ask(node):
+            raise NoReport(OLDER_NODE)
+        to = address if node == self._node else at_node(node, address)
+        try:
+            report: ActorReport = await self._host.ask(to, message, timeout_s=limits.REPORT_WAIT_S)
+        except (AskTimeout, MailboxFull) as error:
+            raise NoReport(STUCK) from error
+        except JobdError as error:
+            raise NoReport(f"the actor couldn't be asked: {error.message}") from error
+        return report
