@@ -95,10 +95,11 @@ def accept(
     for the job as its own call.
     """
     spec = _with_inherited_changes(view, retry_of, spec)
+    if retry_of and (old := view.get(keys.job(retry_of))):
+        caller = old.record.caller or caller  # a service can read the retry of its job
     if spec.app_call is not None:
-        app, old = view.get(keys.app(spec.app_call.app)), view.get(keys.job(retry_of or job_id))
-        # A site can read the retry of its call.
-        caller = (old and old.record.caller) or caller or principal
+        app = view.get(keys.app(spec.app_call.app))
+        caller = caller or principal
         principal = principal if app is None else app.record.principal
         spec = spec if resumes else with_current_version(view, spec)
     if busy := rates.lack_of_permits(view, spec):

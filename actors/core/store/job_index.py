@@ -31,7 +31,7 @@ class JobIndex:
         self._principals: dict[Key[Job], str] = {}  # of the unfinished jobs
         self._callers: dict[Key[Job], str] = {}  # of the unfinished calls by name
         self._calls = Counter[str]()
-        self._originals: dict[str, str] = {}  # of the retries of calls by name
+        self._originals: dict[str, str] = {}  # of the retries of jobs that have a caller
         self._retries: dict[str, set[Key[Job]]] = {}
         self._repairs: set[Key[Job]] = set()
         self.terms = JobTerms()
@@ -96,11 +96,11 @@ class JobIndex:
         return self._calls[caller]
 
     def retried_by(self, job_id: str) -> str | None:
-        """Return the id of the newest retry of a call by name, if it has any."""
+        """Return the id of the newest retry of a job that has a caller, if there is any."""
         return last(max(self._retries[job_id])) if job_id in self._retries else None
 
     def original_of(self, key: str) -> str:
-        """Return the id of the call by name that a job has run again, or ""."""
+        """Return the id of the job that a job with a caller has run again, or ""."""
         return self._originals.get(key, "")
 
     def failed(self) -> list[Key[Job]]:

@@ -322,8 +322,9 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
             detail = replace(detail, output_json=output.json.decode() if output.json else None)
     if (spec := view.get(keys.spec(job_id))) and spec.record.app_call:
         has_bytes = b'"contentEncoding":"base64"' in msgspec.json.encode(spec.record.output_schema)
-        retry = call.gateway.job_index.retried_by(job_id)
-        detail = replace(detail, retried_by=retry, output_has_bytes=has_bytes)
+        detail = replace(detail, output_has_bytes=has_bytes)
+    if retry := call.gateway.job_index.retried_by(job_id):
+        detail = replace(detail, retried_by=retry)
     if not call.query.output and is_outdated(view, job_id):
         detail = replace(detail, outdated=True)
     if detail.state == "running":

@@ -238,8 +238,8 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     `cancelled_locally` means that the responding node is stopping or has stopped its own attempts,
     but couldn't record the cancel yet because it was cut off.
 
-    A call by name has its newest retry in `retried_by`. `output_has_bytes` says that its function
-    is annotated to return bytes, which JSON holds as base64.
+    `retried_by` is the newest retry of a call by name, or of a job that a narrow token has started.
+    `output_has_bytes` says that a call by name is annotated to return bytes, which become base64.
 
     `image` is that of the last finished attempt. `GET /jobs/{id}/usage` has a running attempt's.
 
@@ -323,7 +323,7 @@ class CallOutcome(msgspec.Struct, frozen=True, omit_defaults=True):
     """The state of a job. Once it has finished, it has either a `result` or an `error`.
 
     In a result, bytes are base64, and "NaN", "Infinity" and "-Infinity" are strings. Other values
-    that JSON lacks cause a `warning`. `retried_by` is the job that has run a call by name again.
+    that JSON lacks cause a `warning`. `retried_by` is the newest retry, as in the job's details.
     """
 
     id: str
