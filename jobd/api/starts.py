@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 
 from actors.core.schedule import fire_now
@@ -66,7 +67,8 @@ async def fire_trigger(call: Call[ChangeQuery, FireBody]) -> Reply:
     fire: Fire
     if call.principal.is_narrow:
         _check_only_input(call.body)
-        record, fire = by_hand.find_saved_job(view, name), by_hand.fire_for_narrow_token
+        record = by_hand.find_saved_job(view, name)
+        fire = partial(by_hand.fire_for_narrow_token, own_input=call.body.input)
     else:
         record, fire = find_trigger(view, name).record, by_hand.fire_trigger
     written, new_id = await _start(call, fire, record.target, "fire trigger")

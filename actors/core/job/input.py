@@ -11,7 +11,7 @@ from actors.core.job.modules import with_module
 from actors.core.python.own_keys import NO_GROUP, is_group_input
 from actors.core.records import content
 from actors.core.spec.json_schema import value_problems
-from actors.core.spec.problems import Problems, TooManyProblemsError
+from actors.core.spec.problems import Problems, TooManyProblemsError, format_path
 from actors.core.spec.template import fill
 from actors.core.store.view import View
 from actors.errors import InvalidInput, InvalidSpec
@@ -20,15 +20,21 @@ from actors.model.codec import stored_size
 from actors.model.spec import JobSpec
 
 
+def input_problems(template: JobSpec, value: Any) -> list[str]:
+    """Return the first reasons why an input doesn't fit a template's schema."""
+    if template.input_schema is None:
+        return []
+    found = value_problems(template.input_schema, value)
+    return [f"{format_path(path)}: {message}" if path else message for path, message in found]
+
+
 def with_input(template: JobSpec, given: Any) -> JobSpec:
     """Fill in a template's keys from an input, or from its own if None. Raises InvalidInput."""
     value = template.input if given is None else given
     if is_group_input(template.type, template.backend, given):
         raise InvalidInput(NO_GROUP)
-    if given is not None and template.input_schema is not None:
-        found = value_problems(template.input_schema, given)
-        if found:
-            raise InvalidInput(found[0][1])
+    if given is not None and (found := input_problems(template, given)):
+        raise InvalidInput(found[0])
     problems = Problems()
     try:
         filled = tuple(

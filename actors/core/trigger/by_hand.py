@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from actors.core.dag import NotBegun
 from actors.core.dag.narrow import seated
+from actors.core.job.input import input_problems
 from actors.core.store.txn import Txn, at, with_checks
 from actors.core.store.view import View
 from actors.core.trigger.definition import find_trigger
@@ -71,15 +72,29 @@ def fire_trigger(
 
 
 def fire_for_narrow_token(
-    view: View, name: str, *, new_id: str, principal: str, **request: Any
+    view: View, name: str, *, new_id: str, principal: str, own_input: Any, **request: Any
 ) -> Txn | Refused:
-    """Like `fire_trigger`, under the rules for a narrow token's pipeline runs (`dag/narrow.py`)."""
+    """Like `fire_trigger`, under the rules for a narrow token's pipeline runs (`dag/narrow.py`).
+
+    `own_input` is the part of the job's input that the token has sent.
+    """
     owner = find_saved_job(view, name).principal
     txn = fire_trigger(view, name, new_id=new_id, principal=owner, caller=principal, **request)
     if isinstance(txn, Refused):
-        return txn
+        return _without_saved_input(view, name, txn, own_input, request["given_input"])
     with_seat = seated(view, txn, principal, new_id)
     return Refused(*with_seat) if isinstance(with_seat, NotBegun) else with_seat
+
+
+def _without_saved_input(view: View, name: str, refused: Refused, own: Any, whole: Any) -> Refused:
+    """A schema's message quotes the input, so keep it only if the token's own part causes it."""
+    if refused.reason != "input" or (template := view.get(keys.template(name))) is None:
+        return refused
+    saved = template.record
+    of_whole = input_problems(saved, saved.input if whole is None else whole)
+    if refused.detail in set(of_whole) - set(input_problems(saved, {} if own is None else own)):
+        return Refused("input", "together with the saved input, this input doesn't fit the schema")
+    return refused
 
 
 def saved_job(view: View, name: str) -> TriggerRecord | None:

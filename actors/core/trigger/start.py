@@ -25,6 +25,7 @@ from actors.core.job.input import with_input
 from actors.core.job.rates import lack_of_permits
 from actors.core.python.own_keys import hidden_from_schema
 from actors.core.records.content import lack_of_space
+from actors.core.security.sign_ins import continues
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
@@ -104,7 +105,8 @@ def start(
         return Refused("input", error.message)
     uses = _own_key(spec)
     if known := _made_before(view, uses, now_ms):
-        return Refused("duplicate", f"the idempotency key was already used by {known}")
+        user = known if _may_see(view, caller, known) else "another job"
+        return Refused("duplicate", f"the idempotency key was already used by {user}")
     if busy := _lack_of_room(view, spec):
         raise busy
     try:
@@ -178,6 +180,12 @@ def _made_before(view: View, uses: list[KeyUse], now_ms: int) -> str:
         if held is not None and held.record.expires_ms > now_ms:
             return held.record.made
     return ""
+
+
+def _may_see(view: View, caller: str, job_id: str) -> bool:
+    """A narrow token, the `caller`, learns only of its own jobs."""
+    job = view.get(keys.job(job_id))
+    return not caller or (job is not None and continues(view, caller, job.record.caller))
 
 
 def _lack_of_room(view: View, spec: JobSpec) -> Busy | None:

@@ -72,3 +72,52 @@ def test_jobs_and_runs_share_the_tokens_limit(shop):
         assert shop.api("POST", path, {}, token=token).status == 429
     shop.call("POST", f"/jobs/{first}/cancel", {}, token=token)
     shop.start(token)
+
+
+@pytest.mark.limits(RUNS_PER_NARROW_TOKEN=1)
+@pytest.mark.parametrize("how", ["retry", "retry?latest=true", "edit"])
+def test_the_token_follows_the_retries_of_its_job(shop, how):
+    old, stranger = shop.start(shop.site), shop.mint("job/ship")
+    shop.call("POST", f"/jobs/{old}/cancel", {})
+    shop.start(shop.site)  # the token's limit doesn't hold up your retry
+    for _ in range(2):
+        if how == "edit":
+            new = shop.call("POST", f"/jobs?retry_of={old}", STEP | {"name": "ship"})["id"]
+        else:
+            new = shop.call("POST", f"/jobs/{old}/{how}", {})["id"]
+        for path in f"/jobs/{old}", f"/jobs/{old}/outcome":
+            assert shop.call("GET", path, token=shop.site)["retried_by"] == new
+        assert HIDDEN not in str(shop.call("GET", f"/jobs/{new}", token=shop.site))
+        assert shop.api("GET", f"/jobs/{new}", token=stranger).status == 404
+        shop.call("POST", f"/jobs/{new}/cancel", {}, token=shop.site)
+        old = new
+
+
+@pytest.mark.parametrize(
+    "schema",
+    [
+        {"maxProperties": 1},
+        {"dependentSchemas": {"order": {"properties": {"key": {"maxLength": 1}}}}},
+    ],
+)
+def test_a_refusal_shows_nothing_of_the_saved_input(shop, schema):
+    shop.save("ship", input_schema=schema)
+    body = {"input": {"order": 7}, "merge_input": True}
+    refusal = shop.api("POST", FIRE, body, token=shop.site)
+    assert refusal.status == 400 and HIDDEN not in str(refusal.json)
+    assert "key" not in refusal.json["detail"]
+
+
+def test_a_refusal_names_the_callers_own_mistake(shop):
+    schema = {"required": ["key"], "properties": {"order": {"type": "string"}}}
+    shop.save("ship", input_schema=schema)
+    refusal = shop.api("POST", FIRE, {"input": {"order": 3}, "merge_input": True}, token=shop.site)
+    assert refusal.json["detail"] == "$.order: 3 is not of type 'string'"
+
+
+def test_a_repeated_key_names_only_the_tokens_own_job(shop):
+    shop.save("ship", idempotency={"key": "daily"})
+    first = shop.start(shop.site)
+    for token, sees in (shop.site, True), (shop.token, True), (shop.mint("job/ship"), False):
+        refusal = shop.api("POST", FIRE, {}, token=token)
+        assert (refusal.status, first in str(refusal.json)) == (409, sees)
