@@ -120,7 +120,7 @@ class LoopFuture(pykka.Future[T]):
 
     def reduce(self, func: Callable[[Any, Any], Any], *args: Any) -> LoopFuture[Any]:
         """Return a future of `functools.reduce(func, value, *args)`."""
-        return self.map(lambda items: functools.reduce(func, items, *args))  # type: ignore[arg-type]
+        return self.map(lambda items: functools.reduce(func, items, *args))  # type: ignore[call-overload]
 
     def join(self, *futures: pykka.Future[Any]) -> LoopFuture[Any]:
         """Return a future of the list of all values, or of the first error in that order."""
