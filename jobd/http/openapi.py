@@ -44,6 +44,7 @@ _SEGMENTS: Final = {
     "port": {"type": "integer", "minimum": 1, "maximum": 65_535},
     "partition": {"type": "integer", "minimum": 0, "maximum": limits.TOPIC_PARTITIONS - 1},
 }
+_NODE_PATHS: Final = ("/nodes/", "/cluster/members/")  # the next segment is a node
 _ETAG: Final = {"type": "string", "pattern": '^"[0-9]+(-gzip|-deflate)?"$'}
 _TAG: Final = '"[0-9]{1,16}(-gzip|-deflate)?"'
 _COUNT: Final = {"type": "integer", "minimum": 0}
@@ -298,6 +299,8 @@ def _header_refs(names: Iterable[str]) -> dict[str, Any]:
 def _parameters(path: str, route: Route) -> Iterator[dict[str, Any]]:
     for name in _PARAMETER.findall(path):
         schema = _SEGMENTS.get(name, {"type": "string", "minLength": 1})
+        if path.endswith(_NODE_PATHS, 0, path.index(f"{{{name}")):
+            schema = {"type": "string", "minLength": 1, "description": "A node's id or name."}
         yield {"name": name, "in": "path", "required": True, "schema": schema}
     yield from _query_parameters(route)
     sent = ["Idempotency-Key"] if route.changes and not route.http_only else []

@@ -11,9 +11,9 @@ from typing import Final, NamedTuple
 from actors import addresses
 from actors.core.cluster.node_names import name_of
 from actors.core.store.view import View
-from actors.errors import InvalidInput, NotFound
+from actors.errors import NotFound
 from actors.model import keys
-from actors.model.ids import is_short_id, short_id
+from actors.model.ids import is_short_id
 from actors.model.run import RUN_TERMINAL
 from jobd.api.gateway.gateway import Gateway
 
@@ -31,28 +31,9 @@ class Place(NamedTuple):
     reports: bool
 
 
-def node_named(gateway: Gateway, wanted: str) -> str:
-    """Return the id for a node's id, name or short id. Raises NotFound, InvalidInput.
-
-    A machine that came back empty shares its name with a lost node, so a node that is up wins.
-    """
-    nodes = gateway.cluster.nodes()
-    named = [node for node in nodes if wanted in (node.id, node.name)]
-    named = named or [node for node in nodes if short_id(node.id) == wanted]
-    named = [node for node in named if node.state == "up"] or named
-    if len(named) > 1:
-        raise InvalidInput(
-            f"{len(named)} nodes are named {wanted!r}",
-            remedy="Use the node's id; `jobctl node list` shows the ids.",
-        )
-    if not named:
-        raise NotFound(f"there is no node {wanted!r}", remedy="`jobctl node list` lists the nodes.")
-    return named[0].id
-
-
 def place_of(gateway: Gateway, address: str, wanted: str | None) -> Place:
     """Return an actor's place on the `wanted` node, or else on its owner or on this node."""
-    node = None if wanted is None else node_named(gateway, wanted)
+    node = None if wanted is None else gateway.cluster.find_node(wanted).id
     if address.startswith(_RUNS):
         return _run(gateway, address.removeprefix(_RUNS), node)
     if address.startswith(_PARTITIONS):

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.cluster.node_names import name_of
 from actors.errors import NodeUnreachable, NotFound
-from jobd.api.cluster.actor_places import Place, node_named, place_of
+from jobd.api.cluster.actor_places import Place, place_of
 from jobd.api.gateway.actor_reports import NoReport
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Call, Reply
@@ -49,7 +49,7 @@ class ActorGet(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True)
 async def list_actors(call: Call[ActorQuery, None]) -> Reply:
     """List the running actors of this node, or of the node given by `node`."""
     query, gateway = call.query, call.gateway
-    node = gateway.node().id if query.node is None else node_named(gateway, query.node)
+    node = gateway.node().id if query.node is None else gateway.cluster.find_node(query.node).id
     if node != gateway.node().id:
         asked = (("prefix", query.prefix), ("limit", query.limit), ("cursor", query.cursor))
         pairs = tuple((name, str(value)) for name, value in asked if value)

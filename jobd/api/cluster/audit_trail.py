@@ -28,7 +28,7 @@ class AuditQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tru
     """Newest first. `actor` is a token's id or name; `since` a moment, or how long ago (`2h`).
 
     Repeat `token` for the records of several token ids. Each node has its own trail, and `node` is
-    the id of the node to ask.
+    the id or name of the node to ask.
     """
 
     actor: str | None = None
@@ -56,8 +56,9 @@ class VerifyQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tr
 async def list_audit(call: Call[AuditQuery, None]) -> Reply:
     """List the records of the audit trail, newest first."""
     query = call.query
-    if query.node not in (None, call.gateway.node().id):
-        return await pass_on(call, "list_audit", to=query.node, query=_for_other_node(query))
+    node = None if query.node is None else call.gateway.cluster.node_id(query.node)
+    if node not in (None, call.gateway.node().id):
+        return await pass_on(call, "list_audit", to=node, query=_for_other_node(query))
     limit, last = query.limit, read_number(query)
     since_ms = moment_or_ago("since", query.since, call.clock())
 

@@ -9,7 +9,7 @@ from msgspec import Meta
 
 from actors import limits
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
-from actors.errors import InvalidInput, NotFound
+from actors.errors import InvalidInput
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import own_token
@@ -41,7 +41,7 @@ class AdoptQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=T
 
 
 class MemberBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The id of the worker to promote to a voter."""
+    """The id or name of the worker to promote to a voter."""
 
     node: str
 
@@ -62,8 +62,9 @@ async def get_cluster(call: Call[ReadQuery, None]) -> Reply:
 )
 async def add_member(call: Call[ChangeQuery, MemberBody]) -> Reply:
     """Promote a worker to a voter. This starts a new epoch."""
-    revision = await call.gateway.cluster.add_member(call.body.node)
-    return Reply(call.gateway.cluster.view(), revision=revision)
+    cluster = call.gateway.cluster
+    revision = await cluster.add_member(cluster.node_id(call.body.node))
+    return Reply(cluster.view(), revision=revision)
 
 
 @ROUTES.add(
@@ -76,7 +77,8 @@ async def add_member(call: Call[ChangeQuery, MemberBody]) -> Reply:
 )
 async def remove_member(call: Call[ChangeQuery, None]) -> Reply:
     """Demote a voter to a worker in a new epoch, or remove a node that is permanently gone."""
-    revision = await call.gateway.cluster.remove_member(call.path("id"))
+    cluster = call.gateway.cluster
+    revision = await cluster.remove_member(cluster.node_id(call.path("id"), of_any=True))
     return Reply(revision=revision)
 
 
@@ -167,16 +169,4 @@ async def uncordon_node(call: Call[ChangeQuery, None]) -> Reply:
 
 def node_in_path(call: Call[Any, Any]) -> NodeView:
     """Return the node that a request names. Raises NotFound."""
-    return node_with_id(call, call.path("id"))
-
-
-def node_with_id(call: Call[Any, Any], wanted: str) -> NodeView:
-    """Return a node of the cluster. Raises NotFound."""
-    nodes = call.gateway.cluster.nodes()
-    for node in nodes:
-        if node.id == wanted:
-            return node
-    remedy = "`jobctl node list` lists the nodes."
-    if ids := " or ".join(node.id for node in nodes if node.name == wanted):
-        remedy = f"Use the node's id, not its name: {ids}."
-    raise NotFound(f"there is no node {wanted!r}", remedy=remedy)
+    return call.gateway.cluster.find_node(call.path("id"))

@@ -38,7 +38,7 @@ class GpuPauseBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class GpuQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """With `node`, only the GPUs of the node with that id are listed."""
+    """With `node`, only the GPUs of the node with that id or name are listed."""
 
     node: str = ""
 
@@ -46,7 +46,8 @@ class GpuQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True)
 @ROUTES.add("GET", "/gpus", "read", "List GPUs", returns=GpuPage)
 async def list_gpus(call: Call[GpuQuery, None]) -> Reply:
     """List the GPUs of all nodes, with each job's reservation and measured use."""
-    rooms = [r for r in call.gateway.rooms() if r.cards and call.query.node in ("", r.node)]
+    node = call.query.node and call.gateway.cluster.node_id(call.query.node)
+    rooms = [r for r in call.gateway.rooms() if r.cards and node in ("", r.node)]
     rooms.sort(key=lambda room: (room.capacity.name, room.node))
     lists = await asyncio.gather(*[_gpus_of(call, room) for room in rooms])
     return Reply(GpuPage([gpu for each in lists for gpu in each], None))

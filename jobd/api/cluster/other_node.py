@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any, Final
 
 from actors.errors import NodeUnreachable, NotFound
-from jobd.api.cluster.cluster import node_with_id
 from jobd.api.routing.call import Call, Reply
 
 _REPLAYED: Final = "Idempotent-Replayed"
@@ -13,7 +12,7 @@ _REPLAYED: Final = "Idempotent-Replayed"
 
 def is_for_this_node(call: Call[Any, Any]) -> bool:
     """Return whether a request's path names the node that has received it."""
-    return call.path("id") == call.gateway.node().id
+    return call.gateway.cluster.node_id(call.path("id")) == call.gateway.node().id
 
 
 async def pass_on(
@@ -26,12 +25,13 @@ async def pass_on(
     takes_s: float = 0.0,
 ) -> Reply:
     """Return the other node's response. Raises its error, NotFound, NodeUnreachable."""
-    node = node_with_id(call, call.path("id") if to is None else to)
+    node = call.gateway.cluster.find_node(call.path("id") if to is None else to)
+    params = {} if to is not None else {"id": node.id}
     key = call.idempotency_key if body else None
     headers = {"Idempotency-Key": key} if key else {}
     try:
         reply = await call.gateway.perform_at(
-            node.id, operation, dict(call.params), query, body, takes_s, headers
+            node.id, operation, {**call.params, **params}, query, body, takes_s, headers
         )
     except NotFound as error:
         if operation not in error.message:

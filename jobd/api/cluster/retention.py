@@ -25,7 +25,7 @@ from jobd.api.base.pacing import paced
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
-from jobd.api.routing.query import ChangeQuery, NodeId, ReadQuery
+from jobd.api.routing.query import ChangeQuery, NodeReference, ReadQuery
 from jobd.api.views.cluster_views import DoomedResult, DoomedResults, RetentionView
 
 _Age = Annotated[str, Meta(max_length=32, extra_json_schema={"pattern": DURATION_PATTERN})]
@@ -50,7 +50,7 @@ class NewAges(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     logs: _Age | None = None
     artifacts: _Age | None = None
     folders: _Age | None = None
-    node: NodeId | None = None
+    node: NodeReference | None = None
 
 
 @ROUTES.add(
@@ -77,9 +77,10 @@ async def preview_retention(call: Call[NewAges, None]) -> Reply:
     policy = changed_policy(view, _ages_ms(query), now_ms)
     doomed = doomed_by(view, policy, now_ms)
     if query.folders is not None or query.node is not None:
-        node, keep_ms = query.node or "", duration_ms(query.folders or "")
+        node = call.gateway.cluster.node_id(query.node) if query.node else ""
+        keep_ms = duration_ms(query.folders or "")
         if keep_ms is None or not is_member(view, node):
-            raise InvalidInput("give both `folders`, such as 12h, and the id of a `node`")
+            raise InvalidInput("give both `folders`, such as 12h, and the id or name of a `node`")
         doomed = chain(doomed, doomed_on(view, node, keep_ms, now_ms))
     found = [result async for result in paced(doomed) if result]
     found.sort(key=lambda result: -result.size_bytes)

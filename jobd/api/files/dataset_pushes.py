@@ -73,9 +73,10 @@ def _node(call: Call[Any, Any], wanted: str) -> str:
     view = call.gateway.view
     if is_member(view, wanted):
         return wanted
+    meant = wanted and call.gateway.cluster.node_id(wanted)
     known = (keys.last(key) for key, _ in view.scan(keys.SESSIONS))
     names = {node: name_of(view, node) for node in known if is_member(view, node)}
-    found = [node for node, name in names.items() if wanted in ("", name)]
+    found = [node for node in names if meant in ("", node)]
     remedy = f"Choose a node by its name or id: {', '.join(sorted(names.values()))}."
     if not found:
         raise NotFound(f"there is no node {wanted[:80]!r}", remedy=remedy)

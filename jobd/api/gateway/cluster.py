@@ -32,6 +32,7 @@ from actors.model import keys
 from actors.model.epoch import Member
 from actors.model.ids import id_time_ms, is_id, make_id
 from actors.model.join_token import JoinTokenText, format_join_token
+from actors.model.node_reference import meant_node
 from actors.store.replica_messages import ChangeEpoch
 from jobd.api.gateway import MintedToken, RequestKey
 from jobd.api.gateway.cluster_view import cluster_view, executed_by
@@ -97,6 +98,24 @@ class Cluster:
         refused = [node for node in restore.record.careful if node in ahead]
         view = RestoreView(hold=hold.hold_text(self._state), ahead=ahead, refused=refused)
         return replace(found, restore=view)
+
+    def node_id(self, reference: str, *, of_any: bool = False) -> str:
+        """Return the id for a node's id, name or short id. Raises InvalidInput.
+
+        An unknown reference is returned as it is.
+        """
+        if reference == self._peers.node:
+            return reference
+        nodes = ((node.id, node.name, node.state) for node in self.nodes())
+        return meant_node(reference, nodes, of_any=of_any)
+
+    def find_node(self, reference: str) -> NodeView:
+        """Return the node with this id, name or short id. Raises NotFound, InvalidInput."""
+        wanted = self.node_id(reference)
+        for node in self.nodes():
+            if node.id == wanted:
+                return node
+        raise NotFound(f"there is no node {wanted!r}", remedy="`jobctl node list` lists the nodes.")
 
     def nodes(self) -> list[NodeView]:
         """Return all nodes that have a session or a record, or vote, by id."""

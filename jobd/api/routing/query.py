@@ -18,7 +18,6 @@ from actors import limits
 from actors.core.spec.quantity import DURATION_PATTERN, MOMENT_PATTERN, duration_ms, moment_ms
 from actors.core.text.choices import with_choices
 from actors.errors import InvalidInput
-from actors.model.ids import ID_RE
 
 _Q = TypeVar("_Q", bound=msgspec.Struct)
 # Patterns that only the documentation has: the handlers say better what is wrong.
@@ -28,7 +27,7 @@ Since = Annotated[
 Wait = Annotated[str, Meta(extra_json_schema={"pattern": f"(?:^[0-9]+$)|(?:{DURATION_PATTERN})"})]
 TaskIndex = Annotated[int, Meta(ge=0, lt=limits.TASKS)]
 Number = Annotated[int, Meta(ge=0, lt=2**53)]
-NodeId = Annotated[str, Meta(extra_json_schema={"pattern": f"^{ID_RE.pattern}$"})]
+NodeReference = Annotated[str, Meta(extra_json_schema={"minLength": 1})]  # an id or a name
 PageSize = Annotated[int, Meta(ge=1, le=limits.LIST_ITEMS)]
 Revision = Annotated[int, Meta(ge=0, le=2**53)]
 _PLACE: Final = re.compile(r" - at `\$\.(\w+)[^`]*`")

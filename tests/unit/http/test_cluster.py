@@ -45,12 +45,6 @@ def test_a_node_alone_is_all_of_its_cluster(served: Facade) -> None:
     assert (only["role"], only["heard_ms"], only["cordoned"]) == ("voter", 0, False)
 
 
-def test_a_name_in_place_of_an_id_leads_to_the_id(three: Facade) -> None:
-    name = three.api("GET", "/nodes/n3").json["name"]
-    refused = three.api("POST", f"/nodes/{name}/upgrade", {})
-    assert (refused.status, refused.json["remedy"]) == (404, "Use the node's id, not its name: n3.")
-
-
 @pytest.mark.parametrize("noun", ["node", "actor"])
 def test_an_unknown_name_leads_to_the_command_that_lists_them(three: Facade, noun: str) -> None:
     assert f"`jobctl {noun} list`" in three.api("GET", f"/{noun}s/unknown").json["remedy"]
