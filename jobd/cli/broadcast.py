@@ -43,8 +43,7 @@ from jobd.cli.jobs.job_details import logs_among
 from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.pipelines.run_ending import end_run
 from jobd.cli.specs.broadcast_spec import broadcast_options, make_broadcast
-from jobd.cli.specs.run_command import PostponingCommand
-from jobd.cli.specs.spec_command import ARGV
+from jobd.cli.specs.spec_command import ARGV, SpecCommand
 from jobd.cli.verbs.targets import OPEN_BROADCAST
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
@@ -87,7 +86,7 @@ def broadcast() -> None:
 
 
 @broadcast.command(
-    cls=PostponingCommand,
+    cls=SpecCommand,
     examples={
         "Show the load of every node.": "jobctl broadcast run --wait -- uptime",
         "Add up their cores.": "jobctl broadcast run --reduce sum --wait 'nproc >$JOBD_OUTPUT'",

@@ -6,21 +6,30 @@ import codecs
 import io
 import os
 import re
-from collections.abc import Callable, Iterable
-from functools import cache
+from collections.abc import Callable, Iterable, Mapping
+from functools import cache, partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
+from actors.core.python.connection import left_out_notice, names_to_leave_out
 from actors.errors import InvalidInput
 from actors.limits import SPEC_FILE_BYTES
 from actors.model.notice import Notice
 from jobd.files.local_paths import env_files_of, map_jobs
 from jobd.files.sizes import some_of
+from jobd.notices import ignoring
 
 _CREDENTIAL: Final = re.compile(
     r"(PASSWORD|PASSWD|PASSPHRASE|SECRET|TOKEN|_PASS|_KEY)$", re.IGNORECASE
 )
 _URL_WITH_PASSWORD: Final = re.compile(r"\w+://[^/:@]*:[^/@]+@")
+
+
+class EnvFile(NamedTuple):
+    """An env file's path as the user wrote it, and its variables."""
+
+    path: str
+    variables: dict[str, str]
 
 
 def read_env_file(file: Path) -> dict[str, str]:
@@ -64,13 +73,23 @@ def _text(file: Path) -> str:
         ) from None
 
 
+def read_env_files(paths: Iterable[str], start: Path) -> tuple[EnvFile, ...]:
+    """Read the files at paths that may begin at a folder. Raises InvalidInput."""
+    return tuple(
+        EnvFile(path, read_env_file(start / os.path.expanduser(path)))  # noqa: PTH111 - Path's may raise
+        for path in paths
+    )
+
+
 def plain_variables(
-    paths: Iterable[str], start: Path, warn: Callable[[Notice], object]
+    files: Iterable[EnvFile], job: dict[str, Any], warn: Callable[[Notice], object]
 ) -> dict[str, str]:
-    """Return the variables of several files, and warn about credentials. Raises InvalidInput."""
+    """Return the variables that a job gets from files, and warn about credentials."""
     variables: dict[str, str] = {}
-    for path in paths:
-        found = read_env_file(start / os.path.expanduser(path))  # noqa: PTH111 - Path's may raise
+    for path, in_file in files:
+        if left_out := _left_out(in_file, job):
+            warn(left_out_notice(left_out, path))
+        found = {name: value for name, value in in_file.items() if name not in left_out}
         if names := [name for name, value in found.items() if _is_credential(name, value)]:
             text = f"anyone who can read the job can read {some_of(names)} from {path}"
             remedy = (
@@ -82,6 +101,23 @@ def plain_variables(
     return variables
 
 
+def _left_out(in_file: Iterable[str], job: dict[str, Any]) -> list[str]:
+    """Return the variables that would replace an attempt's node or token. A pool has neither."""
+    own, placement = (_mapping(job.get(key)) for key in ("environment", "placement"))
+    names = names_to_leave_out(in_file, (name for name in own if own[name] is not None))
+    if not names or placement.get("pool"):
+        return []
+    from actors.core.spec.job_types import JOB_TYPES  # it is slow to load
+
+    job_type = JOB_TYPES.get(str(job.get("type")))
+    return names if job_type and job_type.has_token else []
+
+
+def _mapping(value: Any) -> Mapping[str, Any]:
+    """The node reports a malformed key."""
+    return value if isinstance(value, Mapping) else {}
+
+
 def _is_credential(name: str, value: str) -> bool:
     return bool(value and (_CREDENTIAL.search(name) or _URL_WITH_PASSWORD.match(value)))
 
@@ -89,26 +125,25 @@ def _is_credential(name: str, value: str) -> bool:
 def with_env_files(spec: Any, start: Path, warn: Callable[[Notice], object]) -> Any:
     """Return a spec with the variables of its env files in `environment`. Raises InvalidInput."""
     is_pipeline = isinstance(spec, dict) and isinstance(spec.get("jobs"), dict)
+    read = cache(partial(read_env_files, start=start))
 
-    @cache
-    def read(paths: tuple[str, ...]) -> dict[str, str]:
-        variables = plain_variables(paths, start, warn)
-        if not is_pipeline:
-            return variables
-        from actors.core.dag.template import without_templates
-
-        return {name: without_templates(value) for name, value in variables.items()}
-
-    def change(job: dict[str, Any]) -> dict[str, Any]:
-        if not (paths := env_files_of(job)):
-            return job
-        if not isinstance(own := job.get("environment") or {}, dict):
+    def change(level: dict[str, Any], job: dict[str, Any]) -> dict[str, Any]:
+        """`level` is the job itself, or the part of a step that it or its defaults set."""
+        if not (paths := env_files_of(level)):
+            return level
+        if not isinstance(own := level.get("environment") or {}, dict):
             raise InvalidInput("with env_file, environment must be a mapping of names to values")
-        rest = {key: item for key, item in job.items() if key != "env_file"}
-        return rest | {"environment": read(paths) | own}
+        with ignoring(job):
+            variables = plain_variables(read(paths), job, warn)
+        if is_pipeline:
+            from actors.core.dag.template import without_templates
+
+            variables = {name: without_templates(value) for name, value in variables.items()}
+        rest = {key: item for key, item in level.items() if key != "env_file"}
+        return rest | {"environment": variables | own}
 
     if is_pipeline and "defaults" in spec:
         from actors.core.pipeline_spec.defaults import with_valid_defaults
 
         spec = with_valid_defaults(spec, change)
-    return map_jobs(spec, change)
+    return map_jobs(spec, lambda job: change(job, job))

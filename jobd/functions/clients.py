@@ -7,6 +7,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 from weakref import WeakKeyDictionary, finalize
 
+from actors.core.python.connection import CLUSTER
 from actors.core.python.inlined import inlined
 from actors.core.python.variables import WORKER
 from jobd.client import Client
@@ -16,7 +17,6 @@ if TYPE_CHECKING:
 
     from jobd.client import AsyncClient
 
-_CHOICE: Final = ("JOBD_ADDRESS", "JOBD_URL", "JOBD_DATA", "JOBD_CONTEXT")
 _blocking: Final[WeakKeyDictionary[object, Client]] = WeakKeyDictionary()
 _awaited: Final[WeakKeyDictionary[Client, dict[AbstractEventLoop, AsyncClient]]] = (
     WeakKeyDictionary()
@@ -38,7 +38,7 @@ def blocking_client(given: Client | AsyncClient | None) -> Client:
             raise TypeError("jobd.testing.inline() has no cluster; get calls by function.call(id)")
         # In a worker, every client follows the token of the current call.
         token = None if WORKER in os.environ else os.environ.get("JOBD_TOKEN")
-        return _shared_client(os.getpid(), token, *map(os.environ.get, _CHOICE))
+        return _shared_client(os.getpid(), token, *map(os.environ.get, CLUSTER))
     if not given._is_awaited:
         return given  # type: ignore[return-value]
     if given not in _blocking:

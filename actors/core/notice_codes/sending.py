@@ -18,6 +18,10 @@ CODES: Final[dict[str, str]] = {
         "Your process has changed a constant of a function's module, but jobs read the module's "
         "file."
     ),
+    "connection_in_env_file": (
+        "An env file sets a variable such as `JOBD_URL` or `JOBD_TOKEN`. It is left out, because "
+        "the job has [its own node and token](python.md#child-jobs)."
+    ),
     "credentials_in_build": (
         "The folder of a build has files that Git ignores and that look like credentials. They are "
         "sent, and stored without encryption."

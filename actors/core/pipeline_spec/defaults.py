@@ -27,7 +27,8 @@ from actors.limits import SPEC_REPEATED_BYTES
 from actors.model.json_path import MISSING, follow
 from actors.model.notice import Notice
 
-Level = Callable[[dict[str, Any]], dict[str, Any]]  # completes the defaults or a step by itself
+# Completes the defaults or a step by itself. Its second argument has the keys of both.
+Level = Callable[[dict[str, Any], dict[str, Any]], dict[str, Any]]
 
 _OF_SOME_TYPES: Final = {key for each in JOB_TYPES.values() for key in each.form} - COMMON.keys()
 _EXPECTED_EVERYWHERE: Final = COMMON.keys() - {"name", "type", "description", "ignore"}
@@ -49,7 +50,7 @@ _REPLACES: Final = {
 
 
 def with_defaults(
-    pipeline: dict[str, Any], problems: Problems, level: Level = dict
+    pipeline: dict[str, Any], problems: Problems, level: Level | None = None
 ) -> dict[str, Any]:
     """Return a pipeline whose steps have its defaults. Raises TooManyProblemsError."""
     defaults = pipeline.get("defaults")
@@ -68,8 +69,11 @@ def with_defaults(
         for name, step in steps.items():
             if fitting := _fitting(defaults, step, has_python):
                 removed = {key for key in fitting if step.get(key, MISSING) is None}
-                far, near = (level(_without(each, removed)) for each in (fitting, step))
-                whole[section][name] = _merged(far, near)
+                far, near = (_without(each, removed) for each in (fitting, step))
+                both = _merged(far, near)
+                if level is not None:
+                    both = _merged(level(far, both), level(near, both))
+                whole[section][name] = both
                 unused -= fitting.keys()
     for key in sorted(unused):
         why = "set it on each step" if key in STEP else "no step runs a job that can have this key"
@@ -77,7 +81,7 @@ def with_defaults(
     return whole
 
 
-def with_valid_defaults(pipeline: dict[str, Any], level: Level = dict) -> dict[str, Any]:
+def with_valid_defaults(pipeline: dict[str, Any], level: Level | None = None) -> dict[str, Any]:
     """Like `with_defaults`, for a client, which leaves invalid defaults for the node to report."""
     problems, whole = Problems(), pipeline
     with suppress(TooManyProblemsError):

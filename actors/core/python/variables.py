@@ -45,6 +45,7 @@ DEPLOYED: Final = "JOBD_DEPLOYED"  # a variable that is set in a call by name
 DEPLOYER_PYTHON: Final = "JOBD_DEPLOYER_PYTHON"  # a variable of a check, with a version like 3.13
 APP_SETTINGS: Final = "JOBD_APP_SETTINGS"  # a variable with the settings of a stored version
 APP_ENTRY: Final = "JOBD_APP_ENTRY"  # a variable with the MODULE:NAME that an app's job is running
+ENV_FILE: Final = "JOBD_ENV_FILE"  # a variable with the names of env files and of their variables
 WORKER: Final = "JOBD_REUSED_WORKER"  # a variable with the folder of a reused worker
 ARGUMENT_FILES: Final = ".jobd-arguments"  # the target of the files with a call's large arguments
 ARGUMENTS: Final = "JOBD_ARGUMENT_FILES"  # a variable with the folder to which they have moved

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
+from actors.core.python.connection import CLUSTER_OR_TOKEN
 from actors.core.security.invite_text import PersonInvite, parse_person_invite
 from actors.errors import ActorUnavailable, InvalidInput, JobdError
 from actors.model.token import format_token, hash_secret, parse_token
@@ -40,7 +41,6 @@ from jobd.transport.failures import not_connected, unreachable
 
 _CA_BYTES: Final = 16 * 1024
 _DRAWN: Final = re.compile("([0-9a-f]{64}) ([0-9a-f]{64})")
-_CHOOSERS: Final = ("JOBD_URL", "JOBD_DATA", "JOBD_CONTEXT", "JOBD_TOKEN", "JOBD_ADDRESS")
 
 
 class Secrets(NamedTuple):
@@ -84,7 +84,7 @@ def log_in(argument: str, name: str | None) -> None:
 
 def note_overrides() -> None:
     """Point out the environment variables that hide a new context."""
-    for variable in filter(os.environ.get, _CHOOSERS):
+    for variable in filter(os.environ.get, CLUSTER_OR_TOKEN):
         note(f"  {variable} is set, and takes precedence over the context.")
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shlex
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -28,7 +29,13 @@ from jobd.cli.specs.documents import (
     with_input,
 )
 from jobd.cli.specs.job_name import name_of
-from jobd.cli.specs.job_spec import check_build_flags, keys_of, make_spec, read_spec
+from jobd.cli.specs.job_spec import (
+    check_build_flags,
+    keys_of,
+    make_spec,
+    read_spec,
+    with_env_file_flag,
+)
 from jobd.cli.specs.program import with_typed_program
 from jobd.client.endpoints import Ops
 from jobd.client.spec_changes import changed
@@ -124,6 +131,10 @@ def spec_in(file: str, name: str | None, request: Request, options: dict[str, An
     document = with_input(document, options["inputs"])
     keys = keys_of(options | {"inputs": ()})
     keys |= {key: value for key, value in own.items() if value is not None}
+    if options["env_file"]:
+        with suppress(InvalidSpec, TooLarge):  # the node reports the spec's problems
+            if isinstance(spec := values_of(document), dict):
+                keys = with_env_file_flag(keys, options, spec)
     if keys or options["settings"]:
         document = overridden(document, keys, options["settings"])
     if request.forwards:

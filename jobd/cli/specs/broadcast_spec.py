@@ -19,7 +19,7 @@ from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import Document, values_of
 from jobd.cli.specs.job_name import name_of
 from jobd.cli.specs.job_options import env_file_option, set_option
-from jobd.cli.specs.job_spec import environment_of, pairs, read_spec, what_runs
+from jobd.cli.specs.job_spec import environment_of, pairs, read_spec, what_runs, with_env_file_flag
 from jobd.cli.specs.module_files import with_module_files
 from jobd.cli.specs.program import with_program, with_typed_program
 from jobd.cli.specs.run_command import apply_ignore
@@ -111,7 +111,7 @@ def make_broadcast(
     least = options["min_success"]
     targets = {key: options[key] for key in ("exclude", "count", "percent")}
     spec = with_typed_program(_job(argv, options)) | {
-        "environment": options["env_file"] | environment_of(options["env"], options["secret"]),
+        "environment": environment_of(options["env"], options["secret"]),
         "broadcast": {
             "targets": targets | {"labels": pairs("--node-label", options["node_label"])},
             "min_success": int(least) if least and least.isdecimal() else least,
@@ -119,6 +119,7 @@ def make_broadcast(
         },
         "reduce": _reduce(options),
     }
+    spec = with_env_file_flag(spec, options | {"settings": settings}, {})
     spec = _finished(spec | input_key(options["inputs"]), settings)
     return json.dumps(with_sent_files(session, spec, Path.cwd())).encode()
 

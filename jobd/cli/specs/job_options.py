@@ -5,13 +5,15 @@ from __future__ import annotations
 import os
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
 from jobd.cli.base.complete import JOB, POOL
 from jobd.cli.base.options import input_option, no_cache_option
-from jobd.notices import report_once
+
+if TYPE_CHECKING:
+    from jobd.files.env_files import EnvFile
 
 TYPES: Final = click.Choice(["command", "container", "js", "javascript", "python", "wasm"])
 _F = TypeVar("_F", bound=Callable[..., Any])
@@ -30,14 +32,14 @@ def _only(_ctx: click.Context, _option: click.Parameter, files: tuple[str, ...])
     return files[0] if files else None
 
 
-def _variables(
+def _read_files(
     ctx: click.Context, _option: click.Parameter, files: tuple[str, ...]
-) -> dict[str, str]:
+) -> tuple[EnvFile, ...]:
     if not files or ctx.resilient_parsing:
-        return {}
-    from jobd.files.env_files import plain_variables
+        return ()
+    from jobd.files.env_files import read_env_files
 
-    return plain_variables(files, Path(), report_once)
+    return read_env_files(files, Path())
 
 
 set_option: Final = click.option(
@@ -53,7 +55,7 @@ env_file_option: Final = click.option(
     multiple=True,
     type=click.Path(),
     metavar="FILE",
-    callback=_variables,
+    callback=_read_files,
     help="Set the variables in this file of NAME=VALUE lines. --env overrides them. Repeatable.",
 )
 _OPTIONS: Final = (

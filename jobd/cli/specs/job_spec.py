@@ -18,6 +18,7 @@ from jobd.cli.base.given_input import input_key, read_argument
 from jobd.cli.specs.module_files import module_files, python_file, python_spec
 from jobd.cli.specs.spec_command import missing_image_remedy
 from jobd.client.spec_changes import changed
+from jobd.notices import ignoring, report_once
 
 
 def make_spec(
@@ -46,7 +47,7 @@ def make_spec(
     if options["cache_version"] is not None and options["cache"] is None:
         remedy = "Say how long the result may be reused, for example with --cache 7d."
         raise Failure("--cache-version needs --cache", remedy=remedy, exit_code=USAGE)
-    spec |= keys_of(options)
+    spec |= with_env_file_flag(keys_of(options), options, spec)
     if options["settings"]:
         from jobd.cli.specs.settings import with_settings  # it loads the spec reader
 
@@ -84,11 +85,10 @@ def _check_without_image(options: dict[str, Any]) -> None:
 
 
 def keys_of(options: dict[str, Any]) -> dict[str, Any]:
-    """Return the keys that flags set, except for the job's name and program. Raises Failure."""
-    variables = environment_of(options["environment"], options["secrets"])
+    """Return the keys that flags set, except the name, program and env files. Raises Failure."""
     gpu = _given(count=options["gpu"], memory=options["gpu_memory"])
     wanted = {
-        "environment": options["env_file"] | variables,
+        "environment": environment_of(options["environment"], options["secrets"]),
         "labels": pairs("--label", options["labels"]),
         "resources": _given(cpu=options["cpu"], memory=options["memory"], gpu=gpu or None),
         "timeout": options["timeout"],
@@ -119,6 +119,21 @@ def keys_of(options: dict[str, Any]) -> dict[str, Any]:
     elif options["checkpoint"]:
         keys["checkpoint"] = {}
     return changed(options["docker_keys"], keys) | input_key(options["inputs"])
+
+
+def with_env_file_flag(
+    keys: dict[str, Any], options: dict[str, Any], spec: dict[str, Any]
+) -> dict[str, Any]:
+    """Add the variables of --env-file to the keys that flags set in a spec. Raises Failure."""
+    if not options["env_file"]:
+        return keys
+    from jobd.cli.specs.settings import with_settings  # it loads the spec reader
+    from jobd.files.env_files import plain_variables
+
+    job = with_settings(changed(spec, keys), options["settings"])
+    with ignoring(job):
+        variables = plain_variables(options["env_file"], job, report_once)
+    return keys | {"environment": variables | keys.get("environment", {})} if variables else keys
 
 
 def _retry(retries: int | None) -> dict[str, int] | None:

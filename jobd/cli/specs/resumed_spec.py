@@ -10,7 +10,13 @@ from actors.core.spec.form import PROGRAM_KEYS
 from actors.core.spec.shebang import script_in
 from jobd.cli.base.client import Client
 from jobd.cli.base.given_input import input_key
-from jobd.cli.specs.job_spec import check_build_flags, container_command, keys_of, what_runs
+from jobd.cli.specs.job_spec import (
+    check_build_flags,
+    container_command,
+    keys_of,
+    what_runs,
+    with_env_file_flag,
+)
 from jobd.cli.specs.module_files import python_file, python_spec
 from jobd.cli.specs.program import local_program
 from jobd.cli.specs.settings import with_settings
@@ -55,6 +61,7 @@ def resumed_spec(
         keys["files"] = [typed_program, *keys.get("files", ())]
     if "command" in keys and _has_shell_line(old):
         keys.setdefault("entrypoint", None)
+    keys = with_env_file_flag(keys, options, old)
     spec = {k: v for k, v in with_changes(old, keys).items() if v is not None or k == "input"}
     spec = with_settings(spec, options["settings"])
     return python_spec(spec, script) if script else spec

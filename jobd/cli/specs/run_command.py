@@ -26,7 +26,7 @@ def postponing_notices(ctx: click.Context) -> AbstractContextManager[None]:
 
 
 def _postponed_notices(ctx: click.Context) -> list[Notice]:
-    """Return the notices from the parsing of the flags and the building of the spec."""
+    """Return the notices from the building of the spec."""
     notices: list[Notice] = ctx.meta.setdefault("jobd.postponed_notices", [])
     return notices
 
@@ -38,16 +38,7 @@ def apply_ignore(ctx: click.Context, spec: Document | dict[str, Any]) -> None:
         report_once(notice)
 
 
-class PostponingCommand(SpecCommand):
-    """A command whose flags may give notices. It must call `apply_ignore`."""
-
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Parse the flags, and keep their notices."""
-        with postponing_notices(ctx):
-            return super().parse_args(ctx, args)
-
-
-class RunCommand(PostponingCommand):
+class RunCommand(SpecCommand):
     """A command that gets the keys for Docker's flags in its parameter `docker_keys`."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:

@@ -31,3 +31,26 @@ def test_an_ignored_default_gets_one_warning(node, tmp_path, has_file):
         for form in (spec, json.dumps(spec)):
             for read in (client.pipelines.validate(form), client.pipelines.put("p", form)):
                 assert [each.path for each in read.warnings] == ["$.defaults.timeout"]
+
+
+_ASKS_ITS_NODE = """
+import json, os, jobd.client
+def ask():
+    with jobd.client.Client() as client:
+        client.get_job(os.environ["JOBD_JOB_ID"])
+    return [os.environ["A"], json.loads(os.environ["JOBD_ENV_FILE"])]
+"""
+
+
+@pytest.mark.parametrize("reuse", [False, True])
+def test_a_function_that_an_older_client_has_stored_calls_its_own_node(node, reuse):
+    of_file = {"A": "1", "JOBD_CONTEXT": "service", "JOBD_TOKEN": "narrow"}
+    listed = {"JOBD_ENV_FILE": json.dumps([[".env"], sorted(of_file)])}
+    spec = {"name": "old", "type": "python", "module": "old.py", "code": _ASKS_ITS_NODE}
+    spec |= {"function": "ask", "reuse": reuse, "environment": of_file | listed}
+    with Client(node.url, token=node.token) as client:
+        job = client.submit(spec, wait=True)
+    assert node.call("GET", f"/jobs/{job.id}/outcome")["result"] == ["1", [[".env"], ["A"]]]
+    (notice,) = job.notices
+    assert notice.code == "connection_in_env_file"
+    assert "JOBD_CONTEXT, JOBD_TOKEN from .env" in notice.text

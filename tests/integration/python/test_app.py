@@ -50,7 +50,7 @@ def delegate():
 """
 _FILES = {
     "requirements.txt": "",
-    ".env": "A=app",
+    ".env": "A=app\nJOBD_CONTEXT=service\nJOBD_TOKEN=narrow",  # which no call may get
     "price.txt": "5",
     "kiosk/__init__.py": "",
     "kiosk/state.py": "prepared = []\ndef prepare(): prepared.append(1)",

@@ -3,12 +3,22 @@
 from __future__ import annotations
 
 import io
+import json
+import re
+from pathlib import Path
 
 import pytest
 
 from actors.core.dag.template import fill
+from actors.core.python.connection import CONNECTION
 from actors.model import keys
+from actors.model.codec import SCHEMA
+from jobd import discovery
+from jobd.client import Client
 from jobd.files.env_files import read_env_file
+from jobd.notices import reporting_to
+from jobd.transport import keys as client_keys
+from tests.unit.rules.work import set_level
 
 TEXT = "A=1.10\n\n# note\nexport B='é b' # note\nC=\"x\ny\"\nD=${run.id}$${A:-${B}}\n"
 VALUES = {"A": "1.10", "B": "é b", "C": "x\ny", "D": "${run.id}$${A:-${B}}"}
@@ -139,3 +149,117 @@ def test_a_later_file_wins_even_with_an_empty_value(served, jobctl, tmp_path):
     jobctl("apply", "-f", str(file), code=0)
     step = served.api("GET", "/pipelines/p").json["spec"]["finally"]["b"]
     assert step["environment"] == {"A": "", "B": "b", "C": "a"}
+
+
+LEFT_OUT = "[connection_in_env_file]"
+SERVICE = {"A": "1", "JOBD_URL": "http://service.test", "JOBD_TOKEN": "narrow"}
+PYTHON = {"type": "python", "module": "a.py", "code": "1"}
+# The keys of a job, and whether it gets an attempt's token.
+JOBS = {
+    "python": (PYTHON, True),
+    "python in a pool": (PYTHON | {"placement": {"pool": "big"}}, False),
+    "python with its own cluster": (PYTHON | {"environment": {"JOBD_CONTEXT": "far"}}, False),
+    "python with its own token": (PYTHON | {"environment": {"JOBD_TOKEN": "own"}}, False),
+    "python with its own CA": (PYTHON | {"environment": {"JOBD_CA": "ca.pem"}}, True),
+    "command": ({"type": "command", "cmd": "true"}, False),
+    "container": ({"type": "container", "image": "alpine"}, False),
+    "js": ({"type": "js", "code": "export function run() {}"}, False),
+}
+
+
+def written(spec):
+    Path("spec.json").write_text(json.dumps({"name": "j"} | spec))
+    return "spec.json"
+
+
+def of_job(served, job_id):
+    return served.node.state.get(keys.spec(job_id.strip())).record.environment
+
+
+def created(served, jobctl, *words):
+    done = jobctl("job", "create", *words, code=0)
+    return of_job(served, done.text), done.err
+
+
+def in_spec(served, jobctl, job):
+    return created(served, jobctl, "-f", written(job | {"env_file": ".env"}))
+
+
+def by_flag(served, jobctl, job):
+    return created(served, jobctl, "-f", written(job), "--env-file=.env")
+
+
+def by_flag_and_set(served, jobctl, job):
+    settings = (f"--set={key}={json.dumps(job[key])}" for key in job.keys() & {"placement"})
+    own = (f"-e{name}={value}" for name, value in job.get("environment", {}).items())
+    Path("a.py").write_text("1")
+    program = {
+        "python": ["-t", "python", "a.py"],
+        "command": ["--", "true"],
+        "container": ["--image", "alpine"],
+        "js": ["-t", "js", "--module", "a.js"],
+    }[job["type"]]
+    Path("a.js").write_text(job.get("code", ""))
+    return created(served, jobctl, "j", "--env-file=.env", *settings, *own, *program)
+
+
+def in_pipeline(far, near):
+    def send(served, jobctl, job):
+        spec = {"defaults": far(job), "jobs": {"a": near(job)}}
+        done = jobctl("apply", "-f", written(spec), code=0)
+        return served.api("GET", "/pipelines/j").json["spec"]["jobs"]["a"]["environment"], done.err
+
+    return send
+
+
+def by_library(served, _, job):
+    notices = []
+    with reporting_to(notices.append), Client(served.url, token=served.token) as client:
+        job_id = client.submit({"name": "j", "env_file": ".env"} | job).id
+    return of_job(served, job_id), "\n".join(notice.line for notice in notices)
+
+
+WAYS = {
+    "spec": in_spec,
+    "flag": by_flag,
+    "flags": by_flag_and_set,
+    "defaults": in_pipeline(lambda _: {"env_file": ".env"}, dict),
+    "step": in_pipeline(dict, lambda _: {"env_file": ".env"}),
+    "library": by_library,
+}
+
+
+@pytest.fixture
+def service(served, tmp_path, monkeypatch):
+    set_level(served, SCHEMA)
+    monkeypatch.chdir(tmp_path)
+    Path(".env").write_text("".join(f"{name}={value}\n" for name, value in SERVICE.items()))
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("service")
+@pytest.mark.parametrize("way", WAYS)
+def test_a_file_chooses_no_cluster_for_a_job_with_an_attempts_token(served, jobctl, way):
+    for kind, (job, gets_token) in JOBS.items():
+        variables, said = WAYS[way](served, jobctl, job)
+        from_file = {"A": "1"} if gets_token else SERVICE
+        own = job.get("environment", {})
+        expected = own | from_file if way in ("flag", "step") else from_file | own
+        assert variables == expected, kind
+        assert said.count(LEFT_OUT) == said.count("JOBD_TOKEN, JOBD_URL") == gets_token, kind
+        assert ("[credentials_in_env_file]" in said) != gets_token, kind
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("service")
+def test_a_resume_follows_the_type_of_its_job(served, jobctl):
+    for job, expected in (PYTHON, {"A": "1"}), (JOBS["command"][0], SERVICE):
+        old = jobctl("job", "create", "-f", written(job | {"checkpoint": {}})).text.strip()
+        served.do(served.node.run, old, code=1)
+        assert created(served, jobctl, "--resume", old, "--env-file=.env")[0] == expected
+
+
+def test_the_table_has_every_variable_by_which_a_client_connects():
+    sources = [*Path(discovery.__file__).parent.glob("*.py"), Path(client_keys.__file__)]
+    read = {name for file in sources for name in re.findall(r"JOBD_[A-Z_]+", file.read_text())}
+    assert read == set(CONNECTION)

@@ -112,6 +112,10 @@ ROWS = {
     ),
     "changed_constant": Elsewhere(PYTHON, "unit/python/test_changed_constants.py"),
     "private_files_left_out": Elsewhere(PYTHON, "integration/python/test_django.py"),
+    "connection_in_env_file": Sent(
+        {"e": "JOBD_CONTEXT=far"},
+        {"type": "python", "module": "a.py", "code": "1", "env_file": "e"},
+    ),
     "credentials_in_build": Sent(
         {"Dockerfile": "FROM a", ".gitignore": "prod.env", "prod.env": ""},
         {"type": "container", "build": "."},

@@ -27,8 +27,10 @@ from actors.backends.job_supervisor.commands.waiting import Waiting
 from actors.backends.job_supervisor.forked.runner import Forked, Program
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.python.own_node import CLIENT_KEY, node_variables
+from actors.backends.job_supervisor.python.stored_env_file import leave_out_connection
 from actors.backends.python import REASONS
 from actors.backends.python.environments.choice import Environment
+from actors.core.python.connection import CLUSTER
 from actors.core.python.durable import (
     RECORDED_CALLS,
     REPLAY,
@@ -42,7 +44,6 @@ from actors.core.supervisor.launch import Isolation, Volume
 from actors.core.supervisor.supervisor_protocol import ExitReason
 
 _SERVER: Final = ("-u", "-P", "-m", "actors.backends.python")
-_CHOSEN_NODE: Final = ("JOBD_URL", "JOBD_ADDRESS", "JOBD_DATA", "JOBD_CONTEXT")
 _RETRY_S: Final = 0.05
 _PACKAGES: Final = sysconfig.get_path("purelib")
 
@@ -117,7 +118,9 @@ class Pythons(Forked):
     def _connect(self, waiting: Waiting) -> bool:
         """Give a job its node and token, unless it has its own. Return False if it is too early."""
         attempt, environment = waiting.attempt, waiting.plan.environment
-        if not environment.keys().isdisjoint(_CHOSEN_NODE):
+        if notice := leave_out_connection(environment):
+            attempt.warn(notice)
+        if not environment.keys().isdisjoint(CLUSTER):
             return True
         self._node = node_variables(attempt.directory.rsplit("/", 3)[0]) or self._node
         if self._node is None:
