@@ -56,6 +56,8 @@ CORS is not supported.
 - **Filters** with the same name are combined with OR, and different filters with AND:
   `label=team=a&label=team=b&label=zone=x` means (team a or b) and zone x. `since` and `until` take
   an RFC 3339 timestamp, or a duration before now such as `10m`.
+- **Nodes** can be given by id or by name, in a path, a query or a body. If a lost node shares its
+  name with one that is up, the name means the latter, but a removal then needs the id.
 - **Waiting.** `GET /jobs/{id}?wait=30s&until=terminal` responds when the job reaches that state.
   If the wait (at most 60s) runs out first, it responds with the job's current state.
 - **Compression.** JSON responses of 1 KiB or more are compressed with gzip or deflate if your
