@@ -10,6 +10,11 @@ from typing import Literal
 import msgspec
 
 
+def partition_id(topic_id: str, number: int) -> str:
+    """Return the name of a topic's partition in the store, among actors and on disk."""
+    return f"{topic_id}-{number:03d}"
+
+
 def partition_number(partition_id: str) -> int:
     """Return the number of a partition within its topic."""
     return int(partition_id.rpartition("-")[2])
@@ -30,8 +35,8 @@ class Topic(msgspec.Struct, frozen=True, array_like=True):
     allow_loops: bool = False
 
     def partition_id(self, number: int) -> str:
-        """Return the name of a partition in the store, among actors and on disk."""
-        return f"{self.id}-{number:03d}"
+        """Return the id of one of its partitions."""
+        return partition_id(self.id, number)
 
 
 class Grant(msgspec.Struct, frozen=True, array_like=True):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Self, TypeVar
 
 from jobd.client.access import AuditRecords, IdentityProviders
+from jobd.client.actor_lookup import ActorVerbs
 from jobd.client.apps import Apps
 from jobd.client.broadcasts import Broadcasts
 from jobd.client.datasets import Datasets
@@ -25,7 +26,7 @@ from jobd.client.workspaces import Workspaces
 C = TypeVar("C")
 
 
-class Api(JobVerbs[C], FileVerbs[C], EventVerbs[C], NodeVerbs[C]):
+class Api(JobVerbs[C], FileVerbs[C], EventVerbs[C], NodeVerbs[C], ActorVerbs[C]):
     """The methods and sections of a client. C is `Blocking` or `Awaited`."""
 
     kv: KeyValues[C] = KeyValues()

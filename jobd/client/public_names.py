@@ -10,6 +10,21 @@ from actors.core.topic.json_form import Binary, RecordView
 from actors.lazy_names import export_lazily
 from actors.model.broadcast import NodeCounts
 from actors.model.gpu import GpuUse
+from actors.model.reports import (
+    CardHolder,
+    CardReport,
+    Follower,
+    GpusReport,
+    OpenStep,
+    PartitionReport,
+    PendingCommand,
+    ReplicaPeer,
+    ReplicaReport,
+    RunReport,
+    SchedulerReport,
+    SlotHolder,
+    SlotReport,
+)
 from actors.model.unpinned import Unpinned
 from actors.runtime.messages.actor_row import ActorRow
 from jobd.api.base.message import ApiReply
@@ -155,8 +170,18 @@ from jobd.api.views.trigger_views import (
     WebhookView,
 )
 from jobd.api.views.workspace_views import WorkspaceView
+from jobd.client.actor_kinds import (
+    GpusHandle,
+    LogLines,
+    PartitionHandle,
+    ReplicaHandle,
+    RunHandle,
+    SchedulerHandle,
+    SlotHandle,
+)
 from jobd.client.client import Client
 from jobd.client.follow import Gap
+from jobd.client.node_actor import NodeActor
 from jobd.client.sections import Stored
 from jobd.client.streams import Records
 from jobd.files.outcomes import Downloaded, Pushed
@@ -205,6 +230,8 @@ __all__ = [
     "BroadcastView",
     "CallView",
     "CancelledCalls",
+    "CardHolder",
+    "CardReport",
     "CauseLink",
     "CauseView",
     "ChangesView",
@@ -245,6 +272,7 @@ __all__ = [
     "FireView",
     "Fired",
     "FolderView",
+    "Follower",
     "ForeignProcess",
     "FunctionStatus",
     "Gap",
@@ -252,6 +280,8 @@ __all__ = [
     "GpuPause",
     "GpuUse",
     "GpuView",
+    "GpusHandle",
+    "GpusReport",
     "GraphStep",
     "GroupDetail",
     "GroupMoved",
@@ -277,6 +307,7 @@ __all__ = [
     "LastChange",
     "LeftFilesView",
     "LogLine",
+    "LogLines",
     "LoginLink",
     "MapView",
     "Member",
@@ -289,6 +320,7 @@ __all__ = [
     "ModuleView",
     "Namespace",
     "NewInvite",
+    "NodeActor",
     "NodeChange",
     "NodeCounts",
     "NodeLogLine",
@@ -296,7 +328,11 @@ __all__ = [
     "NodeResult",
     "NodeStatus",
     "NodeView",
+    "OpenStep",
+    "PartitionHandle",
+    "PartitionReport",
     "PartitionView",
+    "PendingCommand",
     "PipelineDetail",
     "PipelinePut",
     "PipelineRead",
@@ -322,19 +358,29 @@ __all__ = [
     "Records",
     "Redelivered",
     "Redriven",
+    "ReplicaHandle",
+    "ReplicaPeer",
+    "ReplicaReport",
     "ResultView",
     "RetentionView",
     "RetriedCalls",
     "RunBegun",
     "RunDetail",
+    "RunHandle",
+    "RunReport",
     "RunStory",
     "RunView",
     "ScheduleDetail",
     "ScheduleView",
+    "SchedulerHandle",
+    "SchedulerReport",
     "SecretPut",
     "SecretView",
     "ServerView",
     "SessionView",
+    "SlotHandle",
+    "SlotHolder",
+    "SlotReport",
     "SoleCopies",
     "SoleCopyView",
     "Source",

@@ -39,6 +39,10 @@ class Awaited:
     """Tells type checkers that a client's methods return coroutines or async generators."""
 
 
+class Planned:
+    """Tells type checkers that a client's methods return flows, for another method to continue."""
+
+
 class Verbs(Generic[C]):
     """A client or one of its sections. C is `Blocking` or `Awaited`."""
 
@@ -114,6 +118,9 @@ class verb(Generic[P, T]):  # noqa: N801 - a decorator
 
     @overload
     def __get__(self, of: Verbs[Awaited], owner: type) -> Callable[P, Coroutine[Any, Any, T]]: ...
+
+    @overload
+    def __get__(self, of: Verbs[Planned], owner: type) -> Callable[P, Flow[T]]: ...
 
     def __get__(self, of: Any, owner: Any) -> Callable[..., Any]:
         client = owner if of is None else of._client

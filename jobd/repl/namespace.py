@@ -9,13 +9,15 @@ import sys
 import time
 from typing import Any
 
+import pykka
+
 import actors as user_actors
 import jobd
 from actors import errors
 from actors.core.history.query_result import QueryResult
 from jobd.api.views.node_views import NodeView
-from jobd.client import AsyncClient, Client
-from jobd.repl.actor_tree import Actors
+from jobd.client import AsyncClient, Client, LogLines
+from jobd.repl.actor_tree import Actors, described, is_describable
 from jobd.repl.job import Jobs
 from jobd.repl.table import Table, fields, grid, is_record
 
@@ -25,8 +27,10 @@ aclient           the asynchronous client: await aclient.status()
 jobs              the newest jobs; jobs(state="failed"), jobs["name"].logs(), jobs.submit({...})
 jobd              the package: jobd.get_function("shop", "embed").submit(["a text"]).result()
 nodes             the cluster's nodes
-actors            the live tree of actors; actors["/scheduler"].inspect(), .ping(), .watch()
+actors            the live tree of actors; actors["pc/slot/0"], actors["/run/ID"].approve("step"),
+                  actors["/partition/orders/0"].report(), actors.everywhere("/scheduler")
                   also the package for your own actors: @actors.remote
+pykka             for proxies: pykka.get_all([actors["/gpus"].proxy().report()])
 get_actor(NAME)   one of your actors, wherever it runs: get_actor("counter").add.remote(1)
 status()          the node's status
 sql("select ...") query the history: sql("select name, state from jobs")
@@ -34,7 +38,7 @@ events(*TYPES)    recent events; client.events("jobd:job:*") also follows new ev
 watch(THING)      show a value again whenever it changes, until Ctrl-C: watch(jobs)
 help(THING)       Python's help for an object
 
-Tab completes names, job ids and addresses; _ is the last value; await works at the prompt.
+Tab completes names, ids, addresses and commands; _ is the last value; await works at the prompt.
 """
 
 
@@ -84,6 +88,7 @@ def namespace(client: Client, aclient: AsyncClient) -> dict[str, Any]:
         "jobd": jobd,
         "jobs": Jobs(client),
         "nodes": _Nodes(client),
+        "pykka": pykka,
         "sql": client.query,
         "status": client.status,
         "watch": watch,
@@ -124,8 +129,12 @@ def display(value: Any) -> None:
 def _shown(value: Any) -> str:
     if isinstance(value, QueryResult):
         return "\n".join(grid(value.columns, value.rows))
+    if is_describable(value):
+        return described(value)
+    if isinstance(value, LogLines):
+        return str(value).removesuffix("\n")
     if is_record(value):
         return fields(value)
-    if isinstance(value, list) and value and all(map(is_record, value)):
+    if isinstance(value, list | tuple) and value and all(map(is_record, value)):
         return repr(Table(value))
     return repr(value)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from operator import attrgetter
 from typing import Any, Final, TypeVar
@@ -12,6 +12,7 @@ import msgspec
 from jobd.api.views.event_views import EventView
 from jobd.api.views.job_views import AttemptView, JobView
 from jobd.api.views.node_views import ActorView, NodeView
+from jobd.api.views.run_views import StepView
 from jobd.cli.base import output
 from jobd.cli.base.drawing import lists
 from jobd.cli.base.drawing.display import is_screen, screen_width
@@ -72,6 +73,14 @@ _COLUMNS: Final[tuple[tuple[type, tuple[tuple[str, Cell], ...]], ...]] = (
         ),
     ),
     (
+        StepView,
+        (
+            ("step", lambda step: step.name),
+            ("state", lambda step: step.state),
+            ("reason", lambda step: step.reason),
+        ),
+    ),
+    (
         EventView,
         (
             ("id", lambda event: event.id),
@@ -99,11 +108,29 @@ def is_record(value: Any) -> bool:
 def fields(record: Any) -> str:
     """Return a record, a field a line; what is empty is left out."""
     shown = {name: getattr(record, name) for name in _names_of(record)}
-    shown = {name: value for name, value in shown.items() if value not in (None, "", [], {})}
+    shown = {name: value for name, value in shown.items() if value not in (None, "", [], (), {})}
     width = max(map(len, shown), default=0)
     return "\n".join(
-        f"{name.rstrip('_'):<{width}}  {_text(value)}" for name, value in shown.items()
+        f"{'' if number else name.rstrip('_'):<{width}}  {line}"
+        for name, value in shown.items()
+        for number, line in enumerate(_lines(value))
     )
+
+
+def _lines(value: Any) -> list[str]:
+    """Return a field's value in one line, or a run's steps as a table."""
+    is_steps = isinstance(value, list) and isinstance(value[0], StepView)
+    return lines_of(value) if is_steps else [_text(value)]
+
+
+def labelled(details: Mapping[str, Sequence[str]]) -> list[str]:
+    """Return indented lines, of which the first of each group has its label."""
+    width = max(map(len, details), default=0)
+    return [
+        f"  {'' if number else label:<{width}}  {_text(line)}"
+        for label, lines in details.items()
+        for number, line in enumerate(lines)
+    ]
 
 
 def lines_of(records: Sequence[Any], indents: Iterable[int] | None = None) -> list[str]:
@@ -144,7 +171,7 @@ def _names_of(record: Any) -> tuple[str, ...]:
 
 
 def _text(value: Any) -> str:
-    if value is None:
+    if value is None or (isinstance(value, tuple) and not value):
         return ""
     if isinstance(value, str):
         return one_line(value.replace("\n", " "))

@@ -10,7 +10,19 @@ from typing import Any
 import msgspec
 
 import jobd.client
-from jobd.client import Client, Consumer, Delivery, Producer
+from jobd.client import (
+    Client,
+    Consumer,
+    Delivery,
+    GpusHandle,
+    NodeActor,
+    PartitionHandle,
+    Producer,
+    ReplicaHandle,
+    RunHandle,
+    SchedulerHandle,
+    SlotHandle,
+)
 from jobd.client.api import Api
 from jobd.client.verb import Section
 
@@ -29,6 +41,13 @@ SECTIONS: tuple[tuple[str, type, str], ...] = (
         for name, section in vars(Api).items()
         if isinstance(section, Section)
     ),
+    ("NodeActor", NodeActor, "actor."),
+    ("SchedulerHandle", SchedulerHandle, "scheduler."),
+    ("SlotHandle", SlotHandle, "slot."),
+    ("RunHandle", RunHandle, "run."),
+    ("PartitionHandle", PartitionHandle, "partition."),
+    ("ReplicaHandle", ReplicaHandle, "replica."),
+    ("GpusHandle", GpusHandle, "gpus."),
     ("Producer", Producer, "producer."),
     ("Delivery", Delivery, "delivery."),
     ("Consumer", Consumer, "consumer."),
@@ -62,7 +81,8 @@ def client_page() -> str:
 
 def _verbs(kind: type) -> Iterator[tuple[str, Callable[..., Any]]]:
     """Yield the public methods, `submit` first and the client's others last."""
-    inherited = (name for klass in kind.__mro__[1:] for name in vars(klass))
+    bases = (base for base in kind.__mro__[1:] if base is not NodeActor)  # it has its own section
+    inherited = (name for base in bases for name in vars(base))
     for name in dict.fromkeys(("submit", *inherited, *vars(kind))):
         verb = getattr(kind, name, None)
         if inspect.isfunction(verb) and not name.startswith("_") and name not in PLUMBING:
