@@ -41,6 +41,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Kill,
     SetTimeout,
     Start,
+    Started,
 )
 from actors.errors import JobdError, Unavailable
 from actors.execution.attempt_files import INTERRUPTED, AttemptFiles, FilesStep, needs_directory
@@ -181,6 +182,7 @@ class ExecutorSlot(LoopActor):
         self._held: Held | None = None
         self._instance = ""  # of the supervisor; empty until its mirror is complete
         self._link = 0
+        self._has_started = False
         self._epoch = 0  # under which the supervisor holds its pool
         self._can: frozenset[str] = frozenset()
         self._finishing = False
@@ -276,6 +278,17 @@ class ExecutorSlot(LoopActor):
         )
         return [Reply(context.reply, report)]
 
+    @handles(Started)
+    def started(self, message: Started, context: Context) -> Effects:
+        """Note that the attempt runs, which changes no decision."""
+        self._has_started |= message.attempt == self.attempt
+        self._note_phase()
+        return None
+
+    def _note_phase(self) -> None:
+        if (phase := self._present_phase()) != self._phase:
+            self._phase, self._phase_since_s = phase, self.clock.monotonic_s()
+
     def _present_phase(self) -> SlotPhase:
         if not self.attempt:
             return "free"
@@ -292,7 +305,7 @@ class ExecutorSlot(LoopActor):
         if self._sent == "kill":
             return "stopping"
         if self._held is not None:
-            return "running" if self._held.state == "running" else "starting"
+            return "running" if self._has_started or self._held.state == "running" else "starting"
         if self._input is not None:
             return "reading"
         return "cut_off" if self._is_cut_off else "preparing"
@@ -307,8 +320,7 @@ class ExecutorSlot(LoopActor):
             action = self._action(job.HeldAttempt("running"))
             if isinstance(action, job.SendKill):
                 yield from self._kill(action.reason)
-        if (phase := self._present_phase()) != self._phase:
-            self._phase, self._phase_since_s = phase, self.clock.monotonic_s()
+        self._note_phase()
 
     def _action(self, held: job.HeldAttempt | None) -> job.SlotAction:
         gpus = self._gpus

@@ -329,9 +329,10 @@ class SupervisorLink(LoopActor):
 
     @handles(Started)
     def started(self, message: Started, context: Context) -> Effects:
-        """Note that an attempt is running. Its slot doesn't need to know."""
+        """Note that an attempt is running. Its slot needs to know that only for its report."""
         self._change(message.attempt, state="running", container=message.container)
-        return None
+        slot = self._followers.get(message.attempt)
+        return [Tell(slot, message)] if slot else None
 
     @handles(Waiting)
     def waiting(self, message: Waiting, context: Context) -> Effects:

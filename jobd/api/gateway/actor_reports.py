@@ -8,7 +8,14 @@ from actors import addresses, limits
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.errors import AskTimeout, JobdError, MailboxFull, NotFound
-from actors.model.reports import REPORT_SCHEMA, ActorReport, Report, ReportAttempt, SlotReport
+from actors.model.reports import (
+    REPORT_SCHEMA,
+    ActorReport,
+    GpusReport,
+    Report,
+    ReportAttempt,
+    SlotReport,
+)
 from actors.runtime import LoopHost
 from actors.runtime.messages.address import at_node
 
@@ -26,7 +33,7 @@ class NoReport(Exception):
 
 
 class ActorReports:
-    """Each method raises NoReport, at the latest after `REPORT_WAIT_S`."""
+    """Asks an actor directly, on any node. Each request raises NoReport if it fails."""
 
     def __init__(self, host: LoopHost, view: View, node: str) -> None:
         self._host = host
@@ -37,9 +44,16 @@ class ActorReports:
         """Return whether a node is sure to know the messages."""
         return node == self._node or level_of(self._view) >= REPORT_SCHEMA
 
-    async def of(self, node: str, address: str, limit: int = limits.REPORT_ITEMS) -> ActorReport:
+    async def of(self, node: str, address: str) -> ActorReport:
         """Return the report of an actor. This starts an idle run or partition."""
-        return await self._ask(node, address, Report(limit))
+        return await self._ask(node, address, Report())
+
+    async def of_all_gpus(self, node: str) -> GpusReport:
+        """Return the report of `/gpus` with longer lists, waiting up to `GPU_USE_WAIT_S`."""
+        asked = Report(limits.LIST_ITEMS)
+        report = await self._ask(node, addresses.GPUS, asked, limits.GPU_USE_WAIT_S)
+        assert isinstance(report, GpusReport), "that actor gives no other report"
+        return report
 
     async def of_attempt(self, node: str, attempt: str) -> SlotReport | None:
         """Return the report of the slot that holds an attempt, or None if no slot does."""
@@ -52,12 +66,18 @@ class ActorReports:
         assert isinstance(report, SlotReport), "the scheduler has passed the request to a slot"
         return report
 
-    async def _ask(self, node: str, address: str, message: Report | ReportAttempt) -> ActorReport:
+    async def _ask(
+        self,
+        node: str,
+        address: str,
+        message: Report | ReportAttempt,
+        wait_s: float = limits.REPORT_WAIT_S,
+    ) -> ActorReport:
         if not self.can_ask(node):
             raise NoReport(OLDER_NODE)
         to = address if node == self._node else at_node(node, address)
         try:
-            report: ActorReport = await self._host.ask(to, message, timeout_s=limits.REPORT_WAIT_S)
+            report: ActorReport = await self._host.ask(to, message, timeout_s=wait_s)
         except (AskTimeout, MailboxFull) as error:
             raise NoReport(STUCK) from error
         except JobdError as error:

@@ -24,6 +24,7 @@ from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.large_output import in_one_piece, large_output, result_file
 from jobd.api.jobs.pools import waits_in, with_pool_waits
+from jobd.api.jobs.slot_reasons import slot_reasons
 from jobd.api.routing.call import Call, File, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
 from jobd.api.routing.declaration import Routes
@@ -87,6 +88,7 @@ async def explain_job(call: Call[ReadQuery, None]) -> Reply:
     """Explain a job's state and what it is waiting for. `home` is the job's owner node.
 
     A node is `irrelevant` if it doesn't meet the job's requirements, and another node does.
+    A reason with the code `slot` has the `phase` that the job's slot reports, or `stuck`.
     """
     job_id, gateway = call.path("id"), call.gateway
     view = await view_of(gateway, job_id)
@@ -101,6 +103,7 @@ async def explain_job(call: Call[ReadQuery, None]) -> Reply:
         found["reasons"] += await _waiting_in_pool(gateway, job_id)
         found["reasons"] += await _waiting_for_datasets(gateway, job_id)
         found["reasons"] += await _waiting_for_state(gateway, job_id)
+        found["reasons"] += await slot_reasons(gateway, job_id, found["reasons"])
         found["sentence"] = (await with_pool_waits(gateway, [job]))[0].sentence
     return Reply(found)
 

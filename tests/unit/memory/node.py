@@ -39,6 +39,7 @@ from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
 from actors.core.supervisor.log_record import STDERR, STDOUT, LogRecord
 from actors.errors import Conflict, NotFound, ReadOnly
+from actors.execution.gpus import Gpus
 from actors.execution.run_log import RunLog
 from actors.execution.scheduler import Scheduler
 from actors.files.node_files import NodeFiles
@@ -50,6 +51,7 @@ from actors.model.codec import encode
 from actors.model.event import LAST_K, Event
 from actors.model.gpu import Card
 from actors.model.ids import make_id
+from actors.model.reports import Report, ReportAttempt
 from actors.model.session import Session
 from actors.model.spec import pool_executor
 from actors.model.token import SCOPES, Token, format_token, hash_secret
@@ -151,6 +153,21 @@ class FullScheduler(LoopActor):
         return [PassOn(addresses.REPLICA, SubmitTxn(message.txn, grows=message.grows))]
 
 
+class GivenGpus(Gpus):
+    """Has the cards and the meter that a test has given to the node, and no driver."""
+
+    def __init__(self, node: MemoryNode) -> None:
+        super().__init__(node.state, node.name, probe=None, cards=None)
+        self.meter, self._given_by = node.gpu_meter, node
+
+    @property
+    def cards(self) -> tuple[Card, ...]:
+        return self._given_by.cards
+
+    def on_start(self) -> Effects:
+        return None
+
+
 class Elsewhere:
     """The way to another node, which takes note of what it is asked and has nothing."""
 
@@ -163,6 +180,9 @@ class Elsewhere:
         assert letter.reply is not None
         if isinstance(request, ReadPeerLog | ReadOutputCopy | ReadMetrics):
             letter.reply.fail(NotFound("it has no copy"))
+            return
+        if isinstance(request, Report | ReportAttempt):
+            letter.reply.fail(NotFound("it has no such actor"))
             return
         assert isinstance(request, ApiRequest)
         self._asked.append((self._node, request.operation, request.params, request.query))
@@ -212,6 +232,7 @@ class MemoryNode:
         host.spawn(lambda: Replica(self.order, self.state, host), addresses.REPLICA)
         self.replica = cast(Replica, host.cells[addresses.REPLICA].actor)
         host.spawn(FullScheduler, addresses.SCHEDULER)
+        host.spawn(lambda: GivenGpus(self), addresses.GPUS)
         host.spawn(Dropped, addresses.IMAGE)
         host.spawn(lambda: EventBus(0, [], observe=self._observe), addresses.EVENT_BUS)
         host.spawn(lambda: LoadSeries(self._load), addresses.LOAD_SERIES)

@@ -21,6 +21,7 @@ export type Reason = {
   due_ms?: number;
   job?: string;
   holders?: string[];
+  phase_s?: number;
   tasks?: Record<string, number>;
 };
 

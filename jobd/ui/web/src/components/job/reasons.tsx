@@ -51,9 +51,12 @@ function Reasons({ reasons = [], nodes = [] }: Explanation) {
   );
 }
 
+/** Every job passes through short phases, for which the notice would only flicker. */
+const isLasting = ({ phase_s }: Reason) => phase_s === undefined || phase_s >= 2;
+
 export function WhyItWaits({ job }: { job: JobView }) {
   const explanation = useApi("/jobs/{id}/explain", { id: job.id }, { everyMs: 2000 });
-  const reasons = (explanation.data as Explanation | undefined)?.reasons ?? [];
+  const reasons = ((explanation.data as Explanation | undefined)?.reasons ?? []).filter(isLasting);
   const running = job.state === "running" && reasons[0]?.code !== "pool_wait";
   if (running && !reasons.length) return null;
   const title = running ? "What this job is doing" : "Why this job is waiting";
@@ -61,7 +64,7 @@ export function WhyItWaits({ job }: { job: JobView }) {
     <section className="notice" aria-label={title}>
       <h2>{title}</h2>
       <Loaded source={explanation} what="the reasons">
-        {(data) => <Reasons {...data} />}
+        {(data) => <Reasons {...data} reasons={reasons} />}
       </Loaded>
     </section>
   );
