@@ -108,7 +108,7 @@ async def _counters(gateway: Gateway, place: Place) -> ActorView:
             return row
     raise NotFound(
         f"there is no actor at {place.address}",
-        remedy="`jobctl actor list` lists the running actors.",
+        remedy="`jobctl actor list` lists the running actors. A slot starts with its first job.",
     )
 
 

@@ -13,19 +13,20 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.cluster.gpu_pause import UNTIL_RESUMED, paused
 from actors.core.gpu.admission import CardRoom
-from actors.core.gpu.meter import GpuMeter
 from actors.core.job.display_name import display_name
 from actors.core.placement import NodeRoom
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.core.store.view import View
 from actors.errors import InvalidInput, JobdError
 from actors.model import keys
+from actors.model.reports import CardReport
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.cluster.cluster import node_in_path
+from jobd.api.gateway.actor_reports import NoReport
+from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.view_builders.gpus import gpu_uses
 from jobd.api.views.gpu_views import ForeignProcess, GpuHolder, GpuPage, GpuPause, GpuView
 
 ROUTES: Final = Routes()
@@ -58,34 +59,38 @@ async def _gpus_of(call: Call[GpuQuery, None], room: NodeRoom) -> list[GpuView]:
     gateway = call.gateway
     until_ms = gateway.stopping.pause_end_ms(room.node, call.clock())
     gpus = [_shown(gateway.view, room, card, until_ms) for card in room.cards]
-    if room.node == gateway.node().id:
-        return [_measured(gpu, room, gateway.gpu_meter()) for gpu in gpus]
-    query = (("node", room.node), ("min_revision", str(gateway.view.revision)))
+    if not gateway.reports.can_ask(room.node):
+        return await _listed_by_older_node(gateway, room.node, gpus)
+    try:
+        report = await gateway.reports.of_all_gpus(room.node)
+    except NoReport:
+        return gpus
+    cards = {card.uuid: card for card in report.cards}
+    return [_measured(gpu, cards[gpu.uuid]) if gpu.uuid in cards else gpu for gpu in gpus]
+
+
+async def _listed_by_older_node(gateway: Gateway, node: str, gpus: list[GpuView]) -> list[GpuView]:
+    query = (("node", node), ("min_revision", str(gateway.view.revision)))
     try:
         async with asyncio.timeout(limits.GPU_USE_WAIT_S):
-            body = await gateway.ask_node(room.node, "list_gpus", {}, query)
-    except (JobdError, TimeoutError):  # it is away, or of an earlier release
+            body = await gateway.ask_node(node, "list_gpus", {}, query)
+    except (JobdError, TimeoutError):  # it is away, or too old even for this
         return gpus
     # A GPU appears only once the schedulers here know it, too.
     measured = {gpu.uuid: gpu for gpu in msgspec.json.decode(body, type=GpuPage).items}
     return [measured.get(gpu.uuid, gpu) for gpu in gpus]
 
 
-def _measured(gpu: GpuView, room: NodeRoom, meter: GpuMeter) -> GpuView:
-    reading = next((each for each in meter.readings if each.uuid == gpu.uuid), None)
-    if reading is None:
-        return gpu
-    jobs, workers = [], {each.call: each.key for each in room.workers}
-    for holder in gpu.jobs:
-        attempt = keys.attempt(holder.job, holder.task, holder.attempt)
-        uses = gpu_uses(meter, workers.get(attempt, attempt))
-        jobs.append(replace(holder, use=next((u for u in uses if u.uuid == gpu.uuid), None)))
+def _measured(gpu: GpuView, card: CardReport) -> GpuView:
+    uses = {(each.job, each.task, each.attempt): each.use for each in card.holders}
     return replace(
         gpu,
-        jobs=jobs,
-        load_percent=reading.busy_percent,
-        used_bytes=reading.used_bytes,
-        temperature_c=reading.temperature_c,
+        jobs=[
+            replace(each, use=uses.get((each.job, each.task, each.attempt))) for each in gpu.jobs
+        ],
+        load_percent=card.load_percent,
+        used_bytes=card.used_bytes,
+        temperature_c=card.temperature_c,
     )
 
 
