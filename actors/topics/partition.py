@@ -250,7 +250,7 @@ class Partition(LoopActor):
         """Say how far this replica has got and, on the owner, how far the others have."""
         entry, copy = self._local.view.get(self._key), self._copy
         if entry is None:
-            return [Fail(context.reply, NotFound("the topic has been deleted"))]
+            return [Fail(context.reply, NotFound("its node doesn't know this partition"))]
         followers = list(self._replication.followers()) if self._replication is not None else []
         report = PartitionReport(
             topic=entry.record.topic,

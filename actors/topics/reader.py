@@ -64,6 +64,7 @@ class Count(_Read, frozen=True):
     offsets: tuple[int, ...]
     now_ms: int
     damaged: tuple[tuple[str, int, int], ...]
+    ends: dict[str, int]
 
     def answer(self, log: TopicLog) -> object:
         """Count the records, and those from each offset on."""
@@ -71,7 +72,9 @@ class Count(_Read, frozen=True):
         asked = tuple([lags[offset] for offset in self.offsets])
         size = log.size_bytes(self.partition)
         records = lags[self.start].records
-        return Described(self.start, self.end, records, size, self.in_sync, asked, self.damaged)
+        return Described(
+            self.start, self.end, records, size, self.in_sync, asked, self.damaged, self.ends
+        )
 
     def _lag(self, log: TopicLog, offset: int) -> Lag:
         if offset >= self.end:

@@ -164,7 +164,7 @@ class Serving:
         start, now_ms = self._copy.log.start, self._local.ageing.now_ms()
         damaged = (*[(self._local.id, *each) for each in damage], *owner.damaged)
         end, offsets = owner.acknowledged, request.offsets
-        asked = Count(partition, start, end, in_sync, offsets, now_ms, damaged)
+        asked = Count(partition, start, end, in_sync, offsets, now_ms, damaged, owner.ends)
         yield self._read(asked, reply)
 
     def close(self) -> Iterator[Effect]:

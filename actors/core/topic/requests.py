@@ -101,6 +101,7 @@ class Described(msgspec.Struct, frozen=True):
     """`in_sync` are the nodes whose copies keep up, the owner among them.
 
     `damaged` has (node, offset, end) for each range that a copy has found damaged and not mended.
+    `ends` has the durable end of each copy that the owner has heard from in its epoch.
     """
 
     start: int
@@ -110,6 +111,7 @@ class Described(msgspec.Struct, frozen=True):
     in_sync: tuple[str, ...]
     lags: tuple[Lag, ...] = ()
     damaged: tuple[tuple[str, int, int], ...] = ()
+    ends: dict[str, int] = {}
 
 
 class OffsetAt(msgspec.Struct, frozen=True):

@@ -236,6 +236,7 @@ def _partition(number: int, grant: Grant, answer: Described | None) -> Partition
         shown,
         available=True,
         in_sync=answer.in_sync,
+        replica_ends=answer.ends,
         start=answer.start,
         end=answer.end,
         records=answer.records,

@@ -84,7 +84,8 @@ class PartitionView(msgspec.Struct, frozen=True, kw_only=True):
 
     `copies` lists the nodes that have a replica. Nodes are given by id. While the partition is not
     `available`, only `owner` and `copies` are known. `damaged` lists the damage that has been found
-    on disk and not repaired yet.
+    on disk and not repaired yet. `replica_ends` has the end of each replica that the owner has
+    heard from, by node.
     """
 
     partition: int
@@ -97,6 +98,7 @@ class PartitionView(msgspec.Struct, frozen=True, kw_only=True):
     records: int | None = None
     size_bytes: int | None = None
     damaged: tuple[DamageView, ...] = ()
+    replica_ends: dict[str, int] = {}
 
 
 class TopicDetail(TopicView, frozen=True, kw_only=True):

@@ -175,10 +175,22 @@ def show(session: Session, topic: str, *, form: str) -> None:
         number_column("BYTES", "size_bytes"),
     ]
     partitions = body.pop("partitions")
+
+    def ends(item: dict[str, Any]) -> str:
+        known = item.get("replica_ends", {})  # an older node does not report them
+        return ",".join(f"{named([n])}={known.get(n, '?')}" for n in item["copies"] if known)
+
+    if form == "wide" or any(map(_has_lagging_replica, partitions)):
+        columns.append(("REPLICA ENDS", ends))
     heading = _heading(body) if is_screen(form) else field_lines(form, body)
     layout = _LAYOUT._replace(drop=("COPIES", "START", "END"), shorten=("COPIES", "IN SYNC"))
     print_lines([*heading, "", *item_lines(form, columns, partitions, layout)])
     _warn_of_damage(partitions, names, is_compacted=body["compact"])
+
+
+def _has_lagging_replica(partition: dict[str, Any]) -> bool:
+    ends = partition.get("replica_ends", {})
+    return bool(ends) and any(ends.get(node, -1) < partition["end"] for node in partition["copies"])
 
 
 def _warn_of_damage(
