@@ -53,6 +53,8 @@ export const pageOfList = (kind: string) => (isDefinition(kind) ? "/definitions"
 export const pageOfComparison = (jobs: { job: string[] } | { label: string }) =>
   url("/jobs/compare", jobs);
 
+export const pageOfActor = (name: string, node?: string) => url("/actors/actor", { name, node });
+
 export const pageOfGroup = (topic: string, name: string) => url("/topic/group", { topic, name });
 
 export const pageOfRecords = (

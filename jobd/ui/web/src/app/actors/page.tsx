@@ -4,9 +4,9 @@ import { Choice, NoMatch, Search } from "@/components/filters";
 import { sizeOf } from "@/components/list-page";
 import { Page } from "@/components/page";
 import { State } from "@/components/state";
-import { ListTable, numberColumn } from "@/components/table";
+import { linkColumn, ListTable, numberColumn } from "@/components/table";
 import { Value } from "@/components/text";
-import { useParams } from "@/lib/address";
+import { pageOfActor, useParams } from "@/lib/address";
 import { count } from "@/lib/format";
 import { useApi, useList } from "@/lib/queries";
 import type { ActorView } from "@/lib/schema";
@@ -15,6 +15,7 @@ export default function Actors() {
   const { node, prefix } = useParams();
   const list = useList("/actors", { node, prefix }, { live: false, everyMs: 1000 });
   const nodes = useApi("/nodes").data?.items ?? [];
+  const here = useApi("/status").data?.node;
   const queued = list.data?.reduce((sum, actor) => sum + actor.mailbox, 0) ?? 0;
   return (
     <Page
@@ -40,7 +41,11 @@ export default function Actors() {
           </NoMatch>
         }
         columns={[
-          { title: "Address", cell: (actor) => <Value mono text={actor.address} /> },
+          linkColumn(
+            "Address",
+            (actor) => actor.address,
+            (actor) => pageOfActor(actor.address, node ?? here),
+          ),
           { title: "State", width: 104, cell: (actor) => <State state={actor.state} /> },
           { title: "Class", minor: true, cell: (actor) => <Value text={actor.class} /> },
           { title: "Last error", minor: true, cell: (actor) => <Value text={actor.last_error} /> },
