@@ -102,6 +102,7 @@ class Triggers(Section[C]):
         name: str,
         given: Any = None,
         *,
+        merge_input: bool = False,
         environment: Mapping[str, str] | None = None,
         args: Sequence[str] | None = None,
         tasks: int | None = None,
@@ -109,8 +110,9 @@ class Triggers(Section[C]):
     ) -> Flow[Fired]:
         """Run a saved job or a trigger's job now, with changes for this run. Raises NotFound."""
         fire = Ops.fire_trigger(name).into(Fired)
+        changes = {"environment": environment, "args": args, "tasks": tasks}
         return with_run_changes(
-            fire, files, input=given, environment=environment, args=args, tasks=tasks
+            fire, files, input=given, merge_input=merge_input or None, **changes
         )
 
     @verb

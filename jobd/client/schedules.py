@@ -70,6 +70,7 @@ class Schedules(Section[C]):
         name: str,
         given: Any = None,
         *,
+        merge_input: bool = False,
         environment: Mapping[str, str] | None = None,
         args: Sequence[str] | None = None,
         tasks: int | None = None,
@@ -77,8 +78,9 @@ class Schedules(Section[C]):
     ) -> Flow[Fired]:
         """Run a schedule's job now, with changes for this run. Raises NotFound, Conflict."""
         fire = Ops.fire_schedule(name).into(Fired)
+        changes = {"environment": environment, "args": args, "tasks": tasks}
         return with_run_changes(
-            fire, files, input=given, environment=environment, args=args, tasks=tasks
+            fire, files, input=given, merge_input=merge_input or None, **changes
         )
 
     @verb

@@ -76,6 +76,13 @@ class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
             return self.input
         return merged_input(template.input, self.input)
 
+    def dropped_keys(self, template: JobSpec) -> list[str]:
+        """Return the keys of the saved input that the run's input lacks."""
+        if self.input is None or not isinstance(template.input, dict):
+            return []
+        whole = self.input_for(template)
+        return [key for key in template.input if not isinstance(whole, dict) or key not in whole]
+
     def override(self, template: JobSpec) -> JobSpec:
         """Return a changed template with the record of its changes. Raises InvalidInput."""
         changed = self._parsed(template) if self.changes_spec else template

@@ -99,12 +99,14 @@ class Fired(msgspec.Struct, frozen=True):
     """The job or run that was started manually, with its date.
 
     `inputs_summary` shows its inputs to people, and is empty without the scope `read`.
+    `warnings` say if the given input has dropped keys of a job's saved input.
     """
 
     id: str
     idempotency_key: str
     date: str = ""
     inputs_summary: str = ""
+    warnings: list[Place] = []
 
 
 class Backfilled(msgspec.Struct, frozen=True):

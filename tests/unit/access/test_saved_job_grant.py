@@ -121,3 +121,11 @@ def test_a_repeated_key_names_only_the_tokens_own_job(shop):
     for token, sees in (shop.site, True), (shop.token, True), (shop.mint("job/ship"), False):
         refusal = shop.api("POST", FIRE, {}, token=token)
         assert (refusal.status, first in str(refusal.json)) == (409, sees)
+
+
+def test_the_warning_about_dropped_keys_names_them_only_to_a_reader(shop):
+    shop.save("ship", input={"bucket": HIDDEN})
+    for token, sees in (shop.site, False), (shop.token, True):
+        answer = shop.call("POST", FIRE, {"input": {"order": 7}}, token=token)
+        assert [warning["code"] for warning in answer["warnings"]] == ["dropped_input"]
+        assert ("bucket" in str(answer), HIDDEN in str(answer)) == (sees, False)
