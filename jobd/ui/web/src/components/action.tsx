@@ -207,7 +207,7 @@ interface Props<Result, Name extends string> extends Outcome<Result>, Look {
   command: (values: Record<NoInfer<Name>, string>) => Command | Command[];
   /** What would happen, shown while the values are valid. */
   preview?: (values: Record<NoInfer<Name>, string>) => ReactNode;
-  /** What to show of the answer before the dialog is closed. */
+  /** What to show of the answer, if anything, before the dialog is closed. */
   report?: (result: Result) => ReactNode;
 }
 
@@ -249,8 +249,9 @@ function ActionDialog({ action, values }: { action: Props<never, string>; values
   }
 
   function done(result: never) {
-    setReported(report?.(result));
-    opened.set(report ? { action, values, isDone: true } : null);
+    const shown = report?.(result);
+    setReported(shown);
+    opened.set(shown ? { action, values, isDone: true } : null);
     onDone?.(result);
   }
   const close = (

@@ -15,6 +15,7 @@ import {
 } from "@/lib/run-fields";
 import type { DefinitionDetail, Fired, RunBegun, RunDetail } from "@/lib/schema";
 import { Action } from "../action";
+import { SpecWarnings } from "../feedback";
 
 interface Changes {
   /** As JSON. */
@@ -59,6 +60,11 @@ function noteFor(repeats?: RunDetail) {
   return `${note} The pipeline has changed since this run. The new run uses the current definition.`;
 }
 
+function warningsOf(begun: Fired | RunBegun) {
+  const warnings = "run_id" in begun ? [] : begun.warnings;
+  return warnings?.some(({ ignored }) => !ignored) && <SpecWarnings warnings={warnings} />;
+}
+
 interface Props {
   definition: DefinitionDetail;
   main?: boolean;
@@ -92,6 +98,7 @@ export function Start({ definition, main, repeats }: Props) {
       scopes={["run"]}
       fields={{ ...input.fields, ...args.fields, ...variables.fields, ...tasks.fields }}
       command={command}
+      report={warningsOf}
       goTo={(begun: Fired | RunBegun) => pageOf(work, "run_id" in begun ? begun.run_id : begun.id)}
     />
   );
