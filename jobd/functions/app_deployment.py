@@ -27,6 +27,7 @@ from jobd.notices import report_about
 
 Kind = Literal["app", "schedule", "server"]
 _TRIAL: Final = "getattr(sys.modules.get('jobd.functions.app_keys'), 'import_warning', str)()"
+_UNDECLARED: Final = "the {} {} is no longer declared; {}"
 _PRUNING: Final = "delete it with --prune or prune=True"
 
 
@@ -90,6 +91,9 @@ def deploy_app(app: AppKeys, parts: Declared, options: DeployOptions) -> list[Ch
         for spec in specs:
             version.add_definition(client.run(sent_values(with_durations(spec))))
         if (stored := store_version(app.name, version, options, _TRIAL, undeclared)) is None:
+            fate = "it will be deleted once this version is current" if options.prune else _PRUNING
+            for kind, name in undeclared:
+                say(app.name, _UNDECLARED.format(kind, name, fate))
             return []
         changes += stored
     for name, server in servers.items():
@@ -102,7 +106,7 @@ def deploy_app(app: AppKeys, parts: Declared, options: DeployOptions) -> list[Ch
         note("schedule", spec["name"])
     for kind, name in undeclared:
         if not options.prune:
-            say(app.name, f"the {kind} {name} is no longer declared; {_PRUNING}")
+            say(app.name, _UNDECLARED.format(kind, name, _PRUNING))
         elif not is_whole:
             delete_server(client, name) if kind == "server" else client.schedules.delete(name)
         note(kind, name)

@@ -210,3 +210,18 @@ def test_only_a_call_with_its_own_expiry_needs_the_newest_nodes():
     released = msgspec.convert(["shop", "send", "", None, 1, 1, 1], AppCall)
     calls = (released, AppCall("shop", "send", expires_ms=1))
     assert [encode(JobSpec(name="f", type="python", app_call=call))[0] for call in calls] == [8, 10]
+
+
+def embed(): ...
+
+
+@pytest.mark.parametrize(("prune", "fate"), [(False, "delete it with"), (True, "will be deleted")])
+def test_a_deploy_that_waits_names_a_removed_schedule(node, capsys, prune, fate):
+    old, new = (jobd.App("studio", deployed=True) for _ in range(2))
+    old.job(embed)
+    old.schedule("nightly", {"type": "command", "cmd": "true"}, every="1d")
+    old.deploy(now=True)
+    new.job(resources={"gpu": 1})(embed)
+    assert new.deploy(prune=prune) == []
+    (line,) = (each for each in capsys.readouterr().err.splitlines() if "no longer" in each)
+    assert "the schedule studio-nightly is no longer declared" in line and fate in line
