@@ -115,4 +115,4 @@ def _check_size(size_bytes: int, route: Route) -> None:
         return
     if route.body is None:
         raise InvalidInput("this route takes no body")
-    raise body_too_large(route.body_limit)
+    raise body_too_large(route.body_limit, route.path)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import hashlib
 import inspect
+import re
 import shlex
 from codecs import BOM_UTF8
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
@@ -62,6 +63,8 @@ SSE: Final = "text/event-stream"
 WEBSOCKET: Final = "websocket"  # in place of a media type
 ANY_TYPE: Final = "*/*"  # of a body that its handler judges
 CATCH_UP_S: Final = 10.0
+# An escape in JSON. The group is a surrogate that isn't part of a pair.
+_ESCAPE: Final = re.compile(rb"(?i)\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f]..)|\\)")
 _NOTHING_BYTES: Final = 16  # an empty object, which some clients always send, with its spaces
 
 PROXIED: Final = "proxied"  # likewise: a server chooses the response
@@ -442,6 +445,11 @@ def decode_body(body: Any, raw: bytes) -> Any:
         value = msgspec.json.Decoder(float_hook=_without_zero_fraction).decode(raw)
         return _decoder(body).decode(msgspec.json.encode(value))
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as e:
+        if any(escape[1] for escape in _ESCAPE.finditer(raw)):  # msgspec calls this truncated
+            raise InvalidInput(
+                "invalid request body: a text has half of a character, such as an emoji",
+                remedy="Cut texts between characters. In JavaScript, use `toWellFormed()`.",
+            ) from None
         cause = with_choices(e, body)
         raise InvalidInput(f"invalid request body: {cause}") from None
 

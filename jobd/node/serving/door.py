@@ -177,7 +177,7 @@ class ApiDoor(LoopActor):
             )
             raise forbidden(self._gateway.view, caller, f"the scope {route.scope}")
         if len(message.body) > limits.BODY_BYTES:
-            raise body_too_large("BODY_BYTES")
+            raise body_too_large("BODY_BYTES", route.path)
         for name in route.parameters:
             if not message.params.get(name):
                 raise InvalidInput(f"{route.operation} needs the parameter {name!r}")

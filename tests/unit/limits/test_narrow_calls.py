@@ -79,6 +79,20 @@ def test_apps_and_their_functions(site) -> None:
 
 
 @pytest.mark.limits(CALLS_PER_NARROW_TOKEN=3)
+def test_a_refused_call_says_what_to_change(site) -> None:
+    def refused_call(text):
+        body, path = {"kwargs": {"texts": [text]}}, "/apps/site/call/site?wait=0"
+        return site.api("POST", path, body, token=site.narrow)
+
+    schema = {"properties": {"texts": {"items": {"type": "string"}}}}
+    function = {"name": "f", "type": "python", "code": "1", "function": "f", "input_schema": schema}
+    site.call("PUT", "/apps/site", {"bases": [function], "functions": {"site": {}}})
+    assert "$.texts[0]: 3 is not of type 'string'" in refused_call(3).json["detail"]
+    assert "half of a character" in refused_call("\N{GRINNING FACE}\ud83d").json["detail"]
+    assert refused_call("\N{GRINNING FACE}\\ud83d").status == 202
+    assert "/call/{function}/{parameter}" in refused_call("a" * limits.BODY_BYTES).json["remedy"]
+
+
 def test_unfinished_calls(site) -> None:
     full = reach("CALLS_PER_NARROW_TOKEN", lambda _: site.call_by_name(site.narrow))
     site.call_by_name(site.mint("app/site"))
