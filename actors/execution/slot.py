@@ -23,6 +23,7 @@ from actors.core import job
 from actors.core.cluster.peers import Peers
 from actors.core.consumer.input import BatchInput
 from actors.core.gpu.eviction import gives_way
+from actors.core.job.abandonment import Awaited, abandons_calls, cancel_awaited, naming_awaited
 from actors.core.job.artifacts import release_gpus
 from actors.core.job.finish import LOST
 from actors.core.job.launch import ending, in_pool, late_ending, output_to_file
@@ -113,6 +114,10 @@ class _Finish(msgspec.Struct, frozen=True):
     attempt: str
 
 
+class _Cancel(msgspec.Struct, frozen=True):
+    attempt: str
+
+
 class _Archive(msgspec.Struct, frozen=True):
     attempt: str
 
@@ -129,13 +134,14 @@ class _FreeGpus(msgspec.Struct, frozen=True):
     attempt: str
 
 
-_Tag = _Archive | _Finish | _FreeGpus | _Late | _Read | FilesStep
+_Tag = _Archive | _Cancel | _Finish | _FreeGpus | _Late | _Read | FilesStep
 
 
 class ExecutorSlot(LoopActor):
     """One per slot of the node.
 
-    While the node `is_worker`, a voter gets copies of its logs and outputs.
+    While the node `is_worker`, a voter gets copies of its logs and outputs. `awaited` returns the
+    jobs for which an attempt has waited since a monotonic time.
     """
 
     is_urgent = True
@@ -154,6 +160,7 @@ class ExecutorSlot(LoopActor):
         is_worker: Callable[[], bool] = bool,
         local_stops: Callable[[], LocalStops] = LocalStops,
         route: FinishRoute | None = None,
+        awaited: Callable[[str, float], Awaited] = lambda *_: Awaited(),
     ) -> None:
         super().__init__()
         self._launches = LaunchBuilder(view, name, open_secret, job_types, cards, directories)
@@ -166,6 +173,7 @@ class ExecutorSlot(LoopActor):
         self._is_worker = is_worker
         self._local_stops = local_stops
         self._route = route or FinishRoute(view, Peers(node))
+        self._awaited_since = awaited
         self._index = index
         self._node = node
         self._phase: SlotPhase = "free"
@@ -185,6 +193,7 @@ class ExecutorSlot(LoopActor):
         self._has_started = False
         self._epoch = 0  # under which the supervisor holds its pool
         self._can: frozenset[str] = frozenset()
+        self._awaited: Awaited | None = None  # when its stop began
         self._finishing = False
         self._was_refused = False  # a finish
         self._finish_problem = ""
@@ -243,6 +252,9 @@ class ExecutorSlot(LoopActor):
             self._sent, self._sent_timeout_ms = "", 0
         self._held, self._instance, self._link = message.held, message.instance, message.link
         self._can, self._epoch = message.can, message.epoch
+        if self._awaited is None and (exit_ := self._exit) and exit_.reason != "exit":
+            since_s = self.clock.monotonic_s() - exit_.stopping_ms / 1000
+            self._awaited = self._awaited_since(self.attempt, since_s)
         return self._act()
 
     @handles(Look)
@@ -531,6 +543,12 @@ class ExecutorSlot(LoopActor):
         if self._finishing:
             return
         now_ms, rand = self.clock.now_ms(), self.rng.random()
+        if ending_ is not None and self._awaited is not None and abandons_calls(ending_):
+            if txn := cancel_awaited(self._view, self.attempt, self._awaited, now_ms):
+                self._finishing = True
+                yield alone(txn, _Cancel(self.attempt))
+                return
+            ending_ = naming_awaited(ending_, self._awaited)
         if ending_ is not None:
             ending_ = self._masked(ending_)
             if (log := self._archived) is not None and (log.metrics or log.percent):
@@ -598,6 +616,8 @@ class ExecutorSlot(LoopActor):
         match message.tag:
             case _Archive():
                 self._archived = message.value
+            case _Cancel():
+                self._finishing = False
             case _Finish() if not isinstance(message.value, Committed):
                 self._finishing, self._was_refused = False, True  # decide from the new state
             case _Finish():
@@ -619,6 +639,8 @@ class ExecutorSlot(LoopActor):
         match message.tag:
             case _Archive():
                 self._archiving, self._archive_failed = False, True
+            case _Cancel():
+                self._finishing = False
             case _Finish() if not self._was_refused:  # for what was added, or on its way
                 self._finishing, self._was_refused = False, True
                 return self._act()

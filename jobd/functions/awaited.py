@@ -1,7 +1,7 @@
-"""Cancel the calls that a job is waiting for when that job is cancelled.
+"""Let a job that is stopped inside `result()` take along all the calls that it still holds.
 
-A job that only hands out work must leave it running. Only the job's own process can tell the two
-apart: it is inside `result()` when the signal arrives, and it still holds the calls.
+A node sees only the call that a job is waiting for at the moment. Only the job's own process knows
+which others it would wait for next, and which it has merely handed out.
 """
 
 from __future__ import annotations
@@ -17,10 +17,12 @@ from actors.core.python.stop import stop
 from actors.errors import Conflict, JobdError, NotFound
 from actors.model.job import OWNER
 from jobd.client import Client
+from jobd.client.endpoints import Ops
 
 kept: Final = stop.kept_calls
 _waits: Final[list[None]] = []  # an entry for each wait; those of asyncio end in any order
 _TIMEOUT_S: Final = 5.0
+_MOMENT_S: Final = 0.001
 
 
 def own_job_label(*, of_attempt: bool) -> dict[str, str]:
@@ -66,10 +68,13 @@ def _cancel_and_stop(number: int, _frame: object) -> None:
     try:
         job_id = os.environ["JOBD_JOB_ID"]
         with Client(timeout_s=_TIMEOUT_S) as client:  # the interrupted client may hold a lock
-            if client.get_job(job_id).cancel_requested:  # a timeout sends the same signal
-                for call_id in reversed(list(kept)):  # queued calls first, or they would start
-                    with suppress(Conflict, NotFound):
+            job = client.get_job(job_id)
+            for call_id in reversed(list(kept)):  # queued calls first, or they would start
+                with suppress(Conflict, NotFound):
+                    if job.cancel_requested:
                         client.cancel(call_id, f"job {job_id}, which waited for it, was stopped")
+                    elif not job.held:  # only the node can tell a timeout from a drain
+                        client.run(Ops.get_job(call_id, output=True).waiting(_MOMENT_S))
     except JobdError as error:
         os.write(2, f"JobD can't cancel this job's calls: {error.message}\n".encode())
     finally:

@@ -133,6 +133,7 @@ class Attempt:
         self._masker = Masker(secrets_of(launch))
         self._output_bytes = launch.output_bytes or OUTPUT_BYTES
         self._started_ms = 0
+        self._blamed_at = NEVER
         self._writes_from_ms = _now_ms()  # a process may write before its start has been noted
         self._idle_s = launch.idle_timeout_ms / 1000 if launch.idle_timeout_ms else NEVER
         within_ms = launch.pool.start_within_ms if launch.pool else 0
@@ -308,7 +309,7 @@ class Attempt:
     def blame(self, cause: ExitReason, reason: str) -> None:
         """Note why it is ended, before anything is done to end it."""
         assert self.cause is None, "the first cause stands"
-        self.cause, self.kill_reason = cause, reason
+        self.cause, self.kill_reason, self._blamed_at = cause, reason, time.monotonic()
         self.lift_limits()
 
     def lift_limits(self) -> None:
@@ -409,6 +410,7 @@ class Attempt:
             warning=warning,
             new_worker=self.new_worker,
             notices=self.notices,
+            stopping_ms=int(1000 * max(0, time.monotonic() - self._blamed_at)),
         )
         self._report(self._with_output(exit_record))
 

@@ -19,9 +19,11 @@ import msgspec
 
 from actors.core.job import calls, permits, rates, retry
 from actors.core.job.accept import first_due_ms
+from actors.core.job.calls import awaited_child
 from actors.core.job.cancel import cancel, flag
 from actors.core.job.deployed import is_outdated
 from actors.core.job.displace import displacer, has_given_way
+from actors.core.job.display_name import display_name
 from actors.core.job.finish import lose, loss_due_at
 from actors.core.job.owner import why_abandoned
 from actors.core.job.redeploy import update_call
@@ -118,7 +120,7 @@ def _job_due(view: View, work: Work, now_ms: int, rand: float) -> Txn | None:
     if _is_due(_total_at(work), now_ms):
         if job.state == "running":
             return flag(work.job_id, job, work.job_revision, TOTAL_TIMEOUT, now_ms)
-        return _end(work, "timeout", "failed", now_ms, "timeout", "total_timeout expired")
+        return _end(work, "timeout", "failed", now_ms, "timeout", _total_detail(view, work))
     if is_outdated(view, work) and now_ms >= job.submitted_ms:
         return update_call(view, work, now_ms)
     limited = _limited(view, work, now_ms)
@@ -129,6 +131,14 @@ def _job_due(view: View, work: Work, now_ms: int, rand: float) -> Txn | None:
     if work.spec.fanned_out and job.state != "scheduled":
         return None
     return _attempt_due(view, work, now_ms, rand)
+
+
+def _total_detail(view: View, work: Work) -> str:
+    child_id = awaited_child(view, work) if work.job.awaits else ""
+    if not child_id or (child := view.get(keys.job(child_id))) is None:
+        return "total_timeout expired"
+    call = f"{display_name(child.record)} (job {child_id})"
+    return f"total_timeout expired while it waited for {call}, which was {child.record.state}"
 
 
 def _is_due(time_ms: int | None, now_ms: int) -> bool:

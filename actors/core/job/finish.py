@@ -108,6 +108,7 @@ class Ending(msgspec.Struct, frozen=True):
     percent: int = 0
     lacks_state: bool = False  # its pool hasn't returned its last checkpoint
     notices: tuple[Notice, ...] = ()
+    names_call: bool = False  # its detail explains a timeout, even that of the whole job
 
 
 LOST = Ending("lost", "node_lost")
@@ -330,6 +331,8 @@ def _end(
     else:
         delay_ms = ending.retry_after_ms
         record = after_attempt(work, summary, now_ms=now_ms, rand=rand, delay_ms=delay_ms)
+    if ending.names_call and record.state == "failed":
+        record = replace(record, detail=ending.detail)
     record = _with_metrics(view, record, ending)
     if ending.left is not None:
         record = with_leftovers(view, work.spec, record, ending.left)

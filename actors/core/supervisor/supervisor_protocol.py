@@ -130,6 +130,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     new_worker: str | None = None  # if it started a reused worker: why, or "" for the first
     output_ignores_json: bool = False  # the lines before its output are JSON too
     notices: tuple[Notice, ...] = ()
+    stopping_ms: int = 0  # how long it took to end after a kill or a limit
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):

@@ -12,10 +12,12 @@ from dataclasses import dataclass
 from typing import Final
 
 from actors import addresses
+from actors.core.job.abandonment import Awaited
 from actors.core.job.calls import has_finished
 from actors.core.placement import NodeRoom
 from actors.core.python.function_name import function_of
 from actors.core.scheduling.stalls import why_endless
+from actors.core.scheduling.wait_log import WaitLog
 from actors.core.store.view import View
 from actors.errors import Conflict
 from actors.execution.scheduler import WaitsChanged
@@ -57,6 +59,11 @@ class JobWaits:
         self._requests: dict[str, list[_Request]] = {}  # by attempt
         self._waits: dict[str, Wait] = {}  # as they were last reported
         self._changed: set[str] = set()
+        self._log = WaitLog(view)
+
+    def awaited(self, attempt: str, since_s: float) -> Awaited:
+        """Return the jobs for which an attempt has waited in vain since a monotonic time."""
+        return self._log.since(attempt, since_s, self._rooms, self._clock.now_ms())
 
     def local_attempt(self, job_id: str, task: int) -> str:
         """Return the attempt of a task if it runs on this node, or ""."""
@@ -103,6 +110,7 @@ class JobWaits:
         request, began_s = _Request(job_id, is_untimed), self._clock.monotonic_s()
         self._requests.setdefault(attempt, []).append(request)
         self._note_change(attempt)
+        self._log.begin(attempt, job_id)
         linger_s = 0.0
         try:
             yield
@@ -110,6 +118,7 @@ class JobWaits:
                 # The next poll continues the wait. A job that only glances at a call is busy.
                 linger_s = min(_BETWEEN_POLLS_S, self._clock.monotonic_s() - began_s)
         finally:
+            self._log.end(attempt, job_id, self._clock.monotonic_s())
             asyncio.get_running_loop().call_later(linger_s, self._forget, attempt, request)
 
     def _forget(self, attempt: str, request: _Request) -> None:

@@ -23,6 +23,7 @@ from actors.backends.sleep_lock import LogindLock
 from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.measurement import GpuProbe
+from actors.core.job.abandonment import Awaited
 from actors.core.placement import NodeCapacity, Offer
 from actors.core.security.sealing import Vault
 from actors.core.server.stopping import Served
@@ -82,6 +83,7 @@ def start_execution(
     cluster: Callable[[], str],
     served: dict[str, Served],
     probe_server: Callable[[Served], None],
+    awaited: Callable[[str, float], Awaited],
 ) -> Assembly:
     """Spawn the actors that run attempts, under one parent. `ports` are by executor."""
     node, data = directory.node_id, directory.path
@@ -99,6 +101,7 @@ def start_execution(
         open_secret=vault.open,
         job_types=job_types,
         is_worker=peers.is_worker,
+        awaited=awaited,
         directories=start_working_directories(
             actors, state, peers, data, settings, vault, folders, trees
         ),

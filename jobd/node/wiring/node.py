@@ -155,6 +155,7 @@ class Node(NodeParts):
             cluster=lambda: self.group.epoch.cluster,
             served=self.served,
             probe_server=server_probe(actors, self.host, state),
+            awaited=self.gateway.job_waits.awaited,
         )
         start_agent(
             actors,

@@ -6,7 +6,9 @@ import os
 import re
 import signal
 import socket
+import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
 from pathlib import Path
 
 import pytest
@@ -80,6 +82,29 @@ def test_a_cancel_reaches_the_calls_that_a_waiting_job_has_kept(client):
     for name in ("child", "next", "grandchild"):
         assert _states(client, name) == ["cancelled"]
     assert _cancelled(client, "dropped", "staying") == [False] * 4
+
+
+@pytest.mark.parametrize("reuse", [False, True])
+def test_a_timeout_reaches_the_calls_that_a_waiting_job_has_kept(client, reuse):
+    names = f"first-{reuse}", f"second-{reuse}", "dropped"
+    children = [{"name": name, "placement": {"labels": {"no": "node"}}} for name in names]
+    parent = f.spawn.options(client=client, reuse=reuse).submit(children, "wait")
+    _pid(client, parent, is_waiting=True)
+    ran_s = time.time() - datetime.fromisoformat(client.get_job(parent).started_at).timestamp()
+    client.update(parent, timeout=f"{int(ran_s) + 2}s")
+    detail, first = client.wait(parent).detail, next(client.list_jobs(name=names[0]))
+    assert f"timeout while it waited for {first.name} (job {first.id}) and 1 more" in detail
+    assert "no=node" in detail and "model" not in detail
+    assert _cancelled(client, *names)[:3] == [True, True, False]
+
+
+def test_a_timeout_reaches_the_call_that_a_script_waits_for(client):
+    child = {"name": "of-script", "type": "command", "cmd": "true"}
+    child["placement"] = {"labels": {"no": "node"}}
+    code = "export const run = async (spec) => jobd.jobs.wait(await jobd.jobs.submit(spec))"
+    script = {"name": "script", "type": "js", "code": code, "input": child, "timeout": "2s"}
+    assert "of-script" in client.submit(script, wait=True).detail
+    assert _states(client, "of-script") == ["cancelled"]
 
 
 def test_a_job_that_downloads_a_result_is_still_waiting(client):
