@@ -123,6 +123,7 @@ class SlotKeeper(StoreActor):
             yield from self._look_at_slots(keys.last(key))
         elif keys.is_under(key, keys.ATTEMPTS):
             entry = self.view.get(key)
+            self._waiting.watched_changed(key)
             if entry is not None:
                 yield from self._hold(key, entry.revision, entry.record)
             elif key in self._held:

@@ -160,6 +160,12 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     workspace: str = ""  # the id of the workspace in which it runs
     after_failure: str = ""  # the run for which it has waited there, if that didn't succeed
     submitter: str = ""  # the key of the attempt that has submitted it, unless it is detached
+    replaces: str = ""  # the call that an earlier attempt of its parent had made in its place
+
+    @property
+    def original(self) -> str:
+        """The id of the job that it retries or replaces, or ""."""
+        return self.retry_of or self.replaces
 
     @property
     def submitted_by(self) -> str:

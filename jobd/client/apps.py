@@ -68,7 +68,7 @@ class Apps(Section[C]):
 
     @verb
     def retry(self, name: str, *, function: str | None = None) -> Operation[RetriedCalls]:
-        """Retry the failed calls of an app that haven't been retried. Raises NotFound."""
+        """Retry the failed calls of an app that no retry or parent repeats. Raises NotFound."""
         return Ops.retry_app_calls(name, function=function).into(RetriedCalls)
 
     @verb

@@ -44,7 +44,13 @@ from jobd.api.views.access_views import (
     SessionView,
     TokenView,
 )
-from jobd.api.views.app_status_views import AppStatus, CancelledCalls, FunctionStatus, RetriedCalls
+from jobd.api.views.app_status_views import (
+    AppStatus,
+    CancelledCalls,
+    FunctionStatus,
+    RetriedCalls,
+    RetriedFunction,
+)
 from jobd.api.views.app_views import AppView
 from jobd.api.views.audit_views import AuditView, VerdictView
 from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastView, NodeResult
@@ -364,6 +370,7 @@ __all__ = [
     "ResultView",
     "RetentionView",
     "RetriedCalls",
+    "RetriedFunction",
     "RunBegun",
     "RunDetail",
     "RunHandle",

@@ -325,8 +325,9 @@ def job(**keys: Unpack[JobOptions]) -> JobDecorator: ...
 def job(function: Any = None, /, **keys: Any) -> Any:
     """Let a function run as a job. `keys` are keys of a job spec, such as `retry` or `resources`.
 
-    A call that another job submits is cancelled together with that job if the job is waiting for
-    its calls. With `detached=True` it never is, and with `detached=False` it always is.
+    A call that another job submits has that job's priority, and is cancelled if the job is
+    cancelled or times out while it waits. `detached=True` makes the call independent, and
+    `detached=False` cancels it with that job even without a wait.
     `retry_for` limits `retry` to an exception class, or to a tuple of them.
     With `durable=True`, the function holds no slot while it waits for its calls, and finds them
     again after a crash.

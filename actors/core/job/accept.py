@@ -29,7 +29,7 @@ from actors.core.job.files import keep_files
 from actors.core.job.input import keep_input, whole
 from actors.core.job.lost_inputs import check_inputs
 from actors.core.job.modules import keep_module
-from actors.core.job.parents import tie
+from actors.core.job.parents import priority_of, tie
 from actors.core.job.resume import resumed_spec, take_checkpoint
 from actors.core.job.run_changes import changed_files, changes_of_repeat
 from actors.core.job.run_date import inherited_date
@@ -78,6 +78,8 @@ def accept(
     step: str = "",
     parent: str = "",
     submitter: str = "",
+    has_priority: bool = False,
+    replaces: str = "",
     resumes: str = "",
     older_copy: bool = False,
     date: str = "",
@@ -92,7 +94,7 @@ def accept(
 
     `resumes` is a job whose checkpoint the new job takes over. That raises NotFound or Conflict.
     `caller` is the narrow token that has started a saved job, and `submitter` the attempt that asks
-    for the job as its own call.
+    for the job as its own call. Such a call inherits a priority unless its spec `has_priority`.
     """
     spec = _with_inherited_changes(view, retry_of, spec)
     if retry_of and (old := view.get(keys.job(retry_of))):
@@ -110,6 +112,7 @@ def accept(
     if resumes and spec.workspace is None:
         directory, taken = take_checkpoint(view, resumes, job_id, spec, older_copy=older_copy)
         spec, held = cache.refreshing(spec), combined(held, taken)
+    submitter = tie(view, spec, submitter, is_durable=bool(parent))
     record = msgspec.structs.replace(
         _new_job(view, spec, now_ms),
         retry_of=retry_of,
@@ -121,7 +124,9 @@ def accept(
         run=run,
         step=step,
         parent=parent,
-        submitter=tie(view, spec, submitter, is_durable=bool(parent)),
+        submitter=submitter,
+        priority=priority_of(view, spec, submitter, has_priority=has_priority),
+        replaces=submitter and replaces,
         resumes=directory,
         date=date,
     )

@@ -132,6 +132,18 @@ def _function_in(view: View, app: Entry[App], version: Version, call: AppCall) -
     return Deployed(app, function, stored_spec(view, version, call.function, base), version.version)
 
 
+def has_own_priority(view: View, call: AppCall) -> bool:
+    """Return whether a call, or its function in the current version, sets a priority."""
+    if call.priority is not None:
+        return True
+    app = view.get(keys.app(call.app))
+    code = None if app is None else code_of(view, app.record)
+    if code is None or (function := code.functions.get(call.function)) is None:
+        return False
+    base = function.queues.get(call.queue, function.base)
+    return written_spec(code, call.function, base).get("priority") is not None
+
+
 def stored_spec(view: View, version: Version, function: str, index: int) -> JobSpec:
     """Return `read_spec` of a stored version."""
     code, templates = code_of(view, version), _parsed(version.digest).templates

@@ -183,7 +183,9 @@ class _Round:
             return None if may_interrupt(asker, tenant.work) else "job"
         if tenant.is_worker and tenant.use.idle_ms >= limits.REUSED_WORKER_IDLE_S * 1000:
             return None  # a longer `idle` only keeps room that nobody else wants
-        goes_first = tenant.is_worker and is_ahead(asker, tenant.work, self._node.now_ms)
+        goes_first = tenant.is_worker and is_ahead(
+            self._node.view, asker, tenant.work, self._node.now_ms
+        )
         if keeps_room(tenant.work, asker) and not goes_first:
             return "urgent"
         if outranks(asker, tenant.work):

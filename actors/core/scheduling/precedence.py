@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from actors.core.job.end_causes import cause_of
-from actors.core.job.priority import URGENT, rank_of
+from actors.core.job.priority import DEFAULT, URGENT, raising_attempt, rank_of
 from actors.core.job.work import Work, load_job
 from actors.core.python.worker_settings import gpu_worker_kind
 from actors.core.scheduling.pending import GPU_PACE, Pending, order_at
@@ -57,12 +57,14 @@ def is_call(work: Work) -> bool:
     return bool(gpu_worker_kind(work.spec))
 
 
-def is_ahead(asker: Work, last_call: Work, now_ms: int) -> bool:
+def is_ahead(view: View, asker: Work, last_call: Work, now_ms: int) -> bool:
     """Return whether a waiting job would start before the next call of a worker.
 
     An idle worker counts as a call that is queued now, with the priority of its last call.
     """
     record, (priority, _) = asker.record, rank_of(asker.record, asker.job)
+    if raising_attempt(view, asker.job):
+        priority = max(priority, DEFAULT)
     waiting = Pending("", 0, priority, min(record.place_ms or record.eligible_ms, now_ms), 0)
     call = Pending("", 0, last_call.job.priority, now_ms, 1)
     return order_at(waiting, now_ms, GPU_PACE) < order_at(call, now_ms, GPU_PACE)

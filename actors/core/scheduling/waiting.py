@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from actors.core.job.checkpoint_wait import bound_to, pinned, placed_there
 from actors.core.job.files import Holders, holders_for
 from actors.core.job.permits import first_full, hash_of, is_full
-from actors.core.job.priority import URGENT, rank_of
+from actors.core.job.priority import DEFAULT, URGENT, raising_attempt, rank_of
 from actors.core.job.usual_node.choice import choose, usual_wait
 from actors.core.job.work import Work, is_queued, load, open_jobs, peek_spec
 from actors.core.job.workspace import awaited_run
@@ -150,6 +150,9 @@ class WaitingWork:
                 self._watchers.add(key, [keys.job(other)])
                 return
         priority, tie = rank_of(record, job)
+        if job.submitter and (holder := raising_attempt(self._view, job)):
+            self._watchers.add(key, [holder])
+            priority = max(priority, DEFAULT)
         place_ms = record.place_ms or record.eligible_ms
         if record.state == "waiting":
             place_ms = self._now_ms()

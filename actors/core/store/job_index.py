@@ -23,6 +23,24 @@ from actors.model.keys import Key, last
 _DECODER: Final = msgspec.msgpack.Decoder(Job)
 
 
+class _Groups:
+    """Jobs by a name, of which each has only one."""
+
+    def __init__(self) -> None:
+        self.names: dict[Key[Job], str] = {}
+        self.members: dict[str, dict[Key[Job], None]] = {}
+
+    def add(self, key: Key[Job], name: str) -> None:
+        self.names[key] = sys.intern(name)
+        self.members.setdefault(name, {})[key] = None
+
+    def discard(self, key: Key[Job]) -> None:
+        if (name := self.names.pop(key, None)) is not None:
+            del self.members[name][key]
+            if not self.members[name]:
+                del self.members[name]
+
+
 class JobIndex:
     """`State` keeps it up to date. Like a scan, it omits jobs of a newer schema."""
 
@@ -34,6 +52,8 @@ class JobIndex:
         self._originals: dict[str, str] = {}  # of the retries of jobs that have a caller
         self._retries: dict[str, set[Key[Job]]] = {}
         self._repairs: set[Key[Job]] = set()
+        self._children = _Groups()  # by the id of their parent
+        self._unsuccessful = _Groups()  # the calls by name that have a parent, by their request
         self.terms = JobTerms()
 
     def add(self, key: Key[Job], revision: int, value: bytes) -> None:
@@ -42,9 +62,13 @@ class JobIndex:
             if value and is_readable(value):
                 job = _DECODER.decode(value[1:])
                 self._revisions[job.state][key] = revision
-                if job.caller and job.retry_of:
-                    self._originals[key] = job.retry_of
-                    self._retries.setdefault(job.retry_of, set()).add(key)
+                if job.caller and job.original:
+                    self._originals[key] = job.original
+                    self._retries.setdefault(job.original, set()).add(key)
+                if job.submitter or job.parent:
+                    self._children.add(key, job.submitted_by)
+                    if job.caller and job.state not in ("succeeded", "cancelled"):
+                        self._unsuccessful.add(key, job.body_hash)
                 if job.state == "succeeded" and job.repeats:
                     self._repairs.add(key)
                 if job.state in TERMINAL:
@@ -61,6 +85,9 @@ class JobIndex:
         """Remove a job that was added with this value, if it is in the index."""
         self._principals.pop(key, None)
         self._repairs.discard(key)
+        if key in self._children.names:
+            self._children.discard(key)
+            self._unsuccessful.discard(key)
         if original := self._originals.pop(key, ""):
             self._retries[original].remove(key)
             if not self._retries[original]:
@@ -98,6 +125,21 @@ class JobIndex:
     def retried_by(self, job_id: str) -> str | None:
         """Return the id of the newest retry of a job that has a caller, if there is any."""
         return last(max(self._retries[job_id])) if job_id in self._retries else None
+
+    def newest_retry(self, job_id: str) -> str:
+        """Follow the retries of a call by name to the last, which may be the job itself."""
+        seen = {job_id}  # a client can name any job as the one that it retries
+        while (retry := self.retried_by(job_id)) and retry not in seen:
+            seen.add(job_id := retry)
+        return job_id
+
+    def children(self, job_id: str) -> Collection[Key[Job]]:
+        """Return the keys of the calls that belong to a job."""
+        return self._children.members.get(job_id, ())
+
+    def unsuccessful_calls(self, body_hash: str) -> Collection[Key[Job]]:
+        """Return the keys of the unfinished or failed calls by name that parents have made."""
+        return self._unsuccessful.members.get(body_hash, ())
 
     def original_of(self, key: str) -> str:
         """Return the id of the job that a job with a caller has run again, or ""."""

@@ -15,6 +15,7 @@ from actors.core.job.cache import forget
 from actors.core.job.calls import record_call
 from actors.core.job.deployed import as_deployed
 from actors.core.job.inheritance import as_child
+from actors.core.job.repeated_calls import is_left_to_parent, repeated_children, replaced_call
 from actors.core.job.work import Work, load_job
 from actors.core.records import buckets
 from actors.core.security.succession import key_owner
@@ -78,6 +79,7 @@ class Jobs:
         retry_of: str | None = None,
         cause: Cause | None = None,
         submitter: str = "",
+        has_priority: bool = False,
         may_start: bool = True,
         resumes: str = "",
         new_id: str = "",
@@ -115,6 +117,8 @@ class Jobs:
                 trace=CURRENT.get() or "",
                 cause=cause,
                 submitter=submitter,
+                has_priority=has_priority,
+                replaces=submitter and replaced_call(self._state, submitter, body_hash),
             )
 
         return await self._once(make, known_as, principal, body_hash, now_ms, may_start=may_start)
@@ -175,6 +179,14 @@ class Jobs:
 
         return await self._once(make, known_as, principal, body_hash, now_ms)
 
+    def is_left_to_parent(self, call: Job, is_repeated: Callable[[str], bool]) -> bool:
+        """Return whether a parent may submit a failed call again, if some jobs are repeated."""
+        return is_left_to_parent(self._state, call, is_repeated)
+
+    def repeated_children(self, job_id: str) -> list[str]:
+        """Return the name of each call that hasn't failed, but that a job's retry runs again."""
+        return [child.name for child in repeated_children(self._state, job_id)]
+
     async def record_call(
         self,
         attempt: Key[Attempt],
@@ -182,6 +194,8 @@ class Jobs:
         digest: str,
         options: dict[str, str],
         action: JobSpec | CallRecord | int,
+        *,
+        has_priority: bool,
     ) -> None:
         """Record a durable function's call, which is a child, a step or a sleep in milliseconds.
 
@@ -211,6 +225,7 @@ class Jobs:
                 cause=within(self._state, parent),
                 parent=parent,
                 submitter=attempt,
+                has_priority=has_priority,
             )
             txn = with_checks(txn, self._check(child))
             return record_call(self._state, attempt, number, call, txn)
@@ -277,7 +292,8 @@ class Jobs:
     def _replay(self, known_as: _Identity, body_hash: str, now_ms: int) -> Submitted | None:
         """Return the job that a key created earlier. Raises IdempotencyMismatch for another body.
 
-        A key in the spec identifies the work itself, so the rest of the spec may differ.
+        A key in the spec identifies the work itself, so the rest of the spec may differ. If that
+        work is a call by name, its newest retry takes its place.
         """
         entry = self._state.get(keys.job(known_as.job_id))
         if entry is not None:
@@ -286,9 +302,12 @@ class Jobs:
         for use in known_as.uses:
             held = self._state.get(keys.idempotency(use.owner, use.key_hash))
             if held is not None and held.record.expires_ms > now_ms:
-                if use.owner != "spec":
+                made = held.record.made
+                if use.owner == "spec":
+                    made = self._state.jobs.newest_retry(made)
+                else:
                     check_body(known_as.key, held.record.body_hash, body_hash)
-                return Submitted(held.record.made, True, known_as.key, held.revision)
+                return Submitted(made, True, known_as.key, held.revision)
         return None
 
     async def cancel(self, job_id: str, reason: str, if_match: int | None) -> int:

@@ -33,12 +33,16 @@ _INPUT_BYTES: Final = 16 * 1024  # a larger input may reach the limits of a whol
 
 
 class ReadSpec(NamedTuple):
-    """A submitted spec. `base` is the digest by which the node now knows it, or ""."""
+    """A submitted spec. `base` is the digest by which the node now knows it, or "".
+
+    `has_priority` says that a JSON spec states its priority, even if that is the default.
+    """
 
     spec: JobSpec
     warnings: list[SpecWarning]
     body_hash: str
     base: str = ""
+    has_priority: bool = False
 
 
 class _Base(NamedTuple):
@@ -48,6 +52,7 @@ class _Base(NamedTuple):
     warnings: list[SpecWarning]
     awaits_input: bool
     has_templates: bool  # which the input fills in
+    has_priority: bool
 
 
 class KnownSpecs:
@@ -74,7 +79,9 @@ class KnownSpecs:
         filled = b"".join(written.get(name, b"") for name in ("concurrency", "idempotency"))
         spec = msgspec.structs.replace(read.spec, input=None)
         has_templates = b"$" in filled or b"\\" in filled
-        self._bases[key] = _Base(text, hashed, spec, read.warnings, bool(rest), has_templates)
+        self._bases[key] = _Base(
+            text, hashed, spec, read.warnings, bool(rest), has_templates, read.has_priority
+        )
         if len(self._bases) > limits.KNOWN_SPECS:
             self._bases.popitem(last=False)
         return read._replace(base=key[1])
@@ -101,7 +108,7 @@ class KnownSpecs:
             return (await self._parse(base.text + rest, now_ms))._replace(base=key[1])
         hashed = base.hashed.copy()
         hashed.update(rest)
-        return ReadSpec(spec, base.warnings, hashed.hexdigest(), key[1])
+        return ReadSpec(spec, base.warnings, hashed.hexdigest(), key[1], base.has_priority)
 
     async def _parse(self, body: bytes, now_ms: int) -> ReadSpec:
         shares_code = can_share_code(self._view)
@@ -109,7 +116,8 @@ class KnownSpecs:
         def parse() -> ReadSpec:
             warnings: list[SpecWarning] = []
             spec = parse_job(body, now_ms=now_ms, warnings=warnings, shares_code=shares_code)
-            return ReadSpec(spec, warnings, hashlib.sha256(body).hexdigest())
+            has_priority = b'"priority"' in body and _is_given(_keys_of(body), "priority")
+            return ReadSpec(spec, warnings, hashlib.sha256(body).hexdigest(), "", has_priority)
 
         return await read_text(parse, len(body))
 
@@ -119,6 +127,10 @@ def _keys_of(body: bytes) -> dict[str, msgspec.Raw]:
     with suppress(msgspec.DecodeError, ValueError, RecursionError):
         return _KEYS.decode(body)
     return {}
+
+
+def _is_given(written: dict[str, msgspec.Raw], key: str) -> bool:
+    return key in written and bytes(written[key]) != b"null"
 
 
 def _input_at_end(body: bytes, written: dict[str, msgspec.Raw]) -> bytes:

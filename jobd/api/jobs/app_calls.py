@@ -26,6 +26,7 @@ from actors.errors import Busy, Conflict, Forbidden, InvalidInput
 from actors.model import keys
 from actors.model.app import AppCall
 from actors.model.idempotency import IdempotencyKey, hash_key
+from actors.model.job import OWNER
 from actors.model.job_files import FileSource
 from actors.model.keys import Key
 from actors.model.spec import JobSpec
@@ -255,7 +256,7 @@ async def _submit(call: _Calling) -> Submitted:
         spec,
         principal=call.principal.token_id,
         idempotency_key=call.idempotency_key,
-        body_hash=hashlib.sha256(f"{app}/{name} ".encode() + call.raw).hexdigest(),
+        body_hash=hashlib.sha256(f"{app}/{name} ".encode() + _without_owner(call)).hexdigest(),
         cause=cause,
         submitter=claiming_attempt(call, cause),
         admit=partial(_check_narrow, call) if call.principal.is_narrow else None,
@@ -265,6 +266,13 @@ async def _submit(call: _Calling) -> Submitted:
     if body.files and call.principal.is_narrow:
         call.gateway.files.narrow.note_call(call.principal.token_id, body.files, made.job_id)
     return made
+
+
+def _without_owner(call: _Calling) -> bytes:
+    """Return a request's body, so that a retry of the caller makes the same request."""
+    if OWNER not in call.body.labels:
+        return call.raw
+    return msgspec.json.encode(replace(call.body, labels=call.body.labels | {OWNER: ""}))
 
 
 def _scoped_key(call: _Calling) -> str:

@@ -88,7 +88,10 @@ async def record_call(call: Call[ChangeQuery, CallBody]) -> Reply:
             remedy="use the token that JobD gives to the job, and don't set JOBD_TOKEN or JOBD_URL",
         )
     action, warnings = await _action(call)
-    await gateway.jobs.record_call(attempt, body.number, body.digest, body.options, action)
+    has_priority = isinstance(body.action, dict) and body.action.get("priority") is not None
+    await gateway.jobs.record_call(
+        attempt, body.number, body.digest, body.options, action, has_priority=has_priority
+    )
     made = _find(gateway.view, job_id, body.number)
     shown = _view(gateway.view, job_id, body.number, made, call.clock(), outputs=True)
     return Reply(replace(shown, warnings=warnings))

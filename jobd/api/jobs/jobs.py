@@ -162,9 +162,10 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
 
     When you call the API from inside a job, send the value of `JOBD_JOB_ID` in the `JobD-Job`
     header. Your job is then recorded as the cause of the jobs, runs and events that the request
-    creates. jobctl and the Python client do this automatically.
+    creates. jobctl and the Python client do this automatically. To make the job your own call, also
+    send `JOBD_ATTEMPT` in `JobD-Attempt`, and `JOBD_TASK_INDEX` in `JobD-Task`.
     """
-    spec, found, body_hash, base = await _read(call)
+    spec, found, body_hash, base, has_priority = await _read(call)
     spec = permitted(call, with_origin(call, with_source(call.gateway.view, spec, call.body)))
     warnings = found + fit_warnings(call.gateway, spec)
     if spec.trigger.defines:
@@ -182,6 +183,7 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
         retry_of=call.query.retry_of,
         cause=cause or await _stated_cause(call),
         submitter=claiming_attempt(call, cause),
+        has_priority=has_priority,
     )
     warnings += artifact_warnings(call.gateway.view, spec)
     if resumes:

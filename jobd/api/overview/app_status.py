@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter, defaultdict
 from collections.abc import AsyncIterator
 from typing import Any, Final
 
@@ -28,7 +29,13 @@ from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.schedules.schedule_views import view_of
 from jobd.api.triggers.servers import server_view
 from jobd.api.view_builders.jobs import job_view
-from jobd.api.views.app_status_views import AppStatus, CancelledCalls, FunctionStatus, RetriedCalls
+from jobd.api.views.app_status_views import (
+    AppStatus,
+    CancelledCalls,
+    FunctionStatus,
+    RetriedCalls,
+    RetriedFunction,
+)
 from jobd.api.views.job_views import JobView
 
 _SHOWN_CALLS: Final = 100
@@ -49,28 +56,37 @@ class ChangeCallsQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_
     function: str | None = None
 
 
-async def _open_calls(call: Call[Any, Any]) -> AsyncIterator[tuple[str, str, Entry[Job]]]:
-    """Yield the function, the id and the job of each unfinished or unretried call, oldest first.
-
-    A call of a durable function or of a pipeline is left to its parent once it has failed.
-    """
+async def _unsettled_calls(call: Call[Any, Any]) -> AsyncIterator[tuple[str, str, Entry[Job]]]:
+    """Yield the function, id and job of each unfinished or unretried call, the oldest first."""
     view, index = call.gateway.view, call.gateway.job_index
     for number, key in enumerate(sorted((*index.calls(), *index.failed())), 1):
         if number % SCAN_CHUNK == 0:
             await asyncio.sleep(0)
-        job_id, entry = keys.last(key), view.get(key)
-        if entry is None or not (job := entry.record).caller:
-            continue
-        is_settled = (
-            job.state not in _FAILED or job.parent or part_of(job) or index.retried_by(job_id)
-        )
-        if job.state in TERMINAL and is_settled:
-            continue
-        called = (spec := view.get(keys.spec(job_id))) and spec.record.app_call
-        if called and called.app == call.path("name"):
-            function = called.function
-            if call.query.function in (None, function):
-                yield function, job_id, entry
+        job_id = keys.last(key)
+        if (function := _unsettled_function(call, job_id)) and (entry := view.get(key)):
+            yield function, job_id, entry
+
+
+def _unsettled_function(call: Call[Any, Any], job_id: str) -> str:
+    """Return the function of a job if the request is about it, or "". A step is left to its run."""
+    view = call.gateway.view
+    if (entry := view.get(keys.job(job_id))) is None or not (job := entry.record).caller:
+        return ""
+    if job.state in TERMINAL and (
+        job.state not in _FAILED or part_of(job) or call.gateway.job_index.retried_by(job_id)
+    ):
+        return ""
+    called = (spec := view.get(keys.spec(job_id))) and spec.record.app_call
+    if not called or called.app != call.path("name"):
+        return ""
+    return called.function if call.query.function in (None, called.function) else ""
+
+
+def _is_left(call: Call[Any, Any], job: Job) -> bool:
+    """Return whether a call has failed, but the request leaves it to its parent."""
+    return job.state in _FAILED and call.gateway.jobs.is_left_to_parent(
+        job, lambda parent_id: bool(_unsettled_function(call, parent_id))
+    )
 
 
 def _functions(call: Call[Any, Any], *, has_calls: bool) -> list[str]:
@@ -96,7 +112,7 @@ def _functions(call: Call[Any, Any], *, has_calls: bool) -> list[str]:
 async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
     """Return the waiting, running and failed calls of an app, and its classes and schedules."""
     view, app = call.gateway.view, call.path("name")
-    calls = [each async for each in _open_calls(call)]
+    calls = [each async for each in _unsettled_calls(call) if not _is_left(call, each[2].record)]
     functions = {
         name: FunctionStatus(name=name) for name in _functions(call, has_calls=bool(calls))
     }
@@ -150,11 +166,21 @@ async def get_app_status(call: Call[StatusQuery, None]) -> Reply:
     errors=("conflict",),
 )
 async def retry_app_calls(call: Call[ChangeCallsQuery, None]) -> Reply:
-    """Retry all failed calls of an app that haven't been retried, on its current version."""
+    """Retry all failed calls of an app that haven't been retried, on its current version.
+
+    A call is left to its parent if that parent is unfinished, or is retried by this request.
+    """
     await catch_up_of_request().by(call.gateway.barrier)  # another node may have retried some
-    failed = [id_ async for _, id_, entry in _open_calls(call) if entry.record.state in _FAILED]
-    _functions(call, has_calls=bool(failed))
+    functions, left = dict[str, str](), 0  # by the id of the call
+    async for function, job_id, entry in _unsettled_calls(call):
+        if _is_left(call, entry.record):
+            left += 1
+        elif entry.record.state in _FAILED:
+            functions[job_id] = function
+    failed = list(functions)
+    _functions(call, has_calls=bool(failed or left))
     retries, errors = list[str](), list[JobdError]()
+    counts, children = Counter[str](), defaultdict[str, Counter[str]](Counter)
 
     async def retry(job_id: str) -> str:
         if call.gateway.job_index.retried_by(job_id):
@@ -170,7 +196,11 @@ async def retry_app_calls(call: Call[ChangeCallsQuery, None]) -> Reply:
         except JobdError as error:
             errors.append(error)
             return ""
-        return "" if made.replayed else made.job_id
+        if made.replayed:
+            return ""
+        counts[functions[job_id]] += 1
+        children[functions[job_id]].update(call.gateway.jobs.repeated_children(job_id))
+        return made.job_id
 
     for start in range(0, len(failed), SCAN_CHUNK):
         retries += filter(
@@ -180,7 +210,9 @@ async def retry_app_calls(call: Call[ChangeCallsQuery, None]) -> Reply:
             break
     if errors and not retries:
         raise errors[0]
-    return Reply(RetriedCalls(len(failed), retries, problem_of(errors[0]) if errors else None))
+    listed = [RetriedFunction(name, counts[name], dict(children[name])) for name in sorted(counts)]
+    problem = problem_of(errors[0]) if errors else None
+    return Reply(RetriedCalls(len(failed), retries, problem, listed, left))
 
 
 @ROUTES.add(
@@ -193,7 +225,7 @@ async def retry_app_calls(call: Call[ChangeCallsQuery, None]) -> Reply:
 async def cancel_app_calls(call: Call[ChangeCallsQuery, CancelBody]) -> Reply:
     """Cancel the calls of an app that are due, but have never started."""
     await catch_up_of_request().by(call.gateway.barrier)  # another node may have accepted some
-    jobs = {job_id: entry.record async for _, job_id, entry in _open_calls(call)}
+    jobs = {job_id: entry.record async for _, job_id, entry in _unsettled_calls(call)}
     unfinished = [job_id for job_id, job in jobs.items() if job.state not in TERMINAL]
     _functions(call, has_calls=bool(unfinished))
     backlog = [job_id for job_id in unfinished if is_backlog(jobs[job_id])]

@@ -13,6 +13,7 @@ from jobd.api.views.trigger_views import ServerView
 class FunctionStatus(msgspec.Struct, kw_only=True):
     """The calls of a function. `failed` counts those that can be retried, and haven't been.
 
+    It leaves out the calls that a parent may submit again.
     `first_waiting` is the oldest waiting call, and `last_failed` the newest of the `failed` calls.
     `worker_starts` counts the finished calls that started a reused worker, in all versions, and
     `worker_reason` is the latest known reason for such a start.
@@ -41,12 +42,28 @@ class AppStatus(msgspec.Struct, frozen=True, kw_only=True):
     deployers: dict[str, str]
 
 
+class RetriedFunction(msgspec.Struct, frozen=True):
+    """How many `calls` of a function were retried.
+
+    `repeated_children` counts their calls that haven't failed, but will run again, by their names.
+    """
+
+    name: str
+    calls: int
+    repeated_children: dict[str, int]
+
+
 class RetriedCalls(msgspec.Struct, frozen=True):
-    """The number of `failed` calls, and the ids of their `retries`. A `problem` stopped others."""
+    """The number of `failed` calls, and the ids of their `retries`. A `problem` stopped others.
+
+    `left_to_parents` counts the further failed calls, which their parents may submit again.
+    """
 
     failed: int
     retries: list[str]
     problem: ProblemDetails | None = None
+    functions: list[RetriedFunction] = []
+    left_to_parents: int = 0
 
 
 class CancelledCalls(msgspec.Struct, frozen=True):

@@ -227,18 +227,33 @@ def _newest(session: Session, app: str, function: str) -> str:
 def retry(session: Session, name: str, *, wait: bool, follow: bool) -> None:
     """Retry all failed calls that haven't been retried, on the app's current version.
 
-    Write APP/FUNCTION for a single function. A caller that still has a failed call's id gets the
-    result of the retry.
+    Write APP/FUNCTION for a single function. A call is left to its parent if that parent is
+    unfinished, or is retried too. A retry has a new id, which the failed call has in `retried_by`.
     """
     app, _, function = name.partition("/")
     done = session.client.call(Ops.retry_app_calls(app, function=function or None))
     say_outcome(f"{name}: retried {len(done['retries'])} of {done['failed']} failed calls")
+    for each in done.get("functions", ()):  # older nodes don't list them
+        note(f"  {_retried(each)}")
+    if left := done.get("left_to_parents"):
+        note(f"  Left to a parent that may call again: {_calls(left)}.")
     if problem := done["problem"]:
         raise Failure(problem.get("detail") or problem["title"], remedy=problem.get("remedy", ""))
     if wait or follow:
         outlive_output()
         codes = [stay_with_job(session.client, each, follow=follow) for each in done["retries"]]
         raise SystemExit(next(filter(None, codes), 0))
+
+
+def _retried(function: _Item) -> str:
+    line = f"{function['name']}: {_calls(function['calls'])}"
+    children = [f"{_calls(n)} of {name}" for name, n in function["repeated_children"].items()]
+    repeats = f", which will repeat {', '.join(children)} that didn't fail" if children else ""
+    return line + repeats
+
+
+def _calls(number: int) -> str:
+    return "1 call" if number == 1 else f"{number} calls"
 
 
 def cancel(session: Session, targets: list[Target], *, reason: str) -> None:

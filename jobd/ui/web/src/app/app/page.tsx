@@ -29,27 +29,41 @@ import type {
   FunctionStatus,
   JobView,
   RetriedCalls,
+  RetriedFunction,
   VersionView,
 } from "@/lib/schema";
+
+function retriedText({ name, calls, repeated_children }: RetriedFunction) {
+  const children = Object.entries(repeated_children).map(
+    ([child, number]) => `${count(number, "call")} of ${child}`,
+  );
+  const repeats = children.length ? `, which will repeat ${children.join(", ")} that didn't fail` : "";
+  return `${name}: ${count(calls, "call")}${repeats}`;
+}
 
 function Retry({ name, only, failed }: { name: string; only?: string; failed: number }) {
   return (
     <Action<RetriedCalls>
       label={only ? "Retry" : "Retry failed calls"}
       main={!only}
-      title={`Retry ${count(failed, "failed call")} of ${only ?? name}`}
-      note="They run again as new jobs, on the current version."
+      title={`Retry ${only ? "the failed calls" : count(failed, "failed call")} of ${only ?? name}`}
+      note="They run again as new jobs, on the current version, and submit their own calls again."
       scopes={["run"]}
       command={() => ({
         method: "POST",
         path: url("/apps/{name}/retry", { name, function: only }),
         jobctl: ["app", "retry", only ? `${name}/${only}` : name],
       })}
-      report={({ retries, problem }) => (
-        <p>
-          Retried {count(retries.length, "call")}.{" "}
-          {problem && prose(problem.detail ?? problem.title)}
-        </p>
+      report={({ retries, problem, functions }) => (
+        <>
+          <p>
+            Retried {count(retries.length, "call")}.{" "}
+            {problem && prose(problem.detail ?? problem.title)}
+          </p>
+          {functions?.map((each) => (
+            <p key={each.name}>{retriedText(each)}</p>
+          ))}
+        </>
       )}
     />
   );
