@@ -86,7 +86,7 @@ def test_a_cancel_reaches_the_calls_that_a_waiting_job_has_kept(client):
 
 @pytest.mark.parametrize("reuse", [False, True])
 def test_a_timeout_reaches_the_calls_that_a_waiting_job_has_kept(client, reuse):
-    names = f"first-{reuse}", f"second-{reuse}", "dropped"
+    names = f"first-{reuse:d}", f"second-{reuse:d}", "dropped"
     children = [{"name": name, "placement": {"labels": {"no": "node"}}} for name in names]
     parent = f.spawn.options(client=client, reuse=reuse).submit(children, "wait")
     _pid(client, parent, is_waiting=True)
@@ -101,7 +101,7 @@ def test_a_timeout_reaches_the_calls_that_a_waiting_job_has_kept(client, reuse):
 def test_a_timeout_reaches_the_call_that_a_script_waits_for(client):
     child = {"name": "of-script", "type": "command", "cmd": "true"}
     child["placement"] = {"labels": {"no": "node"}}
-    code = "export const run = async (spec) => jobd.jobs.wait(await jobd.jobs.submit(spec))"
+    code = "export const run = async (c) => jobd.jobs.wait(await jobd.jobs.submit(c.input))"
     script = {"name": "script", "type": "js", "code": code, "input": child, "timeout": "2s"}
     assert "of-script" in client.submit(script, wait=True).detail
     assert _states(client, "of-script") == ["cancelled"]

@@ -13,6 +13,7 @@ import pytest
 from actors import limits
 from actors.core import job
 from actors.core.cluster import session
+from actors.core.spec.job_types import JOB_TYPES
 from actors.model import keys
 from actors.model.codec import SCHEMA
 from actors.model.gpu import Card
@@ -53,6 +54,11 @@ def cases(events, kinds=KINDS, sources=SOURCES, starts=STARTS, places=PLACES, cl
     every = map(Case._make, product(kinds, sources, starts, places, clients, events))
     chosen = crossed([case for case in every if case.is_possible])
     return [pytest.param(case, id="-".join(case)) for case in chosen]
+
+
+def test_every_job_type_that_can_make_calls_has_its_cases():
+    callers = {name for name, each in JOB_TYPES.items() if each.has_token or each.calls_api}
+    assert callers == {"python", "js"}
 
 
 def end(family, attempt, event):
