@@ -60,6 +60,13 @@ _HOW_TO_LOG_IN: Final = (
     "login --sso`. Pass a token with --token or JOBD_TOKEN. For a node on this machine, set "
     "JOBD_DATA to its data directory, which holds admin.token."
 )
+_IN_A_JOB: Final = (
+    "A command or a container gets neither the node's address nor a token. Store a token with "
+    "`jobctl token create NAME --scope read --scope write --scope run | tr -d '\\n' | jobctl "
+    "secret put NAME`, and give the job `environment: {JOBD_URL: URL, JOBD_TOKEN: {secret: NAME}}`."
+)
+_IN_A_BATCH: Final = 'To commit without them, write {"commit": OFFSET} to $JOBD_OUTPUT.'
+_CLUSTER_VARIABLES: Final = ("JOBD_URL", "JOBD_DATA", "JOBD_CONTEXT", "JOBD_ADDRESS")
 _BY_REASON: Final = {
     "gpu_lost": _LOST,
     "idle_timeout": OUT_OF_TIME,
@@ -113,6 +120,8 @@ def is_local(error: JobdError) -> bool:
 
 def remedy_of(error: JobdError) -> str:
     """Return an error's remedy, unless that is meant for people who write programs."""
+    if "JOBD_JOB_ID" in os.environ and _lacks_address_or_token(error):
+        return f"{_IN_A_JOB} {_IN_A_BATCH}" if "JOBD_STREAM_TOKEN" in os.environ else _IN_A_JOB
     if "idempotency_key" in error.remedy and isinstance(error.__cause__, JobdError):
         return error.__cause__.remedy
     is_for_http = not error.remedy or "Authorization" in error.remedy
@@ -124,6 +133,14 @@ def remedy_of(error: JobdError) -> str:
     if os.access(SYSTEM_DATA / "admin.token", os.R_OK):
         return f"To use this machine's service, run `jobctl --data {SYSTEM_DATA}`. {_HOW_TO_LOG_IN}"
     return _HOW_TO_LOG_IN
+
+
+def _lacks_address_or_token(error: JobdError) -> bool:
+    if isinstance(error.__cause__, JobdError):
+        return _lacks_address_or_token(error.__cause__)
+    if isinstance(error, Unauthenticated):
+        return "JOBD_TOKEN" not in os.environ
+    return isinstance(error, ActorUnavailable) and os.environ.keys().isdisjoint(_CLUSTER_VARIABLES)
 
 
 def of_job(job: Mapping[str, Any]) -> int:
