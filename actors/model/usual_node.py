@@ -9,6 +9,7 @@ import msgspec
 from actors.model.health import HealthFinding
 
 USUAL_SCHEMA: Final = 10
+CONSUMER_SCHEMA: Final = 11  # an older node would delete the record of a consumer
 
 
 class UsualNode(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

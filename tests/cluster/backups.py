@@ -2,6 +2,7 @@
 
 import os
 
+from tests.integration.consumers.stream_triggers import consume, produce
 from tests.integration.node_process import until
 
 RUNS = int(os.environ.get("JOBD_TEST_BACKUPS", "6"))
@@ -51,3 +52,23 @@ class Backups:
     def listed(self, problem):
         items = self.node.call("GET", "/attention")["items"]
         return sorted(item["name"] for item in items if item["problem"] == problem)
+
+
+class Archive:
+    """A consumer that appends to a file of its machine, in several batches at once."""
+
+    def __init__(self, node, folder, **keys):
+        self._node, self._ledger = node, folder / "archive"
+        self._ledger.touch()
+        produce(node, "archive")
+        shell = f"sleep 0.3; echo $JOBD_NODE >> {self._ledger}"
+        consume(node, "archive", {"batch_size": 1, "concurrency": 4}, shell=shell, **keys)
+
+    def feed(self):
+        """Produce eight records, and return the nodes that have processed them."""
+        self._ledger.write_text("")
+        produce(self._node, "archive", *range(8))
+        until(lambda: len(self._ledger.read_text().split()) == 8)
+        until(lambda: not self._node.call("GET", "/streams/archive/groups/archive")["lag_records"])
+        names = {each["id"]: each["name"] for each in self._node.call("GET", "/nodes")["items"]}
+        return {names.get(each, each) for each in self._ledger.read_text().split()}

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.cluster.backups import RUNS, Backups
+from tests.cluster.backups import RUNS, Archive, Backups
 from tests.cluster.cluster import running
 from tests.integration.node_process import until
 from tests.integration.screens.pseudo_terminal import on_terminal
@@ -82,3 +82,13 @@ def test_a_backup_waits_for_its_node_until_any_node_is_allowed(backups):
     assert backups.run() == {"pc"}
     assert backups.listed("isn't pinned") == []
     jobctl(backups, "node", "uncordon", "n1")
+
+
+def test_a_consumer_that_names_its_machine_stays_on_one_node_unless_it_may_spread(tmp_path):
+    with running([tmp_path / "n1"], "--slots=2") as cluster:
+        archive = Archive(cluster.nodes[0], tmp_path)
+        with cluster.worker("pc", "--slots=2"):
+            assert archive.feed() == {"n1"}
+            assert cluster.nodes[0].call("GET", "/triggers/archive")["health"]["usual_node"] == "n1"
+            spreading = Archive(cluster.nodes[0], tmp_path, placement={"spread": True})
+            assert spreading.feed() == {"n1", "pc"}

@@ -26,7 +26,8 @@ def find_unpinned(view: View, subject: str, sign: str) -> Unpinned | None:
         fate = f"runs on another node if {usual.name} is unavailable"
     elif usual.rivals:
         nodes = list(usual.rivals)
-        fate = f"has succeeded on several nodes ({_names(view, nodes)}), so it runs on any node"
+        past = "has had the choice of" if _is_consumer(view, subject) else "has succeeded on"
+        fate = f"{past} several nodes ({_names(view, nodes)}), so it runs on any node"
     else:
         nodes = [keys.last(key) for key, _ in view.scan(keys.NODES)]
         fate = f"may have its first run on any node ({_names(view, nodes)})"
@@ -69,6 +70,11 @@ def placement_item(view: View, subject: str, usual: UsualNode, from_ms: int) -> 
     if advice := advice_for(view, subject):
         return Item(subject, name, "isn't pinned", advice.message, usual.joined_ms, "warning")
     return None
+
+
+def _is_consumer(view: View, subject: str) -> bool:
+    entry = view.get(subject)
+    return entry is not None and getattr(entry.record, "stream", None) is not None
 
 
 def _names(view: View, nodes: list[str]) -> str:

@@ -9,10 +9,12 @@ from msgspec.structs import replace
 
 from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
+from actors.core.consumer.consumer import consumers_of
 from actors.core.dag.definition import plan_of
 from actors.core.job.deployed import find_function
+from actors.core.job.usual_node.choice import misfit_of
 from actors.core.job.usual_node.learning import first_record, late_record
-from actors.core.job.usual_node.nodes import absence_of, usual_of
+from actors.core.job.usual_node.nodes import absence_of, members_at, usual_of
 from actors.core.spec.machine_signs import is_unplaced, is_unplaced_step, sign_in, sign_of
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, as_read
@@ -26,7 +28,7 @@ from actors.model.pipeline import Pipeline, PipelineSpec
 from actors.model.schedule import Schedule
 from actors.model.spec import JobSpec
 from actors.model.trigger import TriggerRecord
-from actors.model.usual_node import USUAL_SCHEMA, UsualNode
+from actors.model.usual_node import CONSUMER_SCHEMA, USUAL_SCHEMA, UsualNode
 
 
 def sign_of_definition(view: View, subject: str) -> str:
@@ -61,7 +63,9 @@ def refreshed(
         return None
     usual = usual_of(view, subject)
     if usual is None:  # an earlier release may have saved it
-        return late_record(view, subject, health) if sign_of_definition(view, subject) else None
+        if not sign_of_definition(view, subject):
+            return None
+        return _of_spread_consumer(view, subject) or late_record(view, subject, health)
     is_placed_or_deleted = next(_signs(view, subject), None) is None
     if usual.is_retired or is_placed_or_deleted:
         return replace(usual, is_retired=True) if has_work else None
@@ -84,6 +88,21 @@ def put_usual(view: View, subject: str, usual: UsualNode | None) -> Txn | None:
     return Txn((as_read(view, key),), ((key, encode(usual) if usual else None),))
 
 
+def _of_spread_consumer(view: View, subject: str) -> UsualNode | None:
+    """Return the record of a consumer whose batches have had the choice among several nodes.
+
+    The store keeps a successful batch only for minutes, so it can't say which nodes they chose.
+    """
+    entry, template = view.get(subject), view.get(keys.template(keys.last(subject)))
+    source = entry.record.stream if entry and isinstance(entry.record, TriggerRecord) else None
+    cursors = [each.cursor for each in consumers_of(view, source)] if source else []
+    if template is None or sum(cursor.fires for cursor in cursors) < 2:
+        return None
+    members = members_at(view, max(cursor.updated_ms for cursor in cursors))
+    nodes = tuple(node for node in members if not misfit_of(view, node, template.record))
+    return UsualNode(rivals=nodes) if len(nodes) > 1 else None
+
+
 def _signs(view: View, subject: str) -> Iterator[str]:
     entry = view.get(subject)
     record = entry.record if entry else None
@@ -92,7 +111,9 @@ def _signs(view: View, subject: str) -> Iterator[str]:
     if not isinstance(record, Schedule | TriggerRecord | HookRecord):
         return
     is_consumer = isinstance(record, TriggerRecord) and record.stream is not None
-    if is_consumer or record.target is None or record.target.kind != "job":
+    if is_consumer and level_of(view) < CONSUMER_SCHEMA:
+        return
+    if record.target is None or record.target.kind != "job":
         return
     template = view.get(keys.template(record.target.name))
     if template is None:

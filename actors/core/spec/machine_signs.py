@@ -62,9 +62,8 @@ _ON_EVERY_MACHINE: Final = re.compile(r"/(?:dev|proc/self|(?:usr/)?s?bin)(?:/|$)
 
 
 def is_unplaced(spec: JobSpec) -> bool:
-    """Return whether a job may have a usual node. Fan-outs and consumers are meant to spread."""
-    is_consumer = spec.batch is not None or spec.trigger.stream is not None
-    return spec.placement == Placement() and not spec.fanned_out and not is_consumer
+    """Return whether a job may have a usual node. Fan-outs are meant to spread."""
+    return spec.placement == Placement() and not spec.fanned_out
 
 
 def is_unplaced_step(step: StepSpec) -> bool:

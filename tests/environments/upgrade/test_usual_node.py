@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cluster.backups import RUNS, Backups
+from tests.cluster.backups import RUNS, Archive, Backups
 from tests.cluster.cluster import Cluster
 from tests.docs.pages import ROOT
 from tests.environments.upgrade.releases import Installation, checkout_of
@@ -59,3 +59,18 @@ def test_backups_that_have_run_on_two_nodes_need_attention(old):
         until(lambda: backups.listed("isn't pinned") == ["db", "www"])
         assert backups.run() == {"pc"}
         assert backups.health("usual_node") == [None, None]
+
+
+@pytest.mark.parametrize("has_spread", [True, False])
+def test_a_consumer_of_an_earlier_release_keeps_spreading_if_it_has(old, tmp_path, has_spread):
+    cluster, backups, upgrade = old
+    archive = Archive(backups.node, tmp_path)
+    assert archive.feed() == {"n1"}
+    with cluster.worker("pc", "--slots=2"):
+        assert not has_spread or archive.feed() == {"n1", "pc"}
+        upgrade()
+        until(lambda: "archive" in backups.listed("isn't pinned"))
+        assert (
+            backups.node.call("GET", "/triggers/archive")["health"]["usual_node"] is None
+        ) == has_spread
+        until(lambda: archive.feed() == ({"n1", "pc"} if has_spread else {"n1"}))

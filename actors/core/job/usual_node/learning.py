@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
-from actors.core.job.usual_node.nodes import absence_of, sole_node, usual_of
+from actors.core.job.usual_node.nodes import absence_of, members_at, sole_node, usual_of
 from actors.core.job.usual_node.ties import tie_of
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
@@ -20,7 +20,6 @@ from actors.core.store.txn import as_read
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthRecord
-from actors.model.ids import id_time_ms, is_id
 from actors.model.run import Run, Step
 from actors.model.usual_node import USUAL_SCHEMA, UsualNode
 
@@ -66,12 +65,11 @@ def first_record(view: View, subject: str, health: HealthRecord | None = None) -
 def late_record(view: View, subject: str, health: HealthRecord | None = None) -> UsualNode:
     """Return the first record of a definition that got none when it was saved.
 
-    Nodes may have joined since then. No node can have joined before the time in its id.
+    Nodes may have joined since then.
     """
     usual, defined = first_record(view, subject, health), view.get(subject)
     saved_ms = getattr(defined.record, "created_ms", 0) if defined else 0
-    members = [keys.last(key) for key, _ in view.scan(keys.NODES)]
-    older = [node for node in members if not is_id(node) or id_time_ms(node) <= saved_ms]
+    older = members_at(view, saved_ms)
     was_alone = len(older) == 1 and usual.node in ("", *older)
     return replace(usual, was_alone=True) if was_alone and not usual.rivals else usual
 

@@ -11,6 +11,7 @@ from actors.core.placement import DISK_FULL, READ_ONLY
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthRecord
+from actors.model.ids import id_time_ms, is_id
 from actors.model.keys import Key
 from actors.model.usual_node import UsualNode
 
@@ -28,6 +29,12 @@ def usual_of(view: View, subject: str) -> UsualNode | None:
             if node.record.name == usual.name:
                 return replace(usual, node=keys.last(key))
     return usual
+
+
+def members_at(view: View, time_ms: int) -> list[str]:
+    """Return the nodes that may have been members then. None joins before the time in its id."""
+    members = [keys.last(key) for key, _ in view.scan(keys.NODES)]
+    return [node for node in members if not is_id(node) or id_time_ms(node) <= time_ms]
 
 
 def sole_node(view: View) -> str:

@@ -18,6 +18,8 @@ def tie_of(view: View, job: Job, spec: JobSpec) -> str:
         subject = _pipeline_of(view, job)
     else:
         subject = starter_of(view, job.cause) or _namesake(view, spec)
+    if spec.batch is not None and view.get(keys.usual_node(subject)) is None:
+        return ""  # a success can't tell whether the consumer of an older release has spread
     return subject if subject and sign_of(spec) else ""
 
 
