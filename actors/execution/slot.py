@@ -21,6 +21,7 @@ import msgspec
 from actors import addresses, limits
 from actors.core import job
 from actors.core.cluster.peers import Peers
+from actors.core.consumer.commit import finish_batch
 from actors.core.consumer.input import BatchInput
 from actors.core.gpu.eviction import gives_way
 from actors.core.job.abandonment import Awaited, abandons_calls, cancel_awaited, naming_awaited
@@ -553,12 +554,19 @@ class ExecutorSlot(LoopActor):
             ending_ = self._masked(ending_)
             if (log := self._archived) is not None and (log.metrics or log.percent):
                 ending_ = msgspec.structs.replace(ending_, metrics=log.metrics, percent=log.percent)
-            txn = job.finish(self._view, self.attempt, ending_, now_ms=now_ms, rand=rand)
+            txn = self._finish_txn(ending_, now_ms, rand)
         else:
             txn = job.lost_by_own_node(self._view, self.attempt, now_ms=now_ms, rand=rand)
         if txn is not None:
             self._finishing = True
             yield self._submit_end(txn, ending_)
+
+    def _finish_txn(self, ending_: job.Ending, now_ms: int, rand: float) -> Txn | None:
+        assert self._spec is not None, "Begin brought the spec"
+        if self._spec.batch is not None and self._exit is not None and self._exit.output:
+            output = self._exit.output
+            return finish_batch(self._view, self.attempt, ending_, output, now_ms=now_ms, rand=rand)
+        return job.finish(self._view, self.attempt, ending_, now_ms=now_ms, rand=rand)
 
     def _masked(self, ending_: job.Ending) -> job.Ending:
         assert self._secrets is not None, "Begin brought the spec"

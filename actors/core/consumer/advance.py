@@ -11,6 +11,8 @@ Rules of this file:
 - Jobs are created for the first records that have no job, at most `concurrency` at a time.
 - If a job fails, is cancelled or expires, its records go to jobs of half its size, which get one
   attempt. A record is given up only after it has failed all attempts in a batch of its own.
+- A changed trigger replaces its jobs that aren't running. One transaction cancels such a job and
+  frees its span, whose records keep their place and count no failure.
 - A record whose chain of causes is a loop is given up without a job. All records of a batch have
   passed the trigger equally often, so that no record lengthens another's chain.
 - An event reports records that retention removed before they were processed.
@@ -21,7 +23,7 @@ Rules of this file:
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -29,10 +31,10 @@ from actors import limits
 from actors.core.consumer.consumer import Consumer, with_spans
 from actors.core.consumer.dead_letters import Failure
 from actors.core.consumer.window import Seen, Window
-from actors.core.job import accept, within
+from actors.core.job import accept, cancel, within
 from actors.core.job.failure_text import failure_text
 from actors.core.job.work import brief
-from actors.core.store.txn import Txn, at
+from actors.core.store.txn import Txn, at, merged
 from actors.core.store.view import View
 from actors.core.topic.damage import Damaged, skip_command
 from actors.core.trigger.firing import chained
@@ -41,9 +43,11 @@ from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
 from actors.model.event import EventDraft
-from actors.model.job import TERMINAL
+from actors.model.job import TERMINAL, Job
 from actors.model.topic import Batch, Span
 from actors.model.trigger import StreamSource
+
+_REPLACED: Final = "its trigger has changed, so a new job gets its records"
 
 
 class Known(NamedTuple):
@@ -100,6 +104,7 @@ class _Draft:
         self._paused = consumer.cursor.paused
         self._events: list[EventDraft] = []
         self._job: Txn | None = None
+        self._cancels: list[Txn | None] = []
         self._has_changed = False
         self.window = known.window
         self.reads = False
@@ -126,7 +131,7 @@ class _Draft:
         elif job is None:
             self._put(span, replace(span, job=""))
         elif state not in TERMINAL:
-            return
+            self._replace_if_outdated(span, job)
         elif span.size > 1:
             half = (min(span.size, span.end - span.offset) + 1) // 2
             self._put(span, Span(span.offset, span.end, half))
@@ -137,6 +142,19 @@ class _Draft:
                 self._put(span)
             elif self._consumer.source is None or self.is_paused or self._is_missing(failure):
                 self._put(span, replace(span, job=""))
+
+    def _replace_if_outdated(self, span: Span, job: Job) -> None:
+        source = self._consumer.source
+        if source is None or job.state == "running" or job.is_held:
+            return
+        template = self._view.get(keys.template(keys.last(self._consumer.trigger_key)))
+        spec = self._view.get(keys.spec(span.job))
+        assert template is not None and spec is not None, "a trigger and a job have their specs"
+        may_have_saved = job.n > 0 and spec.record.checkpoint is not None
+        is_outdated = template.revision > spec.revision or span.size > source.batch_size
+        if is_outdated and not may_have_saved:
+            self._cancels.append(cancel(self._view, span.job, _REPLACED, self._now_ms))
+            self._put(span, Span(span.offset, span.end, source.batch_size))
 
     def _give_up(self, failure: Failure) -> bool:
         """Do with a record what the policy says; return whether the cursor may pass it."""
@@ -305,7 +323,7 @@ class _Draft:
         """Return the transaction, or None. It checks the cursor, so no record gets two jobs."""
         if not self._has_changed:
             return None
-        consumer, job = self._consumer, self._job or Txn((), ())
+        consumer, job = self._consumer, merged(self._now_ms, *self._cancels, self._job)
         cursor = replace(
             with_spans(consumer.cursor, self._spans, self._end, self._now_ms),
             paused=self._paused,
@@ -315,4 +333,4 @@ class _Draft:
         if consumer.trigger is not None:
             checks.append(at(consumer.trigger_key, consumer.trigger.revision))
         ops = (*job.ops, (consumer.key, encode(cursor)))
-        return Txn(tuple(checks), ops, tuple(self._events), now_ms=self._now_ms)
+        return Txn(tuple(checks), ops, (*job.events, *self._events), now_ms=self._now_ms)

@@ -2,19 +2,33 @@
 
 The transaction checks the attempt, so an abandoned attempt commits nothing. The job's span stays
 until the job finishes, even if it is empty, because the next job must not run at the same time.
+
+A job without a token marks its progress in its output instead, as `{"commit": OFFSET}`. If its
+attempt doesn't succeed, the transaction that ends the attempt commits up to that mark.
 """
 
 from __future__ import annotations
 
+from contextlib import suppress
+from typing import Any
+
+import msgspec
 from msgspec.structs import replace
 
 from actors.core.consumer.consumer import with_spans
-from actors.core.store.txn import Txn, at
+from actors.core.job.finish import Ending, finish
+from actors.core.store.txn import Txn, at, merged
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict, InvalidInput, NotFound
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.job import Attempt
+from actors.model.keys import Key
 from actors.model.topic import Batch, Cursor, Span
+
+
+class _Mark(msgspec.Struct, forbid_unknown_fields=True):
+    commit: Any
 
 
 def span_of(view: View, job_id: str, batch: Batch) -> tuple[Entry[Cursor], Span]:
@@ -41,9 +55,9 @@ def commit(view: View, job_id: str, n: int, offset: int | None, now_ms: int) -> 
     attempt = view.get(attempt_key)
     if attempt is None:
         raise Conflict(f"attempt {n} of job {job_id} is not running, so it can't commit")
-    if offset is not None and not batch.offset <= offset < batch.end:
+    if offset is not None and (type(offset) is not int or not batch.offset <= offset < batch.end):
         raise InvalidInput(
-            f"the batch has the offsets {batch.offset} to {batch.end - 1}, not {offset}",
+            f"the batch has the offsets {batch.offset} to {batch.end - 1}, not {offset!r}",
             remedy="give the offset of the last record that the job has processed",
         )
     entry, span = span_of(view, job_id, batch)
@@ -55,3 +69,32 @@ def commit(view: View, job_id: str, n: int, offset: int | None, now_ms: int) -> 
     moved = with_spans(entry.record, spans, entry.record.end, now_ms)
     checks = (at(attempt_key, attempt.revision), at(key, entry.revision))
     return Txn(checks, ((key, encode(moved)),), now_ms=now_ms)
+
+
+def finish_batch(
+    view: View, attempt: Key[Attempt], ending: Ending, output: bytes, *, now_ms: int, rand: float
+) -> Txn | None:
+    """Like `finish`, but also commit up to the mark in the attempt's `output`, if it has one."""
+    marked, offset = None, _marked_offset(output)
+    if offset is not None and ending.outcome == "succeeded":  # earlier marks are no lost output
+        ending = replace(
+            ending, output=ending.output and replace(ending.output, ignores_json=False)
+        )
+    elif offset is not None:
+        job_id, _, n = keys.attempt_parts(attempt)
+        try:
+            marked = commit(view, job_id, n, offset, now_ms)
+        except (Conflict, InvalidInput) as error:
+            note = f"nothing was committed, because {error.message}"
+            ending = replace(ending, detail="; ".join(filter(None, (ending.detail, note))))
+    ended = finish(view, attempt, ending, now_ms=now_ms, rand=rand)
+    return merged(now_ms, ended, marked) if ended and marked else ended
+
+
+def _marked_offset(output: bytes) -> Any:
+    with suppress(msgspec.DecodeError, RecursionError):
+        found = msgspec.json.decode(output, type=_Mark | str)
+        if isinstance(found, str):  # of `output: text`
+            found = msgspec.json.decode(found.rpartition("\n")[2], type=_Mark)
+        return found.commit
+    return None

@@ -36,7 +36,7 @@ def values_in(ledger):
 
 
 def is_caught_up(node, name):
-    return node.call("GET", f"/streams/{name}/groups/{name}")["lag"] == 0
+    return node.call("GET", f"/streams/{name}/groups/{name}")["lag_records"] == 0
 
 
 @pytest.mark.parametrize("concurrency", [1, 3])
@@ -54,7 +54,8 @@ def test_a_correction_replaces_the_batches_that_wait(node, tmp_path, concurrency
     replaced = jobs(node, name, "cancelled")
     assert len(replaced) == concurrency
     assert "trigger has changed" in replaced[0]["detail"]
-    assert node.call("GET", f"/triggers/{name}")["health"]["failures"] == 0
+    health = until(lambda: node.call("GET", f"/triggers/{name}")["health"])
+    assert health["failures"] == 0
 
 
 def test_a_correction_replaces_a_batch_between_its_attempts(node, tmp_path):
@@ -65,6 +66,14 @@ def test_a_correction_replaces_a_batch_between_its_attempts(node, tmp_path):
     consume(node, "typo", {}, shell=f'cat "$JOBD_INPUT" > {tmp_path}/ledger', **patient)
     until(lambda: is_caught_up(node, "typo"))
     assert values_in(tmp_path / "ledger") == ["a"]
+
+
+def test_a_smaller_batch_size_splits_the_batch_that_waits(node):
+    produce(node, "smaller", *range(4))
+    consume(node, "smaller", {"batch_size": 4}, shell="true", **NOWHERE)
+    until(lambda: jobs(node, "smaller"))
+    consume(node, "smaller", {"batch_size": 2}, shell="true", **NOWHERE)
+    until(lambda: [job["batch"]["end"] for job in jobs(node, "smaller", "pending")] == [2])
 
 
 def test_a_running_batch_and_a_held_batch_keep_their_spec(node, tmp_path):
@@ -88,7 +97,7 @@ def test_a_running_batch_and_a_held_batch_keep_their_spec(node, tmp_path):
     [
         ("exit", "exit 1", ">", {}),
         ("append", "exit 1", ">>", {}),
-        ("text", "exit 1", ">>", {"output": "text"}),
+        ("text", "exit 1", ">>", {"output_format": "text"}),
         ("signal", "kill -9 $$", ">", {}),
     ],
 )
@@ -104,7 +113,9 @@ def test_a_command_commits_through_its_output(node, tmp_path, name, on_bad, into
 
 def test_a_batch_that_appends_its_commits_succeeds_without_a_warning(node, tmp_path):
     produce(node, "quiet", 0, 1, 2)
-    consume(node, "quiet", {}, shell=ONE_BY_ONE.format(on_bad=":", ledger=tmp_path / "l", into=">>"))
+    consume(
+        node, "quiet", {}, shell=ONE_BY_ONE.format(on_bad=":", ledger=tmp_path / "l", into=">>")
+    )
     (job,) = until(lambda: jobs(node, "quiet", "succeeded"))
     assert node.job(job["id"])["notices"] == []
 
@@ -125,15 +136,19 @@ def test_jobctl_in_a_command_says_how_to_get_an_address_and_a_token(node, given)
     half = {given: node.url if given == "JOBD_URL" else "jobd_token"}
     stream = {"on_failure": "pause"}
     produce(node, name, "a")
+    produce(node, f"{name}-next")
     consume(node, name, stream, shell=shell, environment=half, retry={"max_attempts": 1})
-    (failed,) = until(lambda: jobs(node, name, "failed"))
-    said = " ".join(str(node.logs(failed["id"])).split())
+    (paused,) = events(node, "paused", name)
+    said = "".join(record["text"] for record in node.logs(paused["job"]))
     assert "gets neither the node's address nor a token" in said and "$JOBD_OUTPUT" in said
 
     scopes = re.findall(r"--scope (\w+)", said)
     token = node.call("POST", "/tokens", {"name": name, "scopes": scopes})["token"]
-    node.call("PUT", f"/secrets/{name}", token.encode(), {"Content-Type": "text/plain"})
+    node.call(
+        "PUT", f"/secrets/{name}", token.encode(), {"Content-Type": "application/octet-stream"}
+    )
     both = {"JOBD_URL": node.url, "JOBD_TOKEN": {"secret": name}}
     consume(node, name, stream, shell=shell, environment=both)
     node.call("POST", f"/triggers/{name}/resume")
-    until(lambda: jobs(node, name, "succeeded"))
+    again = until(lambda: jobs(node, name)[1:])[0]["id"]
+    assert node.ended(again)["state"] == "succeeded", str(node.logs(again, attempt=1))

@@ -23,7 +23,8 @@ BUGS: dict[str, tuple[ModuleType, str, str, str, str]] = {
         advance, "advance", 'state == "succeeded"', 'state in ("succeeded", "cancelled")', "passed",
     ),
     "a job that is gone is waited for": (
-        advance, "advance", "elif job is None:", "elif False:", "end",
+        advance, "advance", "elif job is None:", "elif job is None: return\n        elif False:",
+        "end",
     ),
     "the cursor is not checked": (
         advance, "advance", "at(consumer.key, consumer.revision), ", "", "again passed order",
@@ -50,6 +51,16 @@ BUGS: dict[str, tuple[ModuleType, str, str, str, str]] = {
     "a part commits the whole": (
         commit, "commit", "if offset is None else", "if True else", "passed",
     ),
+    "a replaced batch counts as failed": (
+        advance, "advance", "self._put(span, Span(span.offset, span.end, source.batch_size))",
+        "self._has_changed = True", "alone",
+    ),
+    "a replaced batch runs too": (
+        advance, "advance", "*self._cancels, ", "", "again order alone passed",
+    ),
+    "a mark is dropped": (
+        commit, "finish_batch", "if ended and marked else", "if False else", "again",
+    ),
     "a copy has its job's id": (
         dead_letters, "dead_letter", "/{record.offset}", "/{failure.job}", "copies",
     ),
@@ -64,6 +75,7 @@ def test_the_first_seed_breaks_no_invariant():
 def test_every_record_is_processed_or_given_up_in_order() -> None:
     seen: Counter[str] = sum((World(seed).run().seen for seed in range(SEEDS)), Counter())
     met = ("dead_lettered", "skipped", "paused", "records_expired", "committed", "evicted early")
+    met += ("marked", "replaced")
     assert all(seen[each] for each in met), seen
 
 

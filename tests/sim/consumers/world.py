@@ -27,6 +27,7 @@ from actors.core.consumer.consumer import consumer_at
 from actors.core.consumer.definition import late_group
 from actors.core.consumer.input import BatchInput
 from actors.core.consumer.window import read_of
+from actors.core.job.files import put_template
 from actors.core.job.finish import LOST, Ending
 from actors.core.pausing import set_paused
 from actors.core.store.state import State
@@ -70,6 +71,7 @@ class World:
             on_failure=rng.choice(("dead_letter", "dead_letter", "skip", "pause")),
         )
         self.state, self.now_ms, self.is_faulty = State(), 1_800_000_000_000, True
+        self.template = TEMPLATE
         self.records: list[Record] = []
         self.start = self.end = 0
         self.poison: set[int] = set()
@@ -120,6 +122,7 @@ class World:
             return
         then()
         for event in self.state.take_events():
+            self.seen["replaced"] += event.type == "jobd:job:cancelled" and KEY in dict(txn.ops)
             self.told(event.type.removeprefix("jobd:stream:"), event.data)
         cursor = self.cursor
         for offset in self.open_records():
@@ -148,7 +151,8 @@ class World:
             principal="", created_ms=0, updated_ms=0, target=target, stream=self.source
         )
         checks, ops, _ = define_trigger(self.state, "c", record)
-        self.apply(Txn(checks, (*ops, (keys.template("c"), encode(TEMPLATE)))))
+        template = put_template(self.state, "c", self.template)
+        self.apply(Txn(checks, (*ops, *template.ops)))
 
     # -- the partition
 
@@ -255,6 +259,8 @@ class World:
                 self.later(partial(self.apply, txn, partial(self.committed, attempt, part)))
         elif chance < 0.4:
             self.finish(attempt, LOST)
+        elif chance < 0.45 and good:
+            self.fail_with_mark(attempt, offsets[: self.rng.randint(1, good)])
         elif chance < 0.5 or good < len(offsets):
             self.finish(attempt, Ending("failed", "exit", 1))
         else:
@@ -267,6 +273,15 @@ class World:
         self.seen["committed"] += 1
         self.done.update(offsets)
         self.sure |= dict.fromkeys(offsets, "")
+
+    def fail_with_mark(self, attempt: str, offsets: list[int]) -> None:
+        self.committed(attempt, offsets)
+        self.seen["marked"] += 1
+        mark, failed = b'{"commit": %d}' % offsets[-1], Ending("failed", "exit", 1)
+        self.apply(
+            commit.finish_batch(self.state, attempt, failed, mark, now_ms=self.now_ms, rand=0)
+        )
+        self.note_failure(keys.attempt_parts(attempt)[0])
 
     def finish(self, attempt: str, ending: Ending) -> None:
         self.apply(job.finish(self.state, attempt, ending, now_ms=self.now_ms, rand=0))
@@ -285,9 +300,12 @@ class World:
     # -- faults
 
     def fault(self) -> None:
-        self.rng.choice(
-            (self.cancel, self.evict, self.evict, self.restart, self.retain, self.toggle)
-        )()
+        others = (self.restart, self.retain, self.toggle, self.correct)
+        self.rng.choice((self.cancel, self.evict, self.evict, *others))()
+
+    def correct(self) -> None:
+        self.template = msgspec.structs.replace(TEMPLATE, argv=(str(self.now_ms),))
+        self.define()
 
     def cancel(self) -> None:
         for job_id in self.jobs("scheduled", "pending")[:1]:
