@@ -20,7 +20,12 @@ if TYPE_CHECKING:
 
 _SHOWN: Final = 3  # of a fan-out's tasks
 # The codes of the reasons that say more about a phase than its slot does.
-_BETTER: Final = {"preparing": {"fetching", "unpacking"}, "starting": {"pool_wait"}}
+_BETTER: Final = {
+    "preparing": {"fetching", "file_sets", "unpacking"},
+    "starting": {"pool_wait"},
+    "stopping": {"displaced", "stopping"},
+    "collecting": {"file_sets"},
+}
 
 
 async def slot_reasons(
