@@ -99,7 +99,8 @@ Some data is stored on only some nodes:
   has a copy. While neither is reachable, you get 503 `node_unreachable`, which names the node.
 - Events that this node no longer has come from another node, or else from
   [the history](../operations/history.md).
-- `/actors` lists the actors of the responding node, or of another node if you pass `node=ID`.
+- `/actors` lists the actors of the responding node, or of the node that `node` names.
+  `/actors/ADDRESS` adds that actor's [report](actors.md#reports).
 
 A node that has no contact with a majority of the voters still serves reads from its own state.
 `X-JobD-Stale` says for how many milliseconds it has been cut off. After the failure timeout (5 s),
