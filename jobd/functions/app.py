@@ -141,9 +141,13 @@ class App:
             for name, cls in self._servers.items():
                 inlined.cluster.server(name, cls)
             return []
-        from jobd.functions.app_deployment import Declared, deploy_app
+        from jobd.functions.app_deployment import Declared, deploy_app, say
         from jobd.functions.app_version import DeployOptions
 
+        for (_, name), function in self._functions.items():
+            if function._keys.get("trigger"):
+                remedy = f"store it with Client().submit({name}.spec())"
+                say(self.name, f"a deploy leaves out the trigger of {name}; {remedy}")
         functions = list(self._functions.values()) if by_name else None
         declared = Declared(self._defaults, functions, self._schedules, self._servers)
         return deploy_app(self._keys, declared, DeployOptions(**options))

@@ -90,6 +90,16 @@ def test_data_files_are_read_for_each_call(kiosk, tmp_path):
         assert look.submit().result(60)[-1] == price
 
 
+def test_a_deploy_names_a_trigger_that_it_leaves_out(kiosk, capsys):
+    app = jobd.App("kiosk")
+    purge = app.job(trigger={"stream": {"topic": "days"}})(kiosk.jobs.purge.__wrapped__)
+    app.deploy()
+    assert "store it with Client().submit(purge.spec())" in capsys.readouterr().err
+    with Client() as client:
+        client.submit(purge.spec())
+        client.triggers.delete("kiosk-purge")
+
+
 def test_deploy_reports_changes_and_prunes_only_on_request(kiosk, capsys):
     assert kiosk.jobs.deployed == [("created", "schedule", "kiosk-nightly")]
     assert kiosk.jobs.app.deploy() == [("created", "server", "kiosk-till")]
