@@ -85,6 +85,10 @@ OF_FLAGS: Final = {
     "rerun, retry: -j= --job=": "To repeat a run from a step, use `jobctl LINE --from VALUE`.",
     "run: --dry-run": "To preview a job, use `jobctl plan -f FILE`.",
     "run: --needs=": "Use `jobctl wait JOB` first, or write a pipeline whose steps have `needs`.",
+    "stream produce: --idempotency-key=": (
+        "Use `jobctl LINE`, which repeats its own requests safely. To repeat a whole request, send "
+        "the header Idempotency-Key to the API."
+    ),
     "secret put: -b= --body=": (
         "Other users could see a value among the arguments. `jobctl LINE` asks for the value, or "
         "reads it from stdin."
@@ -164,6 +168,9 @@ OF_COMMANDS: Final = {
         "the steps."
     ),
     "scale, server scale": "A server has no replicas. `jobctl server list` shows the servers.",
+    "stream purge": (
+        "Only retention removes records. To make a group pass them, use `jobctl stream reset`."
+    ),
     "secret get, secret inspect, secret show, secret view": (
         "You can't read a secret's value back. `jobctl secret list` shows everything else."
     ),
