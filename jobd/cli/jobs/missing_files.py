@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -19,6 +20,7 @@ from jobd.cli.specs.unsent_files import (
     unsent_sentence,
 )
 
+_EXAMINED_BYTES: Final = 1024 * 1024
 _INTERPRETERS: Final = {
     ".js": "node",
     ".pl": "perl",
@@ -48,6 +50,8 @@ def missing_files_notice(typed: TypedLine) -> Notice | None:
 def _cause_and_line(typed: TypedLine, spec: dict[str, Any]) -> tuple[str, str]:
     paths = unsent_files(spec, Path())
     script = _script_taken_for_program(typed, spec)
+    if script.endswith(".js") and _uses_jobd(Path(script)):
+        return f"{script} uses `jobd`, which Node.js lacks.", typed.with_flags("-t", "js")
     if script:
         if not (start := _start_of(script)):
             return "", ""  # it is no script, so sending it wouldn't help
@@ -73,6 +77,12 @@ def _script_taken_for_program(typed: TypedLine, spec: dict[str, Any]) -> str:
     is_file = os.path.isfile(first) and not Path(first).is_absolute()  # noqa: PTH113 - never raises
     is_typed = typed.command[0].startswith(first)
     return first if is_file and is_typed and not shutil.which(first) else ""
+
+
+def _uses_jobd(script: Path) -> bool:
+    with suppress(OSError), script.open("rb") as file:
+        return b"jobd." in file.read(_EXAMINED_BYTES)
+    return False
 
 
 def _start_of(script: str) -> list[str]:

@@ -232,9 +232,11 @@ def container_command(before: Sequence[str], argv: Sequence[str]) -> dict[str, A
 
 
 def _js(module: str | None, words: Sequence[str]) -> dict[str, Any]:
-    if module is None or words:
+    if module is None and len(words) == 1 and Path(words[0]).is_file():
+        module = words[0]
+    elif module is None or words:
         raise Failure(
-            "a js job needs --module FILE or NAME, and can't have a command", exit_code=USAGE
+            "a js job needs a file or --module NAME, and can't have arguments", exit_code=USAGE
         )
     file = Path(module)
     return module_files(file) if file.is_file() else {"module": module}

@@ -53,6 +53,13 @@ def test_a_first_script_gets_the_line_that_works(terminal, folder):
     check(terminal, line, 0, "Sent 1 file (12 B)", start, "hello", "✓ Succeeded in *s.")
 
 
+def test_a_script_for_jobd_is_not_sent_to_node_js(terminal, folder):
+    (folder / "setup.js").write_text("function run() { return jobd.store.get('a') }")
+    _, lines = terminal.run("jobctl run setup.js")
+    assert lines[-1] == "  jobctl run -t js setup.js"
+    assert terminal.run(lines[-1])[0] == 0
+
+
 def test_a_failed_training_has_one_next_step(terminal, folder):
     (folder / ".git").mkdir()
     (folder / "train.sh").write_text("echo 1 > last.pt; exit 3")

@@ -36,6 +36,7 @@ def files(tmp_path, monkeypatch):
         ("--image alpine", "container"),
         ("-t container alpine -- ls -l", "container"),
         ("-t js --module a.js", "js"),
+        ("-t js a.js", "js"),
     ],
 )
 def test_both_commands_build_the_same_spec(served, jobctl, flags, type_):
