@@ -41,7 +41,7 @@ SCREENS = {
     "Cluster": ("Consensus on node1", "node1", "Job types"),
     "GPUs": ("GiB free",),
     "Pools": ("There are no pools",),
-    "Actors": ("Mailbox", "/scheduler", "no job is waiting for a slot"),
+    "Actors": ("Mailbox", "/gpus", "GPU"),
     "Secrets": ("orders-key",),
     "Tokens": ("never",),
     "Manual": ("Get started", "Saved jobs", "trigger: manual"),
