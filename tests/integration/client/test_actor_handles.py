@@ -162,6 +162,7 @@ def test_addresses_and_commands_are_completed(client: Client, enter: Any) -> Non
 
 def test_the_commands_of_a_scheduler_and_a_slot(client: Client) -> None:
     scheduler, slot = client.actor("pc/scheduler"), client.actor("pc/slot/0")
+    until(lambda: slot.report().phase == "free")
     with pytest.raises(Conflict, match="/slot/0 on pc is free"):
         slot.cancel()
     assert (scheduler.cordon().name, client.get_node("pc").cordoned) == ("pc", True)
@@ -245,16 +246,16 @@ def test_the_async_client_has_the_same_handles(cluster: Three, client: Client) -
 
 def test_commands_work_while_the_actors_node_is_frozen(cluster: Three, client: Client) -> None:
     pc = client.get_node("pc").id
-    runs = iter(lambda: waiting_run(client), None)
-    run_id = next(run.id for run in runs if run.report().owner == pc)
+    while (run := waiting_run(client)).report().owner != pc:
+        run.cancel()
     os.kill(cluster.nodes[3].pid, signal.SIGSTOP)
     try:
         scheduler = client.actor("pc/scheduler")
         with pytest.raises(NodeUnreachable):
             scheduler.report()
         assert scheduler.cordon().cordoned
-        run = client.actor(f"/run/{run_id}")
-        run.approve("publish")
+        client.actor(run.address).approve("publish")
         assert run.wait(60).state == "succeeded"
     finally:
         os.kill(cluster.nodes[3].pid, signal.SIGCONT)
+    scheduler.uncordon()
