@@ -52,6 +52,8 @@ def slow_disk(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory, slow_disk: Path) -> Iterator[Three]:
     three = Three(tmp_path_factory.mktemp("three"))
+    for n in (1, 2):
+        three.make(n, "--slots=4")
     three.make(3, "--name=pc", "--slots=1").patch(SLOW_DISK.format(str(slow_disk)))
     try:
         three.launch(1, 2, 3)
@@ -132,6 +134,14 @@ def test_a_session_at_a_terminal(client: Client, enter: Any, slow_disk: Path) ->
     assert enter('client.actor("pc/gpus")') == "/gpus on pc: no GPUs"
     assert enter('await aclient.actor("pc/gpus")') == "<GpusHandle /gpus on pc>"
     assert re.search(r"^node_name +pc$", enter('actors["pc/home"]'), re.MULTILINE)
+
+
+def test_a_slot_that_has_had_no_job_is_free(client: Client, enter: Any) -> None:
+    last = f"/slot/{client.get_node('n2').slots_total - 1}"
+    assert not list(client.list_actors(last, node="n2"))
+    assert enter(f'actors["n2{last}"]') == f"{last} on n2: free; it has had no job yet"
+    assert client.actor(f"n2{last}").report().phase == "free"
+    assert enter('len(actors.everywhere("/slot/0")), len(actors.everywhere("/slot/1"))') == "(3, 2)"
 
 
 def test_the_session_in_the_readme(client: Client, enter: Any, slow_disk: Path) -> None:
