@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from actors.runtime.remote.actor_class import ActorClass, remote
     from actors.runtime.remote.handle import ActorHandle
     from actors.runtime.remote.method import method
+    from actors.runtime.remote.pool import ActorPool
     from actors.runtime.remote.ref import Ref
     from actors.runtime.remote.results import Results
     from actors.runtime.remote.verbs import (
@@ -53,6 +54,7 @@ __all__ = [
     "ActorClass",
     "ActorDied",
     "ActorHandle",
+    "ActorPool",
     "ActorUnavailable",
     "AskTimeout",
     "Cancelled",
@@ -79,6 +81,7 @@ _VERBS: Final = "actors.runtime.remote.verbs"
 _PLACES: Final = {
     "ActorClass": "actors.runtime.remote.actor_class",
     "ActorHandle": "actors.runtime.remote.handle",
+    "ActorPool": "actors.runtime.remote.pool",
     "Ref": "actors.runtime.remote.ref",
     "Results": "actors.runtime.remote.results",
     "cancel": _VERBS,

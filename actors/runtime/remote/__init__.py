@@ -7,6 +7,7 @@
     handle        handle.method.remote(…)                       -> Ref or Results
     process       this process's loop thread and actors         (names, departures, graveyard)
     user_actor    one actor: supervises its incarnations, and has workers run its calls
+    pool          ActorPool: spreads calls over several handles
     verbs         get, wait, cancel, kill, get_actor
 
 The loop thread is a `LoopHost`, with the same engine, mailboxes and supervision as a node. A
