@@ -61,6 +61,12 @@ BLOBS_PER_MESSAGE: Final = 16
 WATCHES_PER_PEER: Final = 10_000
 # Open streams to another process. Further streams fail with Busy.
 STREAMS_PER_PEER: Final = 256
+# Pairs of processes whose calls pass over one link. A call between a further pair fails with Busy.
+CONTACTS_PER_PEER: Final = 10_000
+# Searches of a node for user actors on other nodes. A further search fails with Busy.
+SEARCHES: Final = 1_000
+# The time for which such a search waits, after which it skips the nodes that haven't responded.
+SEARCH_S: Final = 2
 # Named user actors. A further name is rejected with Busy.
 NAMES: Final = 100_000
 # Named user actors of one process. A further name is rejected with Busy.

@@ -1,7 +1,10 @@
 """The directory, which maps the names of user actors to their addresses.
 
 Rules:
-- A name belongs to one actor. It is released when the actor stops or its process is lost.
+- On each node, a name belongs to one actor. It is released when the actor stops or its process is
+  lost.
+- If a client resolves a name that this node doesn't have, the other nodes are asked. They respond
+  from their own names. Registering and listing never leave the node.
 - A process can register only its own actors, and release only its own names.
 - The directory holds at most `NAMES` names, and `NAMES_PER_PROCESS` for each process. It is kept in
   memory, so processes register again after the node restarts.
@@ -10,21 +13,37 @@ Rules:
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
 from itertools import islice, takewhile
 from typing import Final
 
 from sortedcontainers import SortedDict
 
 from actors import limits
-from actors.errors import Busy, Conflict, Forbidden, InvalidInput, JobdError, NotFound
+from actors.cluster.searches import Nodes, Searches, no_such_name
+from actors.errors import Busy, Conflict, Forbidden, InvalidInput, JobdError
 from actors.model.ids import NAME_RE
-from actors.runtime import Context, Effects, Fail, LoopActor, Reply, Terminated, Watch, handles
+from actors.runtime import (
+    Answered,
+    Context,
+    Effects,
+    Fail,
+    Failed,
+    LoopActor,
+    Reply,
+    Terminated,
+    Watch,
+    handles,
+)
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.messages.address import node_of
 from actors.runtime.messages.registry import (
     Entry,
+    FindProcess,
     ListActors,
     Listing,
+    Locate,
+    Presence,
     Register,
     Resolve,
     Unregister,
@@ -34,6 +53,7 @@ _TEXT_CHARS: Final = 256  # of a class or a method; also how many methods
 _ENTRY_CHARS: Final = 8_192  # of all of them
 _LISTING_CHARS: Final = 512 * 1024  # a listing ends early, so that it can be sent
 _ADDRESS_CHARS: Final = 512
+_ONLY_HERE: Final = " on this node; other nodes are searched once all of them run JobD 0.8 or later"
 
 
 def expose_directory(vocabulary: Vocabulary) -> None:
@@ -48,9 +68,20 @@ def expose_directory(vocabulary: Vocabulary) -> None:
 
 
 class Directory(LoopActor):
-    """Named actors by (namespace, name)."""
+    """Named actors by (namespace, name).
 
-    def __init__(self) -> None:
+    `others()` returns the other nodes, or None while one of them may be too old to be asked.
+    `presence` says whether a process is a client of this node.
+    """
+
+    def __init__(
+        self,
+        others: Callable[[], Nodes | None] = dict,
+        presence: Callable[[Locate], Presence] = lambda _: "unknown",
+    ) -> None:
+        self._others = others
+        self._presence = presence
+        self._searches = Searches()
         self._entries: SortedDict[tuple[str, str], Entry] = SortedDict()
         self._names: dict[str, set[tuple[str, str]]] = {}  # by address
         self._of_process: Counter[str] = Counter()
@@ -82,8 +113,33 @@ class Directory(LoopActor):
         entry = self._entries.get((message.namespace, message.name))
         if entry is not None:
             return [Reply(context.reply, entry)]
-        missing = NotFound(f"no actor is named {message.name[:64]} in {message.namespace[:64]}")
-        return [Fail(context.reply, missing)]
+        is_name = NAME_RE.fullmatch(message.name) and NAME_RE.fullmatch(message.namespace)
+        if context.principal is None or not is_name:
+            return [Fail(context.reply, no_such_name(message))]
+        others = self._others()
+        if others is None:
+            return [Fail(context.reply, no_such_name(message, _ONLY_HERE))]
+        return self._searches.begin(message, context.reply, others)
+
+    @handles(FindProcess)
+    def find_process(self, message: FindProcess, context: Context) -> Effects:
+        """Find the node of a process that isn't connected here."""
+        return self._searches.begin(message, context.reply, self._others() or {})
+
+    @handles(Locate)
+    def locate(self, message: Locate, context: Context) -> Effects:
+        """Tell another node whether a process is connected here."""
+        return [Reply(context.reply, self._presence(message))]
+
+    @handles(Answered)
+    def answered(self, message: Answered, context: Context) -> Effects:
+        """Take another node's response."""
+        return self._searches.hear(message)
+
+    @handles(Failed)
+    def failed(self, message: Failed, context: Context) -> Effects:
+        """Take another node's error, or its silence."""
+        return self._searches.hear(message)
 
     @handles(Unregister)
     def unregister(self, message: Unregister, context: Context) -> Effects:

@@ -132,7 +132,7 @@ class AsyncClient(Api[Awaited]):
         await requests.run(connect_actors, self._nodes.cluster_port, self.token)
 
     async def get_actor(self, name: str, *, namespace: str = NAMESPACE) -> ActorHandle:
-        """Return a handle to a named user actor. Raises NotFound.
+        """Return a handle to a named user actor on any node. Raises NotFound.
 
         Calls use the process's own connection, which is opened on first use.
         """

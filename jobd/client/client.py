@@ -109,7 +109,7 @@ class Client(Api[Blocking]):
         connect_actors(self._runner.nodes.cluster_port, self.token)
 
     def get_actor(self, name: str, *, namespace: str = NAMESPACE) -> ActorHandle:
-        """Return a handle to a named user actor. Raises NotFound.
+        """Return a handle to a named user actor on any node. Raises NotFound.
 
         Calls use the process's own connection, which is opened on first use.
         """

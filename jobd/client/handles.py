@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import threading
 from typing import TYPE_CHECKING, Final
 
+from jobd.client.job_context import worker_token
 from jobd.discovery import may_go
 from jobd.transport.connection import probe
 from jobd.transport.keys import curve_for, place_of
@@ -32,6 +34,28 @@ def connect_actors(address: str, token: str) -> None:
             _TIMEOUT_S,
             curve_for(address) or "",
         )
+        if token == worker_token():
+            process().renew = process().renew or _WorkerLink(address, token).renew
+
+
+class _WorkerLink:
+    """The link of a reused worker. Its token ends with each call, while its handles may stay."""
+
+    def __init__(self, address: str, token: str) -> None:
+        self._address = address
+        self._token = token
+        self._lock = threading.Lock()
+
+    def renew(self) -> None:
+        """Connect again if another call has begun."""
+        from actors.runtime.remote.process import process
+
+        with self._lock:
+            token = worker_token()
+            if token and token != self._token:
+                process().close_link()
+                connect_actors(self._address, token)
+                self._token = token
 
 
 def find_actor(address: str, token: str, name: str, namespace: str) -> ActorHandle:

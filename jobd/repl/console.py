@@ -25,6 +25,7 @@ from jobd import __version__
 from jobd.cli.base.shown import shown
 from jobd.client import AsyncClient, Client
 from jobd.repl.namespace import display, namespace
+from jobd.repl.sharing import share_named_actors
 from jobd.system.user_folders import state_folder
 
 _PROGRAM: Final = "<stdin>"
@@ -41,6 +42,7 @@ def run(address: str | None, token: str | None) -> int:
         status = client.status()
         aclient = AsyncClient._beside(client)
         names = namespace(client, aclient)
+        share_named_actors(client)
         try:
             if not sys.stdin.isatty():
                 return _run_program(names, runner)

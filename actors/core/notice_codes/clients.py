@@ -88,6 +88,9 @@ CODES: Final[dict[str, str]] = {
     "unsearched_folders": (
         "A folder has too many subfolders for `apply` to look for further specs in them."
     ),
+    "unshared_actors": (
+        "`jobd repl` can't register your named actors, so only the prompt can call them."
+    ),
     "unused_url_part": ("The node's URL has a part that clients don't use, such as a query."),
     "volumes_stay_behind": (
         "You moved a job to another node, which has its own data in the job's volumes."

@@ -3,7 +3,7 @@
 A message on a link consists of the ZeroMQ frames `[header] [batch] [blob...]`. The sender names the
 target process, or "" for its direct neighbour. A relaying node forwards the other frames without
 decoding them, under a new header with the sender's verified identity and permissions. New fields
-are only ever appended.
+are only ever appended. `from_node` and `to_node` are sent only for a batch that changes nodes.
 
 `version` is the lowest version that can read the message. A message that needs more than the first
 version is never relayed, and goes only to a neighbour that supports it (`agreed_version`).
@@ -27,6 +27,8 @@ class Header(msgspec.Struct, array_like=True, frozen=True):
     principal: str = ""
     scopes: tuple[str, ...] = ()
     incarnation: int = 0
+    from_node: str = ""
+    to_node: str = ""
 
 
 _ENCODER: Final = msgspec.msgpack.Encoder()
@@ -35,7 +37,7 @@ _DECODER: Final = msgspec.msgpack.Decoder(Header)
 
 def encode_header(header: Header) -> bytes:
     """Return the frame of a header."""
-    return _ENCODER.encode(header)
+    return _ENCODER.encode(header if header.from_node else msgspec.structs.astuple(header)[:-2])
 
 
 DIRECT: Final = encode_header(Header(FIRST))

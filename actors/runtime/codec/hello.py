@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import hashlib
+import re
 from typing import Final
 
 import msgspec
@@ -12,6 +14,7 @@ from actors.runtime.codec.envelope import VERSION, BadFrame
 MIN_VERSION: Final = 1  # the oldest that this process speaks
 BULK: Final = "bulk"  # the lane of frames with blobs; "" is the main one
 FEATURES: Final = ("blobs", "relay", "streams")
+_DERIVED_NAME: Final = re.compile(r"p-[0-9a-f]{32}")
 
 
 class Hello(msgspec.Struct, array_like=True, frozen=True):
@@ -67,6 +70,16 @@ def agreed_version(hello: Hello) -> int:
             f" but this process supports {MIN_VERSION} to {VERSION}"
         )
     return agreed
+
+
+def name_of_key(key: bytes) -> str:
+    """Return a process name that only the holder of a key can use, even on another node."""
+    return f"p-{hashlib.sha256(key).hexdigest()[:32]}"
+
+
+def has_borrowed_name(hello: Hello) -> bool:
+    """Return whether a process uses the name of a key that it doesn't have."""
+    return _DERIVED_NAME.fullmatch(hello.node) is not None and hello.node != name_of_key(hello.key)
 
 
 def is_newer(hello: Hello, known: Hello) -> bool:

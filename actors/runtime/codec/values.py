@@ -2,16 +2,18 @@
 
 The arguments and results of calls have no declared type to bound them, so this module checks their
 depth, their size and the number of blobs. A blob is replaced by a msgpack extension value that
-holds its index in one byte. Values that msgpack can't represent, such as sets and classes, raise
-`TypeError`. Nothing is pickled or silently converted, except that tuples arrive as lists.
+holds its index in one byte, and the handle of a user actor by another. Values that msgpack can't
+represent, such as sets and classes, raise `TypeError`. Nothing is pickled or silently converted,
+except that tuples arrive as lists.
 
 Use this module only on the host's thread, because the packer reuses its buffer.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Any, Final, TypeAlias
+from collections.abc import Sequence
+from functools import partial
+from typing import Any, Final, Protocol, TypeAlias
 
 import msgpack
 
@@ -20,7 +22,8 @@ from actors.errors import TooLarge
 
 Blob: TypeAlias = Any  # bytes, bytearray or memoryview; from the wire also a zmq.Frame
 
-_LIFTED: Final = 1  # the ext type
+_LIFTED: Final = 1  # the ext types
+_HANDLE: Final = 2
 _PACKER: Final = msgpack.Packer()
 # fixmap, fixarray, array 16 and 32, map 16 and 32 (msgpack's spec.md)
 _NO_CONTAINER: Final = bytes({*range(256)} - {*range(0x80, 0xA0), *range(0xDC, 0xE0)})
@@ -28,7 +31,24 @@ _CONTAINERS: Final = (list, dict)  # `list | dict` makes a new type at each look
 _LARGE: Final = (bytes, bytearray, memoryview)
 
 
-def encode_value(value: Any, parts: Sequence[Any] | None = None) -> tuple[bytes, tuple[Blob, ...]]:
+class Handles(Protocol):
+    """Encodes handles. Only a process that can call user actors has this."""
+
+    def pack(self, value: Any) -> bytes | None:
+        """Return the bytes of a handle, or None for any other value."""
+
+    def unpack(self, data: bytes) -> Any:
+        """Return a handle."""
+
+
+def packer_for(handles: Handles | None) -> msgpack.Packer:
+    """Return the packer of `encode_value` for a process."""
+    return _PACKER if handles is None else msgpack.Packer(default=partial(_packed, handles))
+
+
+def encode_value(
+    value: Any, parts: Sequence[Any] | None = None, packer: msgpack.Packer = _PACKER
+) -> tuple[bytes, tuple[Blob, ...]]:
     """Return a value's body and its blobs. Raises TypeError, TooLarge.
 
     `parts`: where large bytes are likely, by default the value and what it directly holds. Others
@@ -39,10 +59,10 @@ def encode_value(value: Any, parts: Sequence[Any] | None = None) -> tuple[bytes,
     blobs: list[Blob] = []
     try:
         if not any(map(_is_large, parts)):
-            body: bytes = _PACKER.pack(value)
+            body: bytes = packer.pack(value)
             if len(body) <= limits.BLOB_FROM_BYTES:
                 return body, ()
-        body = _PACKER.pack(_lift(value, blobs, limits.ENVELOPE_DEPTH))
+        body = packer.pack(_lift(value, blobs, limits.ENVELOPE_DEPTH))
     except (ValueError, OverflowError) as error:
         raise TypeError(f"the value can't be sent: {error}") from None
     if len(body) > limits.ENVELOPE_BYTES // 2:
@@ -54,11 +74,13 @@ def encode_value(value: Any, parts: Sequence[Any] | None = None) -> tuple[bytes,
     return body, tuple(blobs)
 
 
-def decode_value(body: bytes | memoryview, blobs: tuple[Blob, ...] = ()) -> Any:
+def decode_value(
+    body: bytes | memoryview, blobs: tuple[Blob, ...] = (), handles: Handles | None = None
+) -> Any:
     """Return the value of a body. Raises ValueError for one that is none, or is too deep."""
     try:
         value = msgpack.unpackb(
-            body, strict_map_key=False, ext_hook=_lifted_from(blobs) if blobs else _no_blob
+            body, strict_map_key=False, ext_hook=partial(_unpacked, blobs, handles)
         )
     except (TypeError, RecursionError, OverflowError) as error:
         raise ValueError(str(error)) from None
@@ -68,17 +90,23 @@ def decode_value(body: bytes | memoryview, blobs: tuple[Blob, ...] = ()) -> Any:
     return value
 
 
-def _lifted_from(blobs: tuple[Blob, ...]) -> Callable[[int, bytes], bytes]:
-    def lifted(code: int, data: bytes) -> bytes:
-        if code != _LIFTED or len(data) != 1 or data[0] >= len(blobs):
-            raise ValueError(f"ext {code} is not a blob of this message")
-        blob = blobs[data[0]]
-        return blob if isinstance(blob, bytes) else bytes(blob)
+def _packed(handles: Handles, value: Any) -> msgpack.ExtType:
+    """Encode what msgpack can't, which includes integers of over 64 bits."""
+    if isinstance(value, int):
+        raise OverflowError("Integer value out of range")
+    data = handles.pack(value)
+    if data is None:
+        raise TypeError(f"can not serialize {type(value).__name__!r} object")
+    return msgpack.ExtType(_HANDLE, data)
 
-    return lifted
 
-
-_no_blob: Final = _lifted_from(())
+def _unpacked(blobs: tuple[Blob, ...], handles: Handles | None, code: int, data: bytes) -> Any:
+    if code == _HANDLE and handles is not None:
+        return handles.unpack(data)
+    if code != _LIFTED or len(data) != 1 or data[0] >= len(blobs):
+        raise ValueError(f"ext {code} is not a blob of this message")
+    blob = blobs[data[0]]
+    return blob if isinstance(blob, bytes) else bytes(blob)
 
 
 def _is_large(value: Any) -> bool:

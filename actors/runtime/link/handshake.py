@@ -3,7 +3,7 @@
 Rules:
 1. A process's identity is the one that the node accepted on the channel. A process chooses its own
    name, and no other process can use that name while the node still remembers the first. The key in
-   the first hello tells them apart.
+   the first hello tells them apart. A name that is derived from a key needs that key on every node.
 2. A process that sends a hello with the same key on another channel continues on that channel. A
    hello with another incarnation counts as a new process.
 3. Admission is checked again at every heartbeat, so a revoked or expired token closes the link.
@@ -40,6 +40,7 @@ from actors.runtime.codec.hello import (
     HelloFirst,
     agreed_version,
     decode_hello,
+    has_borrowed_name,
 )
 from actors.runtime.engine.future import LoopFuture
 from actors.runtime.link.losses import Losses
@@ -196,7 +197,7 @@ class Admission:
                 f"{hello.node[:64]!r} is invalid or reserved: a client needs another name"
             )
         last = self._peers.last_hello(hello.node)
-        if last is not None and last.key != hello.key:
+        if (last is not None and last.key != hello.key) or has_borrowed_name(hello):
             raise Conflict(f"{hello.node} is another process's name")
         if known is None and len(self._peers.processes) >= limits.CLIENTS:
             raise Busy(
@@ -224,8 +225,7 @@ class Admission:
         except JobdError as error:
             self._losses.expel(peer, error)
             return False
-        if principal != peer.principal:
-            peer.principal, peer.stamp = principal, None
+        peer.principal = principal
         return True
 
 
@@ -345,6 +345,7 @@ class Introduction:
             peer = Peer(Hello(header.source, header.incarnation), via=neighbour)
             self._outbound.add_peer(peer)
         peer.incarnation = header.incarnation
+        peer.is_elsewhere = bool(header.from_node)
         peer.principal = Principal(header.principal, frozenset(header.scopes))
         return peer
 

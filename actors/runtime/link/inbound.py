@@ -89,7 +89,7 @@ class Inbound:
                 return
             neighbour.heard_s[lane] = self._engine.clock.monotonic_s()
             if header.to and header.to != self._outbound.node:
-                self._relay.forward(neighbour, lane, header, frames)
+                self._relay.forward(neighbour, header, frames)
                 return
             peer = self._handshake.sender(neighbour, header)
             envelopes = decode_frame(frames[1])
@@ -152,9 +152,12 @@ class Inbound:
             self._losses.resume(peer)
 
     def _on_gone(self, peer: Peer, envelope: Envelope, blobs: Blobs) -> None:
-        """Lose a process: the sender itself, or one behind the node."""
+        """Lose a process: the sender itself, or one behind a node."""
         if not envelope.dst:
             self._losses.lose(peer.node, "it closed its link", ended=True)
+            return
+        if peer.is_member:
+            self._relay.on_gone(peer, envelope)
             return
         behind = self._peers.processes.get(envelope.dst)
         if (

@@ -103,8 +103,8 @@ class Link:
             calls_back=calls_back,
             on_refused=on_refused,
         )
-        self._relay = Relay(self.outbound)
-        self.losses = Losses(self.outbound, self._relay)
+        self.relay = Relay(self.outbound)
+        self.losses = Losses(self.outbound, self.relay)
         self.handshake: Admission | Introduction
         if self._connects:
             self.handshake = Introduction(
@@ -119,7 +119,7 @@ class Link:
             )
         else:
             self.handshake = Admission(self.outbound, self.losses, cluster=cluster, admit=admit)
-        self.inbound = Inbound(self.outbound, self.losses, self._relay, self.handshake)
+        self.inbound = Inbound(self.outbound, self.losses, self.relay, self.handshake)
         self.endpoint = self.sockets.open(endpoint, self.inbound.on_message, self.losses.lose_lane)
         self._mesh: Mesh | None = None
         self._default_route: Route | None = None
@@ -133,6 +133,7 @@ class Link:
         assert isinstance(self.handshake, Admission), "who connects has no port"
         self._mesh = self.handshake.mesh = mesh
         self._default_route = self.engine.default_route = mesh
+        self.relay.way_to = mesh.way_to
 
     @property
     def refused(self) -> int:
@@ -197,7 +198,7 @@ class Link:
             for lane in peer.lanes:
                 self.sockets.send(lane, ping)  # one that broke is told so
         self.handshake.tick()
-        self._relay.make_up()
+        self.relay.make_up()
 
     def lose(self, process: str, reason: str) -> None:
         """Part with a process that is known to have ended."""

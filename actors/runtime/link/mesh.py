@@ -33,7 +33,7 @@ from actors.runtime.link.dial import Dial, Dials, Target
 from actors.runtime.link.losses import Losses, OnDown
 from actors.runtime.link.outbound import Outbound
 from actors.runtime.link.peers import Peer
-from actors.runtime.messages.address import node_of
+from actors.runtime.messages.address import at_node, node_of
 from actors.runtime.messages.signals import Terminated
 from actors.runtime.transport.curve import Curve
 from actors.runtime.transport.origin import Origin
@@ -187,6 +187,11 @@ class Mesh:
             engine.refuse(address, letter, engine.nobody_at(address))
         elif letter.reply_to is not None:
             letter.fail(ActorUnavailable(f"no link to the node {node}", maybe_executed=False))
+
+    def way_to(self, node: str) -> Peer | None:
+        """Return the link to a member, or else to a voter that has one."""
+        way = self._node(node) or self._node(self._through(at_node(node, "/")) or "")
+        return way if way is not None and way.is_member else None
 
     def watch(self, address: str, watcher: str) -> None:
         """Tell the watcher that nobody is there."""

@@ -79,8 +79,9 @@ class Peer:
         self.is_lost = False
         self.route: Route | None = None  # the engine's
         self.header = DIRECT if via is None else encode_header(Header(FIRST, self.node))
-        self.stamp: bytes | None = None  # the header that the relay puts in front of its batches
-        self.contacts: dict[str, None] = {}  # the processes that it has sent to or heard of
+        self.is_elsewhere = False  # it is the client of another node
+        # For the relay: itself or a process behind it, and a process that this one talks with.
+        self.contacts: dict[tuple[str, str], None] = {}
         self.dropped = 0  # tells that were given up because it took no more
 
         self.lane: Lane = b""  # the first of the main ones

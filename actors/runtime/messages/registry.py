@@ -6,9 +6,13 @@ because its clients are part of the runtime.
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, Literal
 
 import msgspec
+
+DIRECTORY: Final = "/directory"
+# Of a process at one node. A lost process has left without a good-bye, and may soon return.
+Presence = Literal["connected", "lost", "unknown"]
 
 
 class Entry(msgspec.Struct, frozen=True):
@@ -36,7 +40,7 @@ class Register(msgspec.Struct, frozen=True):
 
 
 class Resolve(msgspec.Struct, frozen=True):
-    """Answered with the `Entry` of a name, or NotFound."""
+    """Answered with the `Entry` of a name, or NotFound. A client's request covers the cluster."""
 
     name: str
     namespace: str = "default"
@@ -50,7 +54,7 @@ class Unregister(msgspec.Struct, frozen=True):
 
 
 class ListActors(msgspec.Struct, frozen=True):
-    """Answered with a `Listing` of names that begin so, in all namespaces or in one."""
+    """Answered with a `Listing` of the node's names that begin so, in all namespaces or in one."""
 
     prefix: str = ""
     namespace: str | None = None
@@ -64,4 +68,22 @@ class Listing(msgspec.Struct, frozen=True):
     has_more: bool = False
 
 
+class FindProcess(msgspec.Struct, frozen=True):
+    """The relay's request for the id of the node that a process is connected to.
+
+    It fails with DeadLetter if the process has ended, and with ActorUnavailable if it may return.
+    """
+
+    process: str
+    last_node: str = ""
+
+
+class Locate(msgspec.Struct, frozen=True):
+    """Ask another node for the `Presence` of a process. `was_there`: it was last seen there."""
+
+    process: str
+    was_there: bool = False
+
+
+LOCATE_LEVEL: Final = 11  # from this level on, every node knows `Locate` and relays for others
 DIRECTORY_TYPES: Final = (Entry, ListActors, Listing, Register, Resolve, Unregister)

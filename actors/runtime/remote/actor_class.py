@@ -54,7 +54,7 @@ class ActorClass(Generic[T]):
         )
         home = process()
         if plan.options.name:
-            return home.names.make(plan)
+            return home.make_named(plan)
         address = home.new_address()
         home.start(plan, address)
         return ActorHandle(home, address, self.__name__, self._methods)

@@ -26,9 +26,16 @@ from actors.runtime.link.handshake import Token
 from actors.runtime.link.link import Link
 from actors.runtime.messages.address import at_node, node_of
 from actors.runtime.messages.invoke import Invoke
-from actors.runtime.messages.registry import DIRECTORY_TYPES, Register, Resolve, Unregister
+from actors.runtime.messages.registry import (
+    DIRECTORY,
+    DIRECTORY_TYPES,
+    Register,
+    Resolve,
+    Unregister,
+)
 from actors.runtime.remote.door import DOOR, Door, Invitation, Invite, Visit
 from actors.runtime.remote.handle import ActorHandle, Caller
+from actors.runtime.remote.handle_codec import HandleCodec
 from actors.runtime.remote.identity import Identity
 from actors.runtime.remote.messages import CancelCall, Describe, Description, Kill
 from actors.runtime.remote.names import Key
@@ -46,9 +53,9 @@ _LAST_PORT: Final = 65_535
 OnLoop = Callable[[Callable[[], object]], None]
 
 
-def _vocabulary() -> Vocabulary:
+def _vocabulary(handles: HandleCodec) -> Vocabulary:
     own = (CancelCall, Describe, Description, Invitation, Invite, Kill)
-    vocabulary = Vocabulary([*own, *DIRECTORY_TYPES])
+    vocabulary = Vocabulary([*own, *DIRECTORY_TYPES], handles)
     vocabulary.expose(Invoke, "read")  # the blueprint knows what its methods need
     vocabulary.expose(CancelCall, "run")
     vocabulary.expose(Describe, "read")
@@ -98,7 +105,9 @@ class Connection:
         self._link: Link | None = None
         self._opening: asyncio.Task[None] | None = None
         self._directory = ""
+        # The processes whose route is chosen. A handle that has arrived may be in use already.
         self._visited: set[str] = set()
+        self._vocabulary = partial(_vocabulary, HandleCodec(caller, self._visited.add))
 
     # -- opening and closing
 
@@ -107,7 +116,7 @@ class Connection:
         opened: Ref[str] = Ref(self.endpoint, 0)
         self._on_loop(partial(self._open, token, opened))
         try:
-            self._directory = at_node(opened.get(timeout=timeout_s), "/directory")
+            self._directory = at_node(opened.get(timeout=timeout_s), DIRECTORY)
         except AskTimeout:
             none = f"no node responded at {self.endpoint} within {timeout_s:g} s"
             remedy = "`jobd start --cluster HOST:PORT` opens a node's port for actors."
@@ -134,13 +143,13 @@ class Connection:
             _KEY.sub("", self.endpoint),
             node=self._identity.process,
             incarnation=next(self._identity.incarnations),
-            vocabulary=_vocabulary(),
+            vocabulary=self._vocabulary(),
             token=token,
             key=self._identity.key,
             on_node=self._on_node,
             keys=self._keys,
         )
-        door = partial(Door, self._host, self._identity, _vocabulary)
+        door = partial(Door, self._host, self._identity, self._vocabulary, self._is_elsewhere)
         self._host.spawn(door, DOOR)
         greeting = self._greet(self._link, opened)
         self._opening = self._host.beside(greeting)
@@ -185,13 +194,19 @@ class Connection:
 
     def _visit(self, process: str) -> None:
         """Have a direct link to a process, if that can be."""
-        if process not in self._visited:
+        if process not in self._visited and not self._is_elsewhere(process):
             self._visited.add(process)
             try:
                 invitation = self._ask(at_node(process, DOOR), Invite())
             except JobdError:
                 return  # it takes no guests
             self._ask(DOOR, Visit(process, invitation))
+
+    def _is_elsewhere(self, process: str) -> bool:
+        """Return whether a process is connected to another node, and so to another loopback."""
+        link = self._link
+        peer = link.peers.get(process) if link is not None else None
+        return peer is not None and peer.is_elsewhere
 
     def unregister(self, key: Key) -> None:
         """Give a name back; doesn't wait."""

@@ -1,4 +1,4 @@
-"""Direct links between client processes on the same machine.
+"""Direct links between client processes of the same node.
 
 A call through the node takes four more hops between threads and processes, so processes that call
 each other connect directly, as Ray's workers do. The caller is the guest, and the callee the host.
@@ -23,7 +23,7 @@ from typing import Final
 import msgspec
 
 from actors import limits
-from actors.errors import Busy, Unauthenticated
+from actors.errors import Busy, Forbidden, Unauthenticated
 from actors.runtime.codec.hello import Hello
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.engine.actor import Context, LoopActor, handles
@@ -84,8 +84,13 @@ class Door(LoopActor):
     """Lets guests in, and goes as a guest to others. `vocabulary()` makes a link's vocabulary."""
 
     def __init__(
-        self, engine: Engine, identity: Identity, vocabulary: Callable[[], Vocabulary]
+        self,
+        engine: Engine,
+        identity: Identity,
+        vocabulary: Callable[[], Vocabulary],
+        is_elsewhere: Callable[[str], bool] = lambda _: False,
     ) -> None:
+        self._is_elsewhere = is_elsewhere
         self._engine = engine
         self._identity = identity
         self._vocabulary = vocabulary
@@ -108,6 +113,8 @@ class Door(LoopActor):
         guest, principal = node_of(context.sender or ""), context.principal
         if principal is None or not guest:
             return [Fail(context.reply, Unauthenticated("only the node vouches for a guest"))]
+        if self._is_elsewhere(guest):
+            return [Fail(context.reply, Forbidden("a guest must be connected to the same node"))]
         if len(self._tickets) >= limits.CLIENTS:
             return [
                 Fail(context.reply, Busy(f"the limit of {limits.CLIENTS} direct links is reached"))

@@ -84,7 +84,7 @@ class RemoteMethod:
         """Call the method, and return a Ref, or Results if the method is a generator.
 
         For an actor in another process, the arguments must be None, booleans, numbers, strings,
-        bytes, or lists and dicts of these. A Ref among them is first replaced by its value.
+        bytes, handles, or lists and dicts of these. A Ref is first replaced by its value.
         """
         method = self._method
         if method.streams:

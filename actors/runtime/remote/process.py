@@ -18,15 +18,14 @@ import os
 import secrets
 import sys
 import threading
-import time
 from collections.abc import Callable
 from concurrent.futures import Future
 from functools import partial
 from itertools import count
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 from actors.errors import ActorDied, ActorUnavailable, Conflict, JobdError
-from actors.model.ids import make_id
+from actors.runtime.codec.hello import name_of_key
 from actors.runtime.engine.letter import Letter
 from actors.runtime.hosts.host import LoopHost
 from actors.runtime.link.handshake import Token
@@ -37,9 +36,10 @@ from actors.runtime.remote.blueprint import Blueprint
 from actors.runtime.remote.connection import Connection
 from actors.runtime.remote.departures import Departures, refs_in
 from actors.runtime.remote.graveyard import Graveyard
+from actors.runtime.remote.handle import ActorHandle
 from actors.runtime.remote.identity import Identity
 from actors.runtime.remote.messages import Begin
-from actors.runtime.remote.names import Names
+from actors.runtime.remote.names import Key, Names
 from actors.runtime.remote.ref import Ref, refuse_on_the_loop
 from actors.runtime.remote.results import Results
 from actors.runtime.remote.user_actor import UserActor
@@ -47,7 +47,6 @@ from actors.runtime.transport.curve import Curve
 from actors.system.green_threads import is_green, start_loop_thread
 
 EXIT_S: Final = 1.5
-_ID_BITS: Final = 80
 
 
 class _Host(LoopHost):
@@ -74,16 +73,23 @@ class _Host(LoopHost):
 
 
 class Process:
-    """The actors of this process and its way to those of others."""
+    """The actors of this process and its way to those of others.
+
+    A prompt sets `share(create)`, which connects the process and then creates a named actor.
+    """
+
+    share: ClassVar[Callable[[Callable[[], ActorHandle]], ActorHandle] | None] = None
 
     def __init__(self) -> None:
-        self.id = f"p-{make_id(time.time_ns() // 1_000_000, secrets.randbits(_ID_BITS))}"
+        # The key tells a node that it is the same process when it links up once more.
+        key = secrets.token_bytes(16)
+        self.id = name_of_key(key)
         self._prefix = f"{SCHEME}{self.id}/actor/"
-        # The key tells the node that it is the same process when it links up once more.
-        self._identity = Identity(self.id, secrets.token_bytes(16), count(1))
+        self._identity = Identity(self.id, key, count(1))
         self.host: _Host
         self.names = Names(self)
         self.connection: Connection | None = None
+        self.renew: Callable[[], None] | None = None  # replaces a link whose token has ended
         self._connecting = threading.Lock()
         self.departures: Departures
         self._numbers = count(1)  # of calls and of actors
@@ -146,11 +152,33 @@ class Process:
 
     def disconnect(self) -> None:
         """Part from the node; the actors go on in this process."""
+        Process.share = self.renew = None
+        self.close_link()
+
+    def close_link(self) -> None:
+        """Close the link to the node, if there is one."""
         with self._connecting:
             if self.connection is not None:
                 self.names.service = None
                 self.connection.close()
                 self.connection = None
+
+    def make_named(self, plan: Blueprint) -> ActorHandle:
+        """Start an actor under its name; see `Names.make`."""
+        self._renew_link()
+        if Process.share is None or self.connection is not None:
+            return self.names.make(plan)
+        return Process.share(partial(self.names.make, plan))
+
+    def find_named(self, key: Key) -> ActorHandle:
+        """Return the actor that has a name. Raises NotFound."""
+        self._renew_link()
+        return self.names.find(key)
+
+    def _renew_link(self) -> None:
+        renew = self.renew
+        if renew is not None and threading.get_ident() != Ref.loop_thread:
+            renew()
 
     def new_address(self) -> str:
         """Return an address of this process that no actor has had."""
@@ -181,6 +209,7 @@ class Process:
         timeout_s: float | None,
     ) -> Ref[Any]:
         """Call a method of an actor anywhere; with a timeout the call itself ends then."""
+        self._renew_link()
         ref: Ref[Any] = Ref(address, next(self._numbers))
         trace = CURRENT.get()
         letter = Letter(Invoke(method, args, kwargs, ref.call), ref, None, 0, trace)
@@ -196,6 +225,7 @@ class Process:
         self, address: str, method: str, args: tuple[Any, ...], kwargs: dict[str, Any]
     ) -> Results[Any]:
         """Call a method that yields items."""
+        self._renew_link()
         results: Results[Any] = Results(self.host, address, self.on_loop, self.post)
         call = Invoke(method, args, kwargs, next(self._numbers))
         letter = Letter(call, results.outlet, None, 0, CURRENT.get())
@@ -208,6 +238,7 @@ class Process:
 
     def ask(self, address: str, message: Any) -> Ref[Any]:
         """Ask an actor anywhere something else than a call of a method."""
+        self._renew_link()
         ref: Ref[Any] = Ref(address, 0)
         self.on_loop(partial(self.departures.send, address, Letter(message, ref)))
         return ref

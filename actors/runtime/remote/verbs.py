@@ -115,8 +115,8 @@ def disconnect() -> None:
 
 
 def get_actor(name: str, *, namespace: str = NAMESPACE) -> ActorHandle:
-    """Return a handle to the actor with this name. Raises NotFound."""
-    return process().names.find((namespace, name))
+    """Return a handle to the actor with this name, on any node. Raises NotFound."""
+    return process().find_named((namespace, name))
 
 
 def _checked(refs: Iterable[Ref[T]]) -> list[Ref[T]]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Iterable
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -17,14 +18,16 @@ import msgspec
 from actors import addresses, limits
 from actors.cluster.directory import Directory, expose_directory
 from actors.core.security.audit import AuditDraft
+from actors.core.store.level import level_of
 from actors.errors import ConfigError, Conflict, Unauthenticated, Unavailable
+from actors.model import keys as store_keys
 from actors.model.ids import is_id
 from actors.runtime import LoopHost, Principal
 from actors.runtime.codec.hello import Hello
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.handshake import NotKnownYet
 from actors.runtime.link.link import Link, Refusal
-from actors.runtime.messages.registry import DIRECTORY_TYPES
+from actors.runtime.messages.registry import DIRECTORY_TYPES, LOCATE_LEVEL
 from actors.runtime.transport.keys import Keys
 from jobd.api.base.message import ApiRequest
 from jobd.api.gateway.gateway import Gateway
@@ -68,7 +71,8 @@ def open_cluster_port(
         )
     except (ConfigError, Unavailable) as error:
         raise with_remedy(error, FLAG) from None
-    host.spawn(Directory, addresses.DIRECTORY)
+    others = partial(_other_nodes, gateway, node)
+    host.spawn(partial(Directory, others, link.relay.whereabouts.presence), addresses.DIRECTORY)
     host.spawn(lambda: ApiDoor(gateway, now_ms), addresses.API)
     return link, link.endpoint.removeprefix("tcp://")
 
@@ -95,6 +99,14 @@ def _numeric(name: str) -> str:
         ) from None
     address = str(found[0][4][0])
     return f"[{address}]" if ":" in address else address
+
+
+def _other_nodes(gateway: Gateway, own: str) -> dict[str, str] | None:
+    """Return the names of the other nodes by id, or None if the level doesn't allow a search."""
+    view = gateway.view
+    names = {store_keys.last(key): entry.record.name for key, entry in view.scan(store_keys.NODES)}
+    names.pop(own, None)
+    return None if names and level_of(view) < LOCATE_LEVEL else names
 
 
 def _vocabulary(node_types: Iterable[type[msgspec.Struct]]) -> Vocabulary:

@@ -39,6 +39,7 @@ from actors.runtime.engine.cell import TimerHandle
 from actors.runtime.link.link import Link
 from actors.runtime.link.mesh import LinkRow, Mesh
 from actors.runtime.messages.address import node_of
+from actors.runtime.messages.registry import Locate
 from actors.store.forwarding import Forward, Judged
 from actors.store.replica_messages import HAND_OVER_TYPES
 from jobd.config_sections.cluster import ClusterSection
@@ -52,6 +53,7 @@ NODE_TYPES: Final = (
     Forward,
     Heartbeat,
     Judged,
+    Locate,
     Packet,
     Batch,
     ReadRange,

@@ -48,6 +48,36 @@ def run(node: NodeProcess, home: Path, program: str, *args: str) -> tuple[int, s
     return done.returncode, done.stdout, done.stderr
 
 
+NAMED_ACTORS = """
+@actors.remote
+class Echo:
+    def say(self, text): return text
+def is_connected():
+    from actors.runtime.remote.process import process
+    return process().connection is not None
+Echo.remote()
+print(is_connected())
+echo = Echo.options(name="echo").remote()
+print(is_connected(), echo.say.remote("here").get())
+Echo.options(name="second").remote()
+"""
+CALLER = "from jobd.client import Client; print(Client().get_actor('echo').say.remote(1).get())"
+
+
+def test_a_named_actor_connects_the_prompt(node: NodeProcess, tmp_path: Path) -> None:
+    call = f"import subprocess; done = subprocess.run({[sys.executable, '-c', CALLER]})"
+    code, out, err = run(node, tmp_path, NAMED_ACTORS + call)
+    assert (code, sorted(out.splitlines()), err) == (0, ["1", "False", "True here"], "")
+
+
+def test_a_reader_s_named_actors_stay_at_the_prompt(node: NodeProcess, tmp_path: Path) -> None:
+    token = node.call("POST", "/tokens", {"name": "reader", "scopes": ["read"]})["token"]
+    code, out, err = run(node, tmp_path, NAMED_ACTORS, "--token", token)
+    assert (code, out) == (0, "False\nFalse here\n")
+    assert err.count("unshared_actors") == 1
+    assert "needs the scope run" in err
+
+
 def test_a_program_through_a_pipe(node: NodeProcess, tmp_path: Path) -> None:
     program = """
 job = jobs.submit({"name": "piped", "type": "command", "shell": "echo hello"})

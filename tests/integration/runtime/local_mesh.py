@@ -18,6 +18,7 @@ class Nodes:
     def __init__(self) -> None:
         self._made: list[MeshNode] = []
         self._proxies: list[Proxy] = []
+        self._clients: list[Any] = []
 
     def node(self, name: str, incarnation: int = 1, **options: Any) -> MeshNode:
         made = MeshNode(name, incarnation, **options)
@@ -38,8 +39,16 @@ class Nodes:
         self._proxies.append(made)
         return made
 
+    def adopt(self, client: Any) -> None:
+        """Close a client in the end, before the nodes."""
+        self._clients.append(client)
+
+    async def end(self, node: MeshNode) -> None:
+        self._made.remove(node)
+        await node.close()
+
     async def close(self) -> None:
-        for node in self._made:
+        for node in (*self._clients, *self._made):
             await node.close()
         for proxy in self._proxies:
             await proxy.close()

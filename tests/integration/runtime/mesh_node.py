@@ -18,6 +18,7 @@ from actors.runtime.codec.hello import Hello
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.link import Link, Refusal
 from actors.runtime.link.mesh import Mesh
+from actors.runtime.messages.registry import Locate
 from actors.runtime.transport.keys import Keys
 from actors.runtime.transport.origin import Origin
 from tests.integration.runtime.client import Echo
@@ -50,7 +51,7 @@ class MeshNode:
         self.host.spawn(Counter, "/join")
         self.host.spawn(Producer, "/producer")
         self.host.spawn(Echo, "/echo")
-        vocabulary = Vocabulary([Bang, Count, Finish, Numbers])
+        vocabulary = Vocabulary([Bang, Count, Finish, Locate, Numbers])
         vocabulary.expose(Invoke, "read")
         self.refusals: list[Refusal] = []
         self.log: list[tuple[str, ...]] = []
@@ -65,7 +66,7 @@ class MeshNode:
             on_refused=self.refusals.append,
             keys=keys,
         )
-        self._tokens = tokens
+        self.tokens = tokens
         self.mesh = Mesh(
             self.link.outbound,
             self.link.losses,
@@ -81,7 +82,7 @@ class MeshNode:
         self.link.join(self.mesh)
 
     def _admit_client(self, hello: Hello) -> Principal:
-        if hello.token not in self._tokens:
+        if hello.token not in self.tokens:
             raise Unauthenticated("no such token")
         return Principal(hello.token, frozenset({"read"}))
 

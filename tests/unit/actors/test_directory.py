@@ -7,12 +7,28 @@ from typing import Any
 
 import pytest
 
+from actors import limits
 from actors.cluster.directory import Directory
-from actors.errors import Conflict, Forbidden, InvalidInput, JobdError, NotFound
-from actors.runtime import LoopFuture, Principal, SimHost
+from actors.errors import (
+    ActorUnavailable,
+    Conflict,
+    DeadLetter,
+    Forbidden,
+    InvalidInput,
+    JobdError,
+    NotFound,
+)
+from actors.runtime import Context, LoopActor, LoopFuture, Principal, SimHost, handles
 from actors.runtime.engine.letter import RemoteLetter
-from actors.runtime.messages.registry import Entry, ListActors, Register, Resolve, Unregister
-from tests.unit.limits.reaching import reach
+from actors.runtime.messages.registry import (
+    Entry,
+    FindProcess,
+    ListActors,
+    Register,
+    Resolve,
+    Unregister,
+)
+from tests.unit.limits.reaching import reach, refused
 from tests.unit.runtime.messages import Counter
 
 CLIENT = Principal("token", frozenset({"read", "run"}))
@@ -21,18 +37,23 @@ CLIENT = Principal("token", frozenset({"read", "run"}))
 class World:
     """A directory, and processes a and b that speak to it."""
 
-    def __init__(self) -> None:
+    def __init__(self, others: Callable[[], dict[str, str] | None] = dict) -> None:
         self.host = SimHost(1)
-        self.host.spawn(Directory, "/directory")
+        self.host.spawn(lambda: Directory(others), "/directory")
         for process in "ab":
             self.host.spawn(Counter, f"jobd://{process}/counter")
 
-    def says(self, process: str, message: object) -> Any:
-        """Return the answer that a client's message gets, or raise its error."""
+    def asks(self, process: str, message: object) -> LoopFuture[Any]:
+        """Send a client's request."""
         future: LoopFuture[Any] = LoopFuture()
         letter = RemoteLetter(message, future, f"jobd://{process}/")
         letter.principal = CLIENT
         self.host.deliver("/directory", letter)
+        return future
+
+    def says(self, process: str, message: object) -> Any:
+        """Return the answer that a client's message gets, or raise its error."""
+        future = self.asks(process, message)
         self.host.run_until(lambda: future.done)
         return future.get(timeout=0)
 
@@ -117,6 +138,55 @@ def test_it_is_bounded() -> None:
     reach("NAMES_PER_PROCESS", lambda n: world.register("a", f"a{n}")).advises("stop")
     with reach("NAMES", lambda n: world.register("b", f"b{n}"), after=1).remedy("stop"):
         world.says("a", Unregister("a0"))
+
+
+class Frozen(LoopActor):
+    @handles(Resolve)
+    def resolve(self, message: Resolve, context: Context) -> None:
+        """Never respond."""
+
+
+def among(others: dict[str, str] | None) -> World:
+    """Return a node with a frozen peer n2, and a peer n3 that has the name `far`."""
+    world = World(lambda: others)
+    world.host.spawn(Frozen, "jobd://n2/directory")
+    world.host.spawn(lambda: Directory(lambda: {"n2": "pc"}), "jobd://n3/directory")
+    world.host.tell("jobd://n3/directory", Register("far", "default", "jobd://b/counter", "C"))
+    return world
+
+
+@pytest.mark.limits("SEARCH_S")
+def test_a_search_skips_a_frozen_node_and_goes_no_further_than_one_node() -> None:
+    world = among({"n2": "pc", "n3": "cloud", "n4": "laptop"})
+    began_ms = world.host.now_ms()
+    assert world.says("a", Resolve("far")).address == "jobd://b/counter"
+    assert 0 <= world.host.now_ms() - began_ms - 1000 * limits.SEARCH_S < 500
+    with pytest.raises(NotFound, match=r"didn't respond: laptop, pc$"):
+        world.says("a", Resolve("nobody"))
+    assert world.says("a", ListActors()).entries == ()
+
+
+def test_no_node_is_asked_below_the_level() -> None:
+    world = among(None)
+    with pytest.raises(NotFound, match="other nodes are searched once"):
+        world.says("a", Resolve("far"))
+
+
+def test_only_its_own_node_s_absence_makes_the_end_of_a_process_uncertain() -> None:
+    world = among({"n3": "cloud", "n4": "laptop"})
+    for last_node, error in (("n3", DeadLetter), ("n4", ActorUnavailable), ("", ActorUnavailable)):
+        with pytest.raises(error):
+            world.says("a", FindProcess("p", last_node))
+
+
+@pytest.mark.limits(SEARCHES=2)
+def test_searches_are_bounded() -> None:
+    world = among({"n2": "pc", "n3": "cloud"})
+    for _ in range(2):
+        world.asks("a", Resolve("far"))
+    refusal = refused("SEARCHES", lambda: world.says("a", Resolve("far")))
+    with refusal.remedy("try again"):
+        world.host.run_for(limits.SEARCH_S + 1)
 
 
 def test_what_is_kept_and_listed_of_an_actor_is_bounded() -> None:

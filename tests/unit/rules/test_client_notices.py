@@ -212,6 +212,7 @@ ROWS = {
     "still_needed": Scene(JOBCTL),
     "unencrypted_token": Scene(BOTH),
     "unsearched_folders": Elsewhere(JOBCTL, "unit/cli/test_apply_repository.py"),
+    "unshared_actors": Elsewhere(PYTHON, "integration/client/test_repl.py"),
     "unused_url_part": Command("--url {url}?a=1 ps"),
     "volumes_stay_behind": Scene(BOTH, has_spec=True),
 }

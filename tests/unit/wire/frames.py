@@ -16,6 +16,7 @@ from actors.runtime.codec.vocabulary import Vocabulary
 
 GOLDEN = Path(__file__).with_name("frames.txt")
 SOURCE = Header(VERSION, "", "client-a", "token-1", ("read", "run"), 3)
+PASSED = Header(VERSION, "client-b", "client-c", "token-1", ("run",), 3, "n2", "n1")
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 BLOB = bytes(range(256)) * 300
 HELLO = Hello("client-a", 3, 1, 1, "client", "c1", "jobd_id_secret", FEATURES, bytes(16), "")
@@ -43,6 +44,7 @@ def envelopes() -> dict[str, Envelope]:
         "credit": envelope(Kind.CREDIT, corr=9, dst=there, items=32, size=1000),
         "error": envelope(Kind.ERROR, corr=7, dst=here, src=there, body=error),
         "gone": envelope(Kind.GONE, dst="client-b", body=error),
+        "gone.passed": envelope(Kind.GONE, dst="client-c", src="client-b", body=error),
         "hello": envelope(Kind.HELLO, body=encode_hello(HELLO)),
         "item": envelope(Kind.ITEM, [1, "x"], corr=9, dst=here, src=there, items=5),
         "ping": envelope(Kind.PING),
@@ -63,6 +65,7 @@ def frames() -> dict[str, bytes]:
         "header.direct": DIRECT,
         "header.to": encode_header(Header(VERSION, "client-b")),
         "header.relayed": encode_header(SOURCE),
+        "header.passed": encode_header(PASSED),
         **batches(),
     }
 
@@ -73,7 +76,7 @@ def messages() -> list[list[bytes]]:
     blobs = [BLOB, BLOB]
     return [
         [header, batch, *(blobs if name == "ask.blob" else [])]
-        for header in (found["header.direct"], found["header.to"], found["header.relayed"])
+        for header in (frame for name, frame in found.items() if name.startswith("header"))
         for name, batch in found.items()
         if not name.startswith("header")
     ]

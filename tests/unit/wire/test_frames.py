@@ -12,7 +12,7 @@ from actors.runtime.codec.envelope import BadFrame, Kind, decode_error, decode_f
 from actors.runtime.codec.header import Header, decode_header, encode_header
 from actors.runtime.codec.hello import decode_hello
 from actors.runtime.codec.vocabulary import Vocabulary
-from tests.unit.wire.frames import BLOB, CALL, GOLDEN, HELLO, LARGE, SOURCE, frames, golden
+from tests.unit.wire.frames import BLOB, CALL, GOLDEN, HELLO, LARGE, PASSED, SOURCE, frames, golden
 
 
 def test_what_is_sent_is_what_was_always_sent() -> None:
@@ -27,6 +27,7 @@ def test_what_was_sent_is_understood() -> None:
     words = Vocabulary([])
     assert decode_header(found["header.relayed"]) == SOURCE
     assert decode_header(found["header.to"]).to == "client-b"
+    assert decode_header(found["header.passed"]) == PASSED
     (hello,) = decode_frame(found["hello"])
     assert decode_hello(hello.body) == HELLO
     (ask,) = decode_frame(found["ask"])
