@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-import subprocess
 import time
 from collections import defaultdict
 from contextlib import ExitStack, closing
@@ -14,37 +12,13 @@ from jobd.dev.free_port import free_port
 from jobd.kafka.brokers import chosen
 from tests.cluster.cluster import TIMEOUT_S, Cluster
 from tests.integration.kafka.environments import python_clients
+from tests.integration.kafka.running import PATIENCE_S, Program
 from tests.integration.node_process import Refused, until
+from tests.support.progress import Progress
 
 pytestmark = pytest.mark.timeout(600)  # of a busy machine
 PARTITIONS = 6
-PATIENCE_S = 120
 BIND = "JOBD_CFG_STREAMS__KAFKA__BIND"
-
-
-class Program:
-    """A producer or a consumer of `tests/integration/kafka/programs.py`."""
-
-    def __init__(self, command, file):
-        self._file = file
-        with file.open("w") as out:
-            self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=out)
-
-    def said(self):
-        return [json.loads(line) for line in self._file.read_text().split("\n")[:-1]]
-
-    def size(self):
-        assert self._process.poll() is None, "the program has failed"
-        return self._file.stat().st_size
-
-    def stop(self):
-        self._process.stdin.close()
-        assert self._process.wait(PATIENCE_S) == 0
-
-    def close(self):
-        self._process.kill()
-        self._process.stdin.close()
-        self._process.wait()
 
 
 def go_on(programs, more_bytes=1_000):
@@ -91,60 +65,75 @@ def cluster(tmp_path):
 
 
 @pytest.fixture
-def start(python, cluster, tmp_path):
+def progress(cluster):
+    return Progress(cluster.nodes[0], "orders", "readers")
+
+
+@pytest.fixture
+def start(python, cluster, progress, tmp_path):
     addresses = ",".join(node.environment[BIND] for node in cluster.nodes)
     with ExitStack() as stack:
 
         def start(name, program, argument):
             command = [*python, program, addresses, cluster.token, "orders", argument]
-            return stack.enter_context(closing(Program(command, tmp_path / f"{name}.out")))
+            started = stack.enter_context(closing(Program(command, tmp_path / f"{name}.out")))
+            progress.clients.append(started)
+            return started
 
         yield start
 
 
-def test_a_consumer_gets_its_offset_elsewhere_when_its_node_is_cut_off(cluster, start):
-    go_on([start("a", "produce", "a")])
-    consumer = start("c", "resume_later", "readers")
-    until(consumer.size, PATIENCE_S)
-    nodes = {node.call("GET", "/status")["node"]: node for node in cluster.nodes}
-    cluster.cut_off(nodes[chosen("readers", nodes)])
-    consumer.stop()
-    assert consumer.said() == [["committed"], ["1"]]
+def test_a_consumer_gets_its_offset_elsewhere_when_its_node_is_cut_off(cluster, start, progress):
+    with progress.reporting():
+        go_on([start("a", "produce", "a")])
+        consumer = start("c", "resume_later", "readers")
+        until(consumer.size, PATIENCE_S)
+        nodes = {node.call("GET", "/status")["node"]: node for node in cluster.nodes}
+        cluster.cut_off(nodes[chosen("readers", nodes)])
+        consumer.stop()
+        assert consumer.said() == [["committed"], ["1"]]
 
 
-def test_idempotent_producers_and_a_group_survive_the_death_of_nodes_and_consumers(cluster, start):
+def test_idempotent_producers_and_a_group_survive_the_death_of_nodes_and_consumers(
+    cluster, start, progress
+):
     first = cluster.nodes[0]
     producers = {name: start(name, "produce", name) for name in "ab"}
     strategies = ["range", "cooperative-sticky", "roundrobin"]
     consumers = [start(f"c{n}", "consume", each) for n, each in enumerate(strategies)]
-    for number, node in enumerate(cluster.nodes):
+
+    def settle():
         until(lambda: group_is(first, state="stable", member_count=3), PATIENCE_S)
-        go_on([*producers.values(), *consumers[-3:]])
-        node.kill()
-        consumers[number].close()
-        consumers.append(start(f"c{number + 3}", "consume", strategies[number]))
-        go_on([*producers.values(), *consumers[-3:]])
+        progress.check(PATIENCE_S)
+
+    def survive(more_bytes=1_000):
+        go_on([*producers.values(), *consumers[-3:]], more_bytes)
         cluster.recover()
-    until(lambda: group_is(first, state="stable", member_count=3), PATIENCE_S)
-    cluster.cut_off(cluster.nodes[1])  # its clients can still reach it
-    time.sleep(TIMEOUT_S)  # until it knows that it is cut off
-    go_on([*producers.values(), *consumers[-3:]])
-    cluster.recover()
-    until(lambda: group_is(first, state="stable", member_count=3), PATIENCE_S)
-    cluster.cut_off(cluster.nodes[1])  # its clients can still reach it
-    go_on([*producers.values(), *consumers[-3:]], 5_000)
-    cluster.recover()
-    for producer in producers.values():
-        producer.stop()
-    until(lambda: group_is(first, lag_records=0), PATIENCE_S)
-    for consumer in consumers[-3:]:
-        consumer.stop()
+        settle()
+
+    with progress.reporting():
+        go_on([*producers.values(), *consumers])
+        settle()
+        for number, node in enumerate(cluster.nodes):
+            node.kill()
+            consumers[number].close()
+            consumers.append(start(f"c{number + 3}", "consume", strategies[number]))
+            survive()
+        cluster.cut_off(cluster.nodes[1])  # its clients can still reach it
+        time.sleep(TIMEOUT_S)  # until it knows that it is cut off
+        survive()
+        cluster.cut_off(cluster.nodes[1])
+        survive(5_000)
+        for producer in producers.values():
+            producer.stop()
+        until(lambda: group_is(first, lag_records=0), PATIENCE_S)
+        for consumer in consumers[-3:]:
+            consumer.stop()
     log = stored(first)
     assert not any("a Kafka request" in node.log() for node in cluster.nodes), cluster.log()
 
     reports = [(name, *each) for name, producer in producers.items() for each in producer.said()]
-    assert {error for _, error, *_ in reports} == {""}
-    acknowledged = [(f"{name}{n % 16}", n, *place) for name, _, n, *place in reports]
+    acknowledged = [(f"{name}{n % 16}", n, *place) for name, n, *place in reports]
     assert sorted(log) == sorted(acknowledged)
     by_key = defaultdict(list)
     for key, number, *_ in log:

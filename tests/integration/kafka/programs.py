@@ -1,6 +1,7 @@
 """Programs on confluent-kafka and aiokafka, which run in the environment of `environments.py`.
 
-Run: python programs.py NAME ADDRESS TOKEN ARGUMENT... Each prints lines of JSON.
+Run: python programs.py NAME ADDRESS TOKEN ARGUMENT... Each prints lines of JSON, and exits with 1
+if its client reports an error.
 """
 
 from __future__ import annotations
@@ -82,12 +83,14 @@ def aiokafka_round_trip(topic):
 
 
 def produce(topic, name):
-    """Send numbered records under a few keys until told to stop, and say how each has fared."""
-    from confluent_kafka import Producer
+    """Send numbered records under a few keys until told to stop, and say where each is stored."""
+    from confluent_kafka import KafkaException, Producer
 
     def report(error, record):
+        if error:
+            raise KafkaException(error)
         unreported[record.partition()] -= 1
-        say(str(error or ""), int(record.value()), record.partition(), record.offset())
+        say(int(record.value()), record.partition(), record.offset())
 
     producer = Producer(LOGIN | {"enable.idempotence": True, "on_delivery": report})
     unreported = dict.fromkeys(producer.list_topics(topic).topics[topic].partitions, 0)
@@ -116,11 +119,13 @@ def consume(topic, strategy):
         "session.timeout.ms": 6_000,
         "heartbeat.interval.ms": 500,
     }
-    consumer = Consumer(LOGIN | settings)
+    consumer = Consumer(LOGIN | settings | {"debug": "cgrp"})
     consumer.subscribe([topic])
     while not is_told_to_stop():
         record = consumer.poll(0.1)
-        if record is not None and not record.error():
+        if record is not None:
+            if record.error():
+                raise KafkaException(record.error())
             say(record.key().decode(), int(record.value()), record.partition(), record.offset())
             try:
                 consumer.store_offsets(record)
