@@ -3,7 +3,8 @@
 Rules of this file:
 - Until it has logged in, a client may send only a few small requests, for a short time.
 - A request's size is checked and taken from the budgets before its bytes are read.
-- Requests are handled one at a time. Only appends overlap, up to `KAFKA_PIPELINE` requests.
+- Requests are handled one at a time. Only appends, commits and heartbeats overlap, up to
+  `KAFKA_PIPELINE` requests. Only a heartbeat can take effect before an earlier commit.
 - The token is checked before each request, each response, and each item of a long request, so
   revoking it ends the connection.
 - The protocol has no response for a request that is malformed or unknown. Like Kafka, the node
@@ -28,12 +29,14 @@ from actors.errors import InvalidInput, JobdError, TooLarge, Unauthenticated, Un
 from jobd.api.base.catch_up import CatchUp
 from jobd.config_sections.kafka import KAFKA_SCHEMA
 from jobd.kafka.budget import Budget
+from jobd.kafka.commits import Committing
 from jobd.kafka.login import Login
 from jobd.kafka.session import Session, explained
 from jobd.kafka.table import API_VERSIONS, APIS, RANGES, handlers_of
 from jobd.kafka.wire.cluster import ApiVersionsResponse, RequestHeader
 from jobd.kafka.wire.codec import Message, Reader, encode
 from jobd.kafka.wire.codes import Code
+from jobd.kafka.wire.groups import HeartbeatRequest, MemberResponse, OffsetCommitRequest
 
 _log: Final = logging.getLogger(__name__)
 _SIZE_BYTES: Final = 4
@@ -70,14 +73,16 @@ class Connection:
         self._writer = writer
         self._admit = admit
         self._login = Login(session)
-        self._handlers = handlers_of(session, self._login)
+        self._commits = Committing(session)
+        self._handlers = handlers_of(session, self._login, self._commits)
         self._due: asyncio.Queue[_Due] = asyncio.Queue(limits.KAFKA_PIPELINE)
         self._pipeline = Budget(_PIPELINE_BYTES)
         self._taken_bytes = 0  # of the listener's budget
 
     async def serve(self) -> None:
         """Serve the client until the connection is to be closed."""
-        tasks = [asyncio.create_task(self._receive()), asyncio.create_task(self._respond())]
+        parts = self._receive, self._respond, self._commits.run
+        tasks = [asyncio.create_task(part()) for part in parts]
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
             for task in done:
@@ -144,7 +149,7 @@ class Connection:
                 await asyncio.sleep(_THROTTLE_S)
         version, response = await self._handle(frame)
         await self._due.put(_Due(session.header.correlation_id, version, response, taken))
-        if isinstance(response, Message):
+        if isinstance(response, Message) and not isinstance(response, MemberResponse):
             await self._due.join()  # a client that doesn't read holds one large response at most
 
     async def _handle(self, frame: bytes) -> tuple[int, Message | asyncio.Future[Any]]:
@@ -167,6 +172,8 @@ class Connection:
                 "some nodes may run a version that can't serve Kafka clients",
                 remedy="upgrade every node",
             )
+        if api.request not in (HeartbeatRequest, OffsetCommitRequest):
+            await self._commits.finish()
         request = await _coded(partial(_request, frame, api.request))
         with CatchUp(lambda: session.principal.credentials(session.view)):
             return header.version, await self._handlers[api.request](request)

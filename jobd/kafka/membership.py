@@ -154,11 +154,11 @@ async def _seat(
     wanted = sorted(filter(TOPIC_RE.fullmatch, set(subscription.topics)))
     topics = [topic for topic in wanted if view.get(keys.topic(topic)) is not None]
     before = seats_of(view, name, id_)
-    _check_room(session, name, set(topics) - {each.found.group.topic for each in before})
-    last_round = max([seated.seat.round for seated in before], default=0)
+    rounds = {each.found.group.topic: each.seat.round for each in before}
+    _check_room(session, name, set(topics) - rounds.keys())
     missing = [topic for topic in wanted if topic not in topics]
     seat = Seat(
-        round=last_round + 1,
+        round=max(rounds.values(), default=0) + 1,
         topics=len(topics),
         missing=tuple(missing),
         client=(session.header.client_id or "")[:_NAME_CHARS],
@@ -178,6 +178,7 @@ async def _seat(
                 request.session_timeout_ms,
                 seat,
                 reading.get(topic, ()),
+                last_round=rounds.get(topic, 0),
                 has_waited=topic in awaited,
             )
 

@@ -8,6 +8,7 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from jobd.kafka import group_admin, membership, offsets, topic_admin
+from jobd.kafka.commits import Committing
 from jobd.kafka.fetch import Fetching, list_offsets
 from jobd.kafka.login import Login
 from jobd.kafka.metadata import describe_cluster, find_coordinator, metadata
@@ -62,7 +63,9 @@ RANGES: Final = [
 ]
 
 
-def handlers_of(session: Session, login: Login) -> Mapping[type[Message], Handler]:
+def handlers_of(
+    session: Session, login: Login, commits: Committing
+) -> Mapping[type[Message], Handler]:
     """Return the handlers of one connection."""
     return {
         cluster.ApiVersionsRequest: _api_versions,
@@ -79,7 +82,7 @@ def handlers_of(session: Session, login: Login) -> Mapping[type[Message], Handle
         groups.SyncGroupRequest: partial(membership.sync_group, session),
         groups.HeartbeatRequest: partial(membership.heartbeat, session),
         groups.LeaveGroupRequest: partial(membership.leave_group, session),
-        groups.OffsetCommitRequest: partial(offsets.commit_offsets, session),
+        groups.OffsetCommitRequest: commits.commit,
         groups.OffsetFetchRequest: partial(offsets.fetch_offsets, session),
         admin.CreateTopicsRequest: partial(topic_admin.create_topics, session),
         admin.DeleteTopicsRequest: partial(topic_admin.delete_topics, session),

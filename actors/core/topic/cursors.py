@@ -81,18 +81,25 @@ def move(
     return Txn(tuple(checks), tuple(ops), (told,), now_ms=now_ms)
 
 
-def tell_expired(view: View, found: Found, starts: Mapping[int, int], now_ms: int) -> Txn | None:
+def tell_expired(
+    view: View,
+    found: Found,
+    starts: Mapping[int, int],
+    now_ms: int,
+    left: Mapping[int, int] | None = None,
+) -> Txn | None:
     """Return the transaction that tells of cursors below the starts of their partitions.
 
-    None when there is nothing new to tell.
+    None when there is nothing new to tell. If the cursors have already moved on, `left` has the
+    offsets at which they were.
     """
     behind, checks, ranges = dict(found.group.behind), [found.unchanged], []
     for number, start in sorted(starts.items()):
         entry = found.cursor(view, number)
-        offset = entry.record.offset
+        offset = left[number] if left else entry.record.offset
         if offset < start and behind.get(number) != offset:
             behind[number] = offset
-            checks.append(at(found.cursor_key(number), entry.revision))
+            checks += [] if left else [at(found.cursor_key(number), entry.revision)]
             ranges.append({"partition": number, "from": offset, "to": start})
     if not ranges:
         return None

@@ -5,7 +5,8 @@ assignment only by joining again. Its `Seat` in each group records what it was t
 node can serve its next request.
 
 Rules of this file:
-- The client's generation is its seat's `round`, which each join raises in all its topics.
+- The client's generation is its seat's `round`, which each join raises in all its topics. Two
+  joins never share a round: a client that has abandoned one of them wouldn't learn what it changed.
 - A join releases the partitions that the member has to give up, except those that the client is
   still reading. A cooperative client stops reading them once its assignment lacks them.
 - A seat holds its old grant of a partition for as long as the client keeps reading. After a reset,
@@ -28,7 +29,7 @@ from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
 from actors.core.topic import members
 from actors.core.topic.groups import Found, groups_named
-from actors.errors import Conflict
+from actors.errors import Busy, Conflict
 from actors.model.codec import encode
 from actors.model.topic import Cursor, Group, Member, Seat
 
@@ -78,6 +79,13 @@ def seat_in(found: Found, id_: str) -> Seated | None:
 def seats_of(view: View, name: str, id_: str) -> list[Seated]:
     """Return the seats of a member in all topics."""
     return [seated for found in groups_named(view, name) if (seated := seat_in(found, id_))]
+
+
+def check_round(found: Found, id_: str, round_: int) -> None:
+    """Raise Busy unless a client's seat is still of this round, which is 0 without a seat."""
+    seated = seat_in(found, id_)
+    if (seated.seat.round if seated else 0) != round_:
+        raise Busy(f"the seat of the member {id_[:64]} has changed while it was joining")
 
 
 def take_seat(found: Found, new: Member, reading: Collection[int], now_ms: int) -> Txn:

@@ -30,6 +30,7 @@ from actors.model import keys
 from actors.model.topic import Cursor, Member, Seat, Start, Topic
 from actors.runtime import LoopHost
 from jobd.api.gateway.contact import Contact
+from jobd.api.gateway.passed_records import PassedRecords
 from jobd.api.gateway.repeats import Repeats
 from jobd.api.gateway.topics import Topics
 
@@ -66,6 +67,7 @@ class Groups:
         self._node = node
         self._turns: WeakValueDictionary[tuple[str, str], asyncio.Lock] = WeakValueDictionary()
         self._pace = asyncio.Semaphore(_CHANGES_PER_TURN)
+        self._passed = PassedRecords(repeats, host.clock, self._bounds)
 
     # -- groups of both kinds
 
@@ -201,10 +203,6 @@ class Groups:
         self, topic_name: str, name: str, id_: str, generation: int, offsets: Mapping[int, int]
     ) -> None:
         """Commit a member's offsets. Raises Conflict when it is fenced, InvalidInput."""
-
-        def decide(found: Found) -> Txn | None:
-            return cursors.commit(self._view, found, id_, generation, offsets, self._now_ms())
-
         topic = find_group(self._view, topic_name, name).topic
         bounds = await self._bounds(topic, offsets)
         for number, answer in bounds.items():
@@ -214,7 +212,19 @@ class Groups:
                     f"{offsets[number]}",
                     remedy="commit the offset of the last processed record plus 1",
                 )
-        await self._commit(topic, name, bounds, decide)
+        starts = {number: answer.start for number, answer in bounds.items()}
+
+        def expired() -> Txn | None:
+            found = self._find_again(topic, name)
+            return cursors.tell_expired(self._view, found, starts, self._now_ms())
+
+        def decide() -> Txn | int:
+            found = self._find_again(topic, name)
+            txn = cursors.commit(self._view, found, id_, generation, offsets, self._now_ms())
+            return txn or self._view.revision
+
+        await self._writer.write(expired, frees=True)  # before the commit hides it
+        await self._writer.write(decide, frees=True)
 
     # -- Kafka's clients
 
@@ -227,19 +237,23 @@ class Groups:
         seat: Seat,
         reading: Collection[int],
         *,
+        last_round: int,
         has_waited: bool,
     ) -> None:
-        """Have a Kafka client join a group, which is created if need be. Raises Conflict.
+        """Have a Kafka client join a group, which is created if need be. Raises Conflict, Busy.
 
-        If the client `has_waited` for the topic, a new group starts at the first record.
+        Its seat there was of the `last_round`, or 0 without one. If the client `has_waited` for the
+        topic, a new group starts at the first record.
         """
         start = Start("earliest") if has_waited else Start()
         topic = await self._ensure(topic_name, name, start, is_placed=has_waited)
         self._host.tell(addresses.LEASES, Heard(keys.group(topic.id, name), id_, 0))
 
         def decide() -> Txn:
+            found = self._find_again(topic, name)
+            seats.check_round(found, id_, last_round)
             member = Member(id_, self._node, self._session(), timeout_ms, seat=seat)
-            return seats.take_seat(self._find_again(topic, name), member, reading, self._now_ms())
+            return seats.take_seat(found, member, reading, self._now_ms())
 
         await self._change(topic_name, name, decide)
 
@@ -278,11 +292,21 @@ class Groups:
         topic = find_topic(self._view, topic_name)
         if round_ < 0 or self._view.get(keys.group(topic.id, name)) is None:
             topic = await self._ensure(topic_name, name, Start(), is_placed=False)
+        for number in to:
+            check_partition(topic, number)
+        before: dict[int, int] = {}
 
-        def decide(found: Found) -> Txn | None:
-            return seats.commit(self._view, found, id_, round_, to, self._now_ms())
+        def decide() -> Txn | int:
+            found = self._find_again(topic, name)
+            before.update(self._offsets(found, to))
+            txn = seats.commit(self._view, found, id_, round_, to, self._now_ms())
+            return txn or self._view.revision
 
-        await self._commit(topic, name, await self._bounds(topic, to), decide)
+        try:
+            await self._writer.write(decide, frees=True)
+        finally:  # a write that has timed out may still be committed
+            if left := {number: at for number, at in before.items() if at < to[number].offset}:
+                self._passed.check(topic, name, left)
 
     # -- what they share
 
@@ -300,26 +324,6 @@ class Groups:
                 )
             )
         return topic
-
-    async def _commit(
-        self,
-        topic: Topic,
-        name: str,
-        bounds: Mapping[int, Fetched],
-        commit: Callable[[Found], Txn | None],
-    ) -> None:
-        """Write a commit for the partitions with these bounds."""
-        starts = {number: answer.start for number, answer in bounds.items()}
-
-        def expired() -> Txn | None:
-            found = self._find_again(topic, name)
-            return cursors.tell_expired(self._view, found, starts, self._now_ms())
-
-        def decide() -> Txn | int:
-            return commit(self._find_again(topic, name)) or self._view.revision
-
-        await self._writer.write(expired, frees=True)  # before the commit hides it
-        await self._writer.write(decide, frees=True)
 
     async def _change(self, topic_name: str, name: str, decide: Callable[[], Txn | None]) -> None:
         """Write a group's record. Members that come together take turns, or they would conflict."""

@@ -6,7 +6,6 @@ import asyncio
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
 
 import pytest
 
@@ -17,45 +16,24 @@ from actors.errors import Unavailable
 from actors.model import keys
 from jobd.api.gateway.topics import Topics
 from jobd.api.routing.principal import Principal
-from jobd.config_sections.kafka import KAFKA_SCHEMA
 from jobd.kafka import produce
-from jobd.kafka.listener import KafkaListener
-from jobd.kafka.session import Service
 from jobd.kafka.wire import admin, cluster, codec, groups, records
 from jobd.kafka.wire.codes import Code
 from tests.integration.kafka.batches import TINY, numbered
 from tests.integration.kafka.broker import Wire, batch_of, produce_request
 from tests.integration.kafka.member import Member
 from tests.integration.node_process import until
-from tests.unit.http.members import set_level
 from tests.unit.limits.lowering import lowered
 from tests.unit.limits.reaching import states
-from tests.unit.memory.topics import topics_of
+from tests.unit.memory.kafka import listener_of
 
 METADATA = cluster.MetadataRequest(topics=[])
 
 
 @pytest.fixture
 def connect(node, tmp_path) -> Iterator[Callable[[], Wire]]:
-    """Return a connection that has logged in, to a node with the topic `t`."""
-
-    def log_in() -> Wire:
-        wire = stack.enter_context(Wire(port))
-        wire.log_in(node.token)
-        return wire
-
-    with topics_of(node, tmp_path), ExitStack() as stack:
-        set_level(node, KAFKA_SCHEMA)
-        node.call("PUT", "/streams/t", {"partitions": 1})
-        service = node.do(
-            Service, node.node.gateway, node.node.clock.now_ms, "c1", needs_token=True
-        )
-        service.auto_create_partitions = 1
-        listener = KafkaListener(service)
-        port = node.wait(listener.listen("127.0.0.1", 0, None))
-        service.url = f"kafka://127.0.0.1:{port}"
-        stack.callback(lambda: node.wait(listener.cleanup()))
-        yield log_in
+    with listener_of(node, tmp_path) as listener:
+        yield listener.connect
 
 
 def is_served(wire: Wire, request=METADATA) -> bool:
