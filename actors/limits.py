@@ -563,6 +563,8 @@ ATTENTION_S: Final = 24 * 3600
 # The newest jobs that each check for the list of what needs attention reads. If that leaves out a
 # recent failure, the list is marked as partial.
 ATTENTION_JOBS: Final = 1_000
+# A consumer group needs attention if a member commits none of a partition's records for this time.
+UNREAD_S: Final = 300
 # The days without a run that a schedule lists. Older days leave the list.
 SKIPPED_DAYS: Final = 366
 # An app's health is kept for this time after its last failed call.

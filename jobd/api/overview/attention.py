@@ -34,6 +34,7 @@ from jobd.api.gateway.gateway import Gateway
 from jobd.api.history.merged_pages import promptly
 from jobd.api.jobs.job_filter import JobList
 from jobd.api.overview import live_problems as live
+from jobd.api.overview.unread_partitions import of_groups
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
@@ -75,6 +76,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += [each async for each in _of_artifacts(gateway, from_ms)]
     items += [each async for each in _of_usual_nodes(gateway, from_ms)]
     items += [each async for each in live.of_topics(gateway)]
+    items += [each async for each in of_groups(gateway, now_ms)]
     items = [each for each in items if not is_paused(view, each)]
     items += (each for each in past if not is_settled_by_pause(view, each))
     items += await _of_deletions(gateway, from_ms)
