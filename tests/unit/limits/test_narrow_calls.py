@@ -78,7 +78,6 @@ def test_apps_and_their_functions(site) -> None:
         site.call("DELETE", "/apps/a0")
 
 
-@pytest.mark.limits(CALLS_PER_NARROW_TOKEN=3)
 def test_a_refused_call_says_what_to_change(site) -> None:
     def refused_call(text):
         body, path = {"kwargs": {"texts": [text]}}, "/apps/site/call/site?wait=0"
@@ -93,6 +92,7 @@ def test_a_refused_call_says_what_to_change(site) -> None:
     assert "/call/{function}/{parameter}" in refused_call("a" * limits.BODY_BYTES).json["remedy"]
 
 
+@pytest.mark.limits(CALLS_PER_NARROW_TOKEN=3)
 def test_unfinished_calls(site) -> None:
     full = reach("CALLS_PER_NARROW_TOKEN", lambda _: site.call_by_name(site.narrow))
     site.call_by_name(site.mint("app/site"))
