@@ -469,6 +469,11 @@ WAITING_CALLS: Final = 4
 WAITING_CALL_BYTES: Final = 256 * 2**20
 # How far one chain of calls may go beyond `WAITING_CALLS`. The wait for a deeper call fails.
 NESTED_CALLS: Final = 12
+# A job that asks for the state of its own call again within this time counts as waiting for it.
+POLL_GAP_S: Final = 300
+# Functions that have blocked each other run fewer calls at once, until they have had none for this
+# time.
+STALL_MEMORY_S: Final = 60
 # Items of a function's `map` in one job. The rest go into other jobs.
 MAP_GROUP_ITEMS: Final = 10_000
 # The size of the items in one job of a `map`. A job always gets at least one item.

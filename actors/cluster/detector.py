@@ -31,7 +31,7 @@ from actors.model.devices import NodeDevices
 from actors.model.gpu import Card, GpuWorker
 from actors.model.keys import Key
 from actors.model.session import Session
-from actors.model.wait import Wait
+from actors.model.wait import Cap, Wait
 from actors.runtime import After, Context, Effect, Effects, Tell, handles
 from actors.runtime.messages.address import at_node, node_of
 from actors.store.store_actor import StoreActor
@@ -64,6 +64,7 @@ class NodeReport(NamedTuple):
     gpu_workers: tuple[GpuWorker, ...] = ()
     waits: tuple[Wait, ...] = ()
     overdue: str = ""
+    caps: tuple[Cap, ...] = ()
 
 
 class Detector(StoreActor):
@@ -197,6 +198,7 @@ class Detector(StoreActor):
             gpus=report.gpus,
             gpu_workers=report.gpu_workers,
             waits=report.waits,
+            caps=report.caps,
             overdue=report.overdue,
             script_slots=report.offers["js"].slots if "js" in report.offers else 0,
             offers=report.offers,

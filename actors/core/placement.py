@@ -44,7 +44,7 @@ from actors.model.gpu import GpuGrant, GpuWorker
 from actors.model.resources import Resources
 from actors.model.spec import JobSpec
 from actors.model.trigger import ServerJob
-from actors.model.wait import Wait
+from actors.model.wait import Cap, Wait
 
 Shape = tuple[object, ...]
 
@@ -196,7 +196,8 @@ class NodeRoom(NamedTuple):
     `own_slots` are by executor, and the `pools` that it holds are by name. Its
     `conditions` are by name too, each with its message. `lacked` has the digests of the file sets
     that only other nodes hold. `cards` counts the grants of the idle `workers` too.
-    The free slots include those that the attempts in `waits` have lent.
+    The free slots include those that the attempts in `waits` have lent. It starts no call of the
+    `deferred` functions, and its `caps` hold for all nodes (see `scheduling/call_order.py`).
     """
 
     capacity: NodeCapacity
@@ -209,6 +210,8 @@ class NodeRoom(NamedTuple):
     workers: tuple[GpuWorker, ...] = ()
     waits: tuple[Wait, ...] = ()
     held_back: HeldBack = HeldBack()
+    deferred: frozenset[str] = frozenset()
+    caps: tuple[Cap, ...] = ()
 
     @property
     def node(self) -> str:
@@ -264,7 +267,13 @@ class NodeRoom(NamedTuple):
             workers,
             self.waits,
             self.held_back,
+            self.deferred,
+            self.caps,
         )
+
+    def defers(self, spec: JobSpec) -> bool:
+        """Return whether a call must leave the room to the calls that its function awaits."""
+        return function_of(spec) in self.deferred
 
     def _beside(
         self, spec: JobSpec, gpus: Collection[GpuGrant]
@@ -325,6 +334,9 @@ def feasible(spec: JobSpec, room: NodeRoom) -> list[Reason]:
     if room.held_back.covers(spec):
         text = "too many jobs on the node already wait for their calls (WAITING_CALLS)"
         reasons.append(Reason("waiting_calls", text, False))
+    elif room.defers(spec):
+        text = "the job's function must leave room for the calls that it waits for"
+        reasons.append(Reason("waiting_calls", text, False))
     free = node.free
     for kind in asked.beyond(free):
         text = f"needs {asked.text(kind)} {kind}, {free.text(kind)} free"
@@ -346,7 +358,7 @@ def fits(spec: JobSpec, room: NodeRoom) -> bool:
         or _wrong_node(spec, node)
     ):
         return False
-    if room.waits and room.held_back.covers(spec):
+    if (room.waits and room.held_back.covers(spec)) or (room.deferred and room.defers(spec)):
         return False
     # Each of these is rare, so a cheap test comes before the call.
     if (
@@ -437,7 +449,7 @@ def _keep(spec: JobSpec, rooms: Iterable[NodeRoom]) -> NodeRoom | None:
         if spec.gpu is None or any(reason.permanent for reason in feasible(spec, room)):
             continue
         kept = keep(spec.gpu, room.cards)
-        if kept is not None and not _out_of_space(spec, room):
+        if kept is not None and not _out_of_space(spec, room) and not room.defers(spec):
             found.append((kept.lacking_bytes, room.node, room.less(spec, kept.grants, 0)))
     return min(found)[2] if found else None
 
@@ -495,7 +507,8 @@ def shape_of(spec: JobSpec) -> Shape:
         spec.checkpoint is None,
         spec.isolated,
         spec.build is None,
-        gpu_worker_kind(spec) if spec.gpu else function_of(spec),
+        spec.gpu and gpu_worker_kind(spec),
+        function_of(spec),
         *where,
     )
 

@@ -5,6 +5,7 @@ It submits no transaction: `scheduler.py` acts on the plans that this part also 
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any
@@ -22,6 +23,14 @@ from actors.core.placement import (
     NodeRoom,
     feasible,
     place,
+)
+from actors.core.python.function_name import function_of
+from actors.core.scheduling.call_order import (
+    NO_ORDER,
+    OwnCaps,
+    call_order,
+    is_about_room,
+    running_calls,
 )
 from actors.core.scheduling.explain import explain, forecast
 from actors.core.scheduling.lending import with_loans
@@ -77,6 +86,8 @@ class RoomKeeper(SlotKeeper):
         self._disk_conditions: dict[str, str] = {}
         self._devices = NodeDevices()
         self._workers = WorkerTenants(state, total.node)
+        self._caps = OwnCaps()
+        self._order = NO_ORDER
 
     # -- capacity
 
@@ -111,6 +122,9 @@ class RoomKeeper(SlotKeeper):
         cards, conditions = self._cards(), self._disk_conditions
         room = room_beside(total, cards, taken, held.offers, held.pools, conditions, lacked, idle)
         room = with_loans(room, [wait for wait in held.waits if wait.attempt not in tenants])
+        if self._order.deferred or self._caps.listed:
+            deferred = self._order.deferred.get(self._node, frozenset())
+            room = room._replace(deferred=deferred, caps=self._caps.listed)
         if self._devices.listed:
             room = room._replace(devices=self._devices)
         if not self._are_cards_withheld:
@@ -143,6 +157,28 @@ class RoomKeeper(SlotKeeper):
         others = self._turns.speaking(self._room.others(gone), int(self.clock.monotonic_s() * 1000))
         placed = place([new], [self.room_without(gone), *others], 1)
         return placed[0].nodes[0] if placed else ""
+
+    # -- calls that wait for each other
+
+    def _order_calls(self) -> None:
+        """Decide anew which functions must leave room for the calls that they wait for."""
+        waits, has_caps = self._held.reported_waits, bool(self._caps.listed)
+        for heartbeat in self._peers.live_heartbeats():
+            waits, has_caps = waits + heartbeat.waits, has_caps or bool(heartbeat.caps)
+        if self._order is not NO_ORDER:
+            self._order, self._room.deferred = NO_ORDER, {}
+        if not has_caps and not (waits and any(is_about_room(self.view, e) for e in waits)):
+            return
+        running = self._running_calls() if has_caps else Counter[str]()
+        if self._caps.listed:
+            queued = (function_of(spec) for spec, _ in self.queued)
+            self._caps.expire(self.view, {*running, *queued}, self.clock.now_ms())
+        self._order = call_order(self.view, self.rooms, running, self._waiting.listed_asker)
+        self._room.deferred = self._order.deferred
+
+    def _running_calls(self) -> Counter[str]:
+        others = (key for node in self._peers.alive() for key in self._room.attempts_on(node))
+        return running_calls(self.view, (*self._held.taken, *others))
 
     # -- the planner
 

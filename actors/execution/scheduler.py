@@ -41,7 +41,10 @@ from actors.core.placement import (
     Slots,
     fits,
     place,
+    shape_of,
 )
+from actors.core.python.function_name import function_of
+from actors.core.scheduling.call_order import NO_ORDER
 from actors.core.scheduling.lending import borrowers
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.plan_actions import (
@@ -54,7 +57,7 @@ from actors.core.scheduling.room import cordoned
 from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.tenancy import Booking, ServerUse, Tenancy, Tenant
 from actors.core.scheduling.wait_graph import WaitGraph
-from actors.core.scheduling.waiting import record_of, spec_of, work_of
+from actors.core.scheduling.waiting import Asker, record_of, spec_of, work_of
 from actors.core.storage.disk_users import Disks
 from actors.core.store.extension import ViewAfter
 from actors.core.store.state import State
@@ -106,12 +109,18 @@ class WaitsChanged(msgspec.Struct, frozen=True):
     waits: tuple[Wait, ...]
 
 
+class StallFound(msgspec.Struct, frozen=True):
+    """The running calls of these functions block each other, so one of their waits will fail."""
+
+    functions: frozenset[str]
+
+
 class _LookAtWaits(msgspec.Struct, frozen=True):
     """A timer: an awaited job may have been queued, or a job on another node may wait for it."""
 
 
 class _Turn(msgspec.Struct, frozen=True):
-    """A timer: other nodes' turn to claim has passed, or a job's reservation has ended."""
+    """A timer: other nodes' turn to claim has passed, or a reservation or a wait has ended."""
 
 
 class Scheduler(RoomKeeper):
@@ -147,6 +156,7 @@ class Scheduler(RoomKeeper):
         self._free_port = free_port
         self._about_to_reserve: Mapping[str, Booking] = {}
         self._may_have_borrowers = False
+        self._script_waits = frozenset[str]()
 
     @property
     def _open_room(self) -> NodeRoom:
@@ -232,6 +242,9 @@ class Scheduler(RoomKeeper):
             return  # a commit answers many claims at once, and the last response decides for all
         if (bound_ms := self._waiting.unbind()) is not None:
             yield After(bound_ms / 1000, _Turn(), key="bound")
+        self._order_calls()
+        if self._order.deferred or self._order.turns:
+            yield After(_LOOK_S, _Turn(), key="order")  # no commit tells when a wait ends
         backlog = self._waiting.backlog
         if idle := self._idle_workers:
             yield from self._dismiss(self._workers.unwanted(idle, self._cards()))
@@ -322,7 +335,8 @@ class Scheduler(RoomKeeper):
                 placed = self._vacancies.in_order(placed, self._spec, hopeless)
             for entry in full:
                 self._waiting.set_aside(entry)
-            mine, next_ms = self._turns.of(self._within_permits(placed), now_ms)
+            allowed = self._within_permits(self._order.within_caps(self.view, placed))
+            mine, next_ms = self._turns.of(allowed, now_ms)
             gpus = {(e.job_id, e.task_index): e.gpus for e in placed if e.nodes[0] == self._node}
             for work in mine:
                 # What was taken over may have the room that was meant for one behind it.
@@ -338,7 +352,19 @@ class Scheduler(RoomKeeper):
     @handles(AttemptsWait)
     def attempts_wait(self, message: AttemptsWait, context: Context) -> Effects:
         """Claim for the slots that are lent now."""
-        self._held.waiting = message.attempts
+        self._script_waits = message.attempts
+        self._count_waiting_scripts()
+        return self.decide()
+
+    def _count_waiting_scripts(self) -> None:
+        """Only the API knows of a script that keeps asking for the state of its call."""
+        others = (wait.attempt for wait in self._held.reported_waits if not wait.function)
+        self._held.waiting = self._script_waits.union(others)
+
+    @handles(StallFound)
+    def stall_found(self, message: StallFound, context: Context) -> Effects:
+        """Keep the queue from walking into the same stall again."""
+        self._caps.add(self.view, message.functions, self._running_calls(), self.clock.now_ms())
         return self.decide()
 
     @handles(WaitsChanged)
@@ -346,6 +372,7 @@ class Scheduler(RoomKeeper):
         """Claim for the slots that functions have lent. Most reports only follow a new poll."""
         if message.waits != self._held.reported_waits:
             self._held.reported_waits = message.waits
+            self._count_waiting_scripts()
             waiting = {wait.attempt for wait in message.waits}
             for worker in self._workers.listed:
                 if worker.call in waiting:
@@ -436,6 +463,8 @@ class Scheduler(RoomKeeper):
         fit.
         """
         spec = self._waiting.wanted(job_id, index)
+        if self._order.first and (first := self._in_place_of(spec)):
+            job_id, index, spec = first.work.job_id, first.work.task_index, first.spec
         if not self._claim_as[spec.executor].supervisor:
             yield Tell(addresses.supervisor(spec.executor), Wake())
             return  # it keeps its place until claims for the new supervisor are allowed
@@ -456,7 +485,15 @@ class Scheduler(RoomKeeper):
                 self._waiting.withdraw(job_id, index)
             return  # anything else never starts again from this state: its end is asked for
         self._held.take(self._held.next_slot, record, taken_by(spec, gpus))
+        if self._order is not NO_ORDER:
+            self._order_calls()
         yield from self.submit(record, txn)
+
+    def _in_place_of(self, spec: JobSpec) -> Asker | None:
+        """Return the awaited call that takes the turn of another call of its function."""
+        first = self._order.first.get(function_of(spec))
+        asker = self._waiting.listed_asker(first) if first is not None else None
+        return asker if asker and shape_of(asker.spec) == shape_of(spec) else None
 
     def _claim_in(
         self, view: View, job_id: str, index: int, spec: JobSpec, gpus: tuple[GpuGrant, ...] = ()
@@ -536,6 +573,8 @@ class Scheduler(RoomKeeper):
         after = ViewAfter(self.view, txn)
         spec = spec_of(after, job_id)
         if not job.can_claim_with_accept(spec):
+            return None
+        if self._order.turns and any(function_of(spec) in e.functions for e in self._order.turns):
             return None
         if not self._held.free_for([spec.type]) or is_on_hold(self.view):
             return None

@@ -16,3 +16,11 @@ class Wait(msgspec.Struct, frozen=True):
     function: str = ""
     jobs: tuple[str, ...] = ()
     untimed: tuple[str, ...] = ()
+
+
+class Cap(msgspec.Struct, frozen=True):
+    """Since a stall at `revision`, `most` calls of these functions may run at the same time."""
+
+    functions: tuple[str, ...]
+    most: int
+    revision: int

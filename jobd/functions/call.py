@@ -26,6 +26,7 @@ from jobd.functions.clients import async_client, blocking_client
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
 from jobd.functions.log_echo import LogEcho
+from jobd.functions.polling import poll
 from jobd.functions.results import marked_output
 from jobd.notices import report_once
 from jobd.transport.own_threads import OwnThreads, requests
@@ -82,7 +83,10 @@ class Call(Generic[R]):
         return self._accepted.id
 
     def done(self) -> bool:
-        """Return whether the job has finished, with or without success. Raises NotFound."""
+        """Return whether the job has finished, with or without success. Raises NotFound.
+
+        In a job, a loop around this counts as a wait, and raises Conflict if it could never end.
+        """
         return self.state() in TERMINAL
 
     async def done_async(self) -> bool:
@@ -91,7 +95,7 @@ class Call(Generic[R]):
 
     def state(self) -> JobState:
         """Return the job's state, such as `pending`, `running` or `succeeded`. Raises NotFound."""
-        return self._checked(self._client.get_job(self.id)).state
+        return self._checked(poll(self._client, self.id)).state
 
     async def state_async(self) -> JobState:
         """Do the same as `state` without blocking the event loop."""

@@ -13,7 +13,7 @@ import msgspec
 from actors.core.placement import NodeCapacity, Offer, PoolRoom
 from actors.model.devices import NodeDevices
 from actors.model.gpu import Card, GpuWorker
-from actors.model.wait import Wait
+from actors.model.wait import Cap, Wait
 
 # Conditions: what keeps a node from all that it could do.
 CLOCK_SKEW: Final = "clock_skew"  # its clock is off: it decides nothing that depends on time
@@ -64,6 +64,7 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     gpu_workers: tuple[GpuWorker, ...] = ()
     waits: tuple[Wait, ...] = ()
     overdue: str = ""
+    caps: tuple[Cap, ...] = ()
 
     @property
     def all_offers(self) -> dict[str, Offer]:

@@ -78,6 +78,10 @@ class Peers:
         at_ms = self._heard_ms.get(node)
         return None if at_ms is None else max(0, now_ms - at_ms)
 
+    def live_heartbeats(self) -> list[Heartbeat]:
+        """Return the last heartbeat of each other node that is alive."""
+        return [beat for node, beat in self._heartbeats.items() if node in self._alive]
+
     def capacities(self) -> dict[str, NodeCapacity]:
         """Return what the other nodes that are alive have free, as they said last."""
         return {
@@ -122,10 +126,9 @@ class Peers:
 
     def other_zone_data(self) -> dict[str, str]:
         """Return the releases of time zones that are not this node's, by who is alive with them."""
-        alive = [beat for node, beat in self._heartbeats.items() if node in self._alive]
         return {
             beat.capacity.name or beat.node: beat.zone_data
-            for beat in alive
+            for beat in self.live_heartbeats()
             if beat.zone_data not in ("", ZONE_DATA)  # an earlier version says nothing of it
         }
 

@@ -132,6 +132,7 @@ class Room:
         self._peers = peers
         self._held: dict[str, dict[str, Taken]] = {}  # by node and attempt
         self._node_of: dict[str, str] = {}
+        self.deferred: Mapping[str, frozenset[str]] = {}  # the functions, by node
 
     def clear(self) -> None:
         """Forget all attempts: they are found again."""
@@ -199,7 +200,9 @@ class Room:
             heartbeat.details,
             LackedSets(self._view, node),
             [each for each in self.idle_workers_on(node) if each.key not in tenants],
-        )._replace(devices=heartbeat.devices)
+        )
+        deferred = self.deferred.get(node, frozenset())
+        room = room._replace(devices=heartbeat.devices, deferred=deferred, caps=heartbeat.caps)
         return with_loans(room, [wait for wait in heartbeat.waits if wait.attempt in held])
 
 

@@ -237,6 +237,11 @@ class WaitingWork:
             return None
         return Asker(work, as_placed(self._view, work, self._now_ms()))
 
+    def listed_asker(self, work: Work) -> Asker | None:
+        """Do the same as `asker`, for work in the backlog or in the line of a key."""
+        place = work.job_id, work.task_index
+        return self.asker(work) if place in self.backlog or self.blocked.place_of(*place) else None
+
     def displaced(self) -> Iterator[Asker]:
         """Yield the interrupted work that is still exiting, or lacks only room."""
         for work in filter(None, (load(self._view, *work_of(key)) for key in self._displaced)):

@@ -307,13 +307,15 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
     `GET /jobs/{id}/outcome` has an output of any size.
 
     A job that will repeat its wait without end sends `JobD-Wait: untimed`. It gets a conflict if no
-    node could run the awaited job beside the jobs that wait for it.
+    node could run the awaited job beside the jobs that wait. So does a job that keeps asking for
+    its own call, unless it sends `JobD-Wait: busy`.
     """
     job_id = call.path("id")
     view = await view_of(call.gateway, job_id)
-    if call.query.wait is not None and view is call.gateway.view:
-        await wait_for_job(call, job_id, call.query.until, wait_seconds(call.query.wait))
-        view = await view_of(call.gateway, job_id)
+    if view is call.gateway.view:
+        wait_s = None if call.query.wait is None else wait_seconds(call.query.wait)
+        await wait_for_job(call, job_id, call.query.until, wait_s)
+        view = view if wait_s is None else await view_of(call.gateway, job_id)
     detail = detail_of(view, job_id, find_job(view, job_id), has_spec=not call.query.output)
     detail = _with_local_end(call, _with_local_cancel(call, detail))
     if not call.query.output:

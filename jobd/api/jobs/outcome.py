@@ -68,8 +68,8 @@ class OutcomeQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=T
 async def get_outcome(call: Call[OutcomeQuery, None]) -> Reply | Pieces:
     """Return a job's state with its whole result. The status is 202 until the job has finished."""
     job_id = call.path("id")
-    if call.query.wait is not None:
-        await wait_for_job(call, job_id, "terminal", wait_seconds(call.query.wait))
+    wait_s = None if call.query.wait is None else wait_seconds(call.query.wait)
+    await wait_for_job(call, job_id, "terminal", wait_s)
     return await outcome_of(call.gateway, job_id)
 
 

@@ -70,7 +70,8 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += (each for each in live.of_nodes(gateway) if each.subject not in lost)
     items += [each async for each in _of_hooks(gateway, from_ms) if each.subject not in known]
     has_disk_item = any(each.problem.replace(" ", "_") in DISK_PROBLEMS for each in items)
-    queued = live.of_queue(gateway, now_ms, has_disk_item=has_disk_item)
+    stuck = [each for each in items if each.problem == "stuck"]
+    queued = live.of_queue(gateway, now_ms, stuck, has_disk_item=has_disk_item)
     items += [each async for each in queued if each.subject not in known]
     items += [each async for each in _of_webhooks(gateway, from_ms)]
     items += [each async for each in _of_artifacts(gateway, from_ms)]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import aclosing, suppress
 from typing import Final
 
@@ -15,7 +15,7 @@ from actors.core.job.notices import job_notices
 from actors.core.job.work import is_queued
 from actors.core.placement import DISK_FULL
 from actors.core.python.map_progress import MAP, has_failed_items, map_of
-from actors.core.scheduling.stalls import BEHIND_WAITERS
+from actors.core.scheduling.stalls import BEHIND_WAITERS, Stalls
 from actors.core.store.view import Entry, View, walk
 from actors.errors import NotFound
 from actors.model import keys
@@ -129,9 +129,16 @@ def _warnings(view: View, job_id: str, job: Job) -> str:
     return "; ".join(notice.line for notice in shown if notice.code != "left_usual_node")
 
 
-async def of_queue(gateway: Gateway, now_ms: int, *, has_disk_item: bool) -> AsyncIterator[Item]:
-    """Yield the unfinished jobs with warnings, and the oldest of each name if it can't start."""
+async def of_queue(
+    gateway: Gateway, now_ms: int, stuck: Iterable[Item], *, has_disk_item: bool
+) -> AsyncIterator[Item]:
+    """Yield the unfinished jobs with warnings, and the oldest of each name if it can't start.
+
+    Room that waiting jobs keep gets one item, unless the item of some `stuck` work is about it.
+    """
     obstacles = _NEVER_STARTS if has_disk_item else (*_NEVER_STARTS, DISK_FULL)
+    stalls = Stalls(gateway.view, list(gateway.rooms()), now_ms)
+    told = {stall.kept for each in stuck if (stall := stalls.of(keys.last(each.work)))}
     oldest: dict[str, tuple[str, Job]] = {}
     for state in ("running", "waiting", "pending"):
         for key, job in await newest_jobs(gateway, JobList(state=[state]), now_ms):
@@ -140,6 +147,10 @@ async def of_queue(gateway: Gateway, now_ms: int, *, has_disk_item: bool) -> Asy
             elif is_queued(job) or job.tasks > 1:  # a fan-out runs even if no task can start
                 oldest[job.name] = key, job
     for key, job in sorted(oldest.values(), key=lambda each: each[0])[:_NAMES]:
+        if stall := stalls.of(keys.last(key)):
+            if stall.kept in told:
+                continue
+            told.add(stall.kept)
         with suppress(NotFound):
             reasons = explanation_of(gateway, keys.last(key))["reasons"]
             if never := [each["message"] for each in reasons if each["code"] in obstacles]:

@@ -12,11 +12,20 @@ from jobd.api.routing.submitter import calling_job
 from jobd.api.views.job_views import Until
 
 
-async def wait_for_job(call: Call[Any, Any], job_id: str, until: Until, wait_s: float) -> None:
-    """Raises Conflict if the caller would wait for ever, and has said that it has no timeout."""
-    is_untimed = call.headers.get("JobD-Wait") == "untimed"
-    attempt = _calling_attempt(call)
-    await call.gateway.wait_job(job_id, until, wait_s, attempt=attempt, is_untimed=is_untimed)
+async def wait_for_job(
+    call: Call[Any, Any], job_id: str, until: Until, wait_s: float | None
+) -> None:
+    """Wait for a job. Without `wait_s`, only note that the caller has asked for its state.
+
+    Raises Conflict if the caller would wait or ask for ever.
+    """
+    manner, attempt = call.headers.get("JobD-Wait"), _calling_attempt(call)
+    is_untimed = manner == "untimed"
+    if wait_s is not None:
+        await call.gateway.wait_job(job_id, until, wait_s, attempt=attempt, is_untimed=is_untimed)
+    if attempt and not is_untimed:
+        may_give_up = wait_s is not None or manner == "busy"
+        call.gateway.job_waits.asked(attempt, job_id, wait_s or 0, may_give_up=may_give_up)
 
 
 def lending(call: Call[Any, Any]) -> AbstractContextManager[None]:

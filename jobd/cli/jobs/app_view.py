@@ -53,6 +53,9 @@ def _health(app: _Item) -> str:
     check = (app.get("deploy") or {}).get("job")
     is_of_check = check and (app["health"] or {}).get("work") == f"job/{check}"
     own = f"failed calls of {failing}" if failing else "" if is_of_check else health_text(app)
+    if (app["health"] or {}).get("state") == "stuck":
+        stuck = f"stuck: {app['health']['problem']}"
+        own = f"{own}; {stuck}" if failing else stuck
     return "; ".join(filter(None, (app["warning"], _deploy(app), own)))
 
 

@@ -50,6 +50,7 @@ def heartbeat_report(parts: NodeParts) -> NodeReport:
         warm_servers=servers.warm,
         gpu_workers=tuple(parts.inspector.scheduler.gpu_workers),
         waits=room.waits,
+        caps=room.caps,
         overdue=parts.space.overdue(),
     )
 

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from tests.bench.load import processes_of
 from tests.bench.processes import rss_mib
 from tests.integration.access.conftest import public_node
-from tests.integration.node_process import NodeProcess
+from tests.integration.node_process import NodeProcess, Refused
 from tests.integration.tunnels.forwards import on_machine
 from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import RTX_4090, Machine
@@ -24,6 +24,11 @@ class Home(NamedTuple):
     pc: NodeProcess
     jobctl: Jobctl
     folder: Path
+
+    @property
+    def cpus(self) -> float:
+        """Of each node."""
+        return self.voter.call("GET", "/nodes")["items"][0]["cpu_milli_total"] / 1000
 
     def deploy(self, app: str, source: str) -> Path:
         path = self.folder / f"{app}.py"
@@ -42,6 +47,20 @@ class Home(NamedTuple):
 
     def jobs(self, state: str) -> list[dict[str, Any]]:
         return self.voter.call("GET", f"/jobs?state={state}&limit=500")["items"]
+
+    def unfinished(self) -> list[dict[str, Any]]:
+        return self.jobs("&state=".join(("scheduled", "waiting", "pending", "running")))
+
+    def latest(self, job_id: str) -> str:
+        """Return the retry of a call, or else the call."""
+        return self.voter.call("GET", f"/jobs/{job_id}")["retried_by"] or job_id
+
+    def cancel_all(self) -> None:
+        while jobs := self.unfinished():
+            for job in jobs:
+                with suppress(Refused):  # it has just finished
+                    self.voter.call("POST", f"/jobs/{job['id']}/cancel", {})
+            self.voter.ended(jobs[-1]["id"])
 
 
 def memory_mib(node: NodeProcess) -> float:

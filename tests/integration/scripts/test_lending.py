@@ -34,6 +34,24 @@ def test_parents_end(node: NodeProcess, parents: int, depth: int) -> None:
         assert node.ended(job["id"])["state"] == "succeeded"
 
 
+def test_a_script_that_keeps_asking_for_its_child_lends_its_slot(node: NodeProcess) -> None:
+    code = """
+    const id = await jobd.jobs.submit({ name: "n", type: "js", module: "n.js", input: 0 });
+    while ((await jobd.jobs.get(id)).state !== "succeeded")
+      await new Promise((resolve) => setTimeout(resolve, 100));
+    """
+    assert node.ended(submit(node, code))["state"] == "succeeded"
+
+
+def test_a_script_fails_instead_of_waiting_for_its_own_key(node: NodeProcess) -> None:
+    code = """
+    const child = { name: "n", type: "js", module: "n.js", input: 0 };
+    await jobd.jobs.wait(await jobd.jobs.submit({ ...child, concurrency: { key: "db", max: 1 } }));
+    """
+    failed = node.ended(submit(node, code, concurrency={"key": "db", "max": 1}))
+    assert "use two keys" in failed["detail"]
+
+
 def test_other_scripts_borrow_within_the_bound_also_after_a_restart(node: NodeProcess) -> None:
     later = node.submit(cmd="true", trigger={"delay": "1h"})
     code = f"jobd.log('waits'); await jobd.jobs.wait('{later}')"

@@ -8,10 +8,10 @@ from actors import addresses
 from actors.core.cluster.peers import Peers
 from actors.core.job.work import put
 from actors.core.python.function_name import function_of
-from actors.core.scheduling.stalls import why_endless
+from actors.core.scheduling.stalls import Stalls, why_unplaceable
 from actors.core.store.txn import Txn
 from actors.execution.agent import ClaimsAllowed
-from actors.execution.scheduler import Scheduler, WaitsChanged
+from actors.execution.scheduler import Scheduler, StallFound, WaitsChanged
 from actors.model import keys
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.wait import Wait
@@ -64,4 +64,11 @@ class CallingNode(GpuNode):
         return self._waits[job_id].jobs if job_id in self._waits else ()
 
     def why_endless(self, job_id: str) -> str:
-        return why_endless(self.given.state, self.scheduler.rooms, job_id, self.given.now)
+        """Return why the wait for a job fails, and tell the scheduler as the API does."""
+        state, now_ms = self.given.state, self.given.now
+        (wait,) = (each for each in self._waits.values() if job_id in each.jobs)
+        endless = Stalls(state, self.scheduler.rooms, now_ms).endless(wait.attempt, job_id)
+        if endless and endless.functions:
+            self.host.tell(addresses.SCHEDULER, StallFound(endless.functions))
+            self.settle()
+        return endless.why if endless else why_unplaceable(state, job_id, now_ms)

@@ -15,8 +15,13 @@ from tests.sim.jobs.calling_node import CallingNode
 from tests.sim.marks import slow_except
 from tests.sim.outcome import broken_by
 from tests.unit.jobs.given import NODE
+from tests.unit.jobs.gpu_node import GIB
 
 GPU = {"gpu": GpuRequest()}
+HALF_GPU = {"gpu": GpuRequest(memory_bytes=12 * GIB, mode="shared")}
+HALF_CPU = {"resources": Resources(4000)}
+HALF_KEY = {"concurrency": (Concurrency("api", 2),)}
+HALVES = pytest.mark.parametrize("spec", [HALF_GPU, HALF_CPU, HALF_KEY], ids=["gpu", "cpu", "key"])
 LONG_S = limits.HEALTH_UNPLACED_S + 1
 
 
@@ -106,18 +111,109 @@ def test_an_endless_recursion_fails_with_a_remedy(node):
     assert node.call("mail") in node.running()
 
 
-def test_parents_that_together_keep_the_room_of_their_children_need_attention(node):
-    half = {"resources": Resources(4000)}
-    node.measure("GPU-0", state="yielding")
-    first, second = node.call("outer", **half), node.call("outer", **half)
-    child = call_and_wait(node, first, "inner", **half, **GPU)
-    call_and_wait(node, second, "inner", **half, **GPU)
-    node.measure("GPU-0", state="ok")
-    assert not problem_of(node, first)
+def stall(node, spec, timeouts=(False, False)):
+    """Let two calls take all of a room, and wait for calls that need it. Two more are queued."""
+    outer = [node.call("outer", **spec) for _ in range(4)]
+    inner = [node.call("inner", **spec) for _ in range(2)]
+    for parent, child, has_timeout in zip(outer, inner, timeouts, strict=False):
+        node.wait(parent, child, has_timeout=has_timeout)
+    return outer, inner
+
+
+@HALVES
+def test_the_newest_wait_of_a_stall_fails_and_the_queue_avoids_the_next(spec):
+    node = CallingNode(slots=4)
+    outer, inner = stall(node, spec)
+    assert not node.why_endless(inner[0])
+    assert "call the function directly" in node.why_endless(inner[1])
+    for ended, following in [
+        (outer[1], {outer[0], inner[0]}),
+        (inner[0], {outer[0], inner[1]}),
+        (inner[1], {outer[0]}),
+        (outer[0], {outer[2]}),
+    ]:
+        node.end(ended)
+        assert node.running().keys() == following
+    assert "must leave room" in str(node.scheduler.explain(outer[3]))
+
+
+@pytest.mark.parametrize(("pause_s", "running"), [(1, 1), (limits.STALL_MEMORY_S + 2, 2)])
+def test_a_stall_is_forgotten_once_its_function_has_had_no_calls(pause_s, running):
+    node = CallingNode(slots=4)
+    outer, inner = stall(node, HALF_CPU)
+    assert node.why_endless(inner[1])
+    while node.running():
+        node.end(max(node.running()))
+    node.settle(pause_s)
+    outer = [node.call("outer", **HALF_CPU) for _ in outer]
+    assert len(node.running()) == running
+
+
+@HALVES
+@pytest.mark.parametrize("function", ["inner", "outer"])
+def test_an_awaited_call_passes_only_further_calls_of_its_parent(spec, function):
+    node = CallingNode(slots=4)
+    parent, other = node.call("outer", **spec), node.call("other", **spec)
+    node.call("outer", **spec)
+    child = call_and_wait(node, parent, function, **spec)
+    node.end(other)
+    assert node.running().keys() == {parent, child}
+
+
+def test_an_awaited_call_keeps_its_place_behind_other_work_for_the_gpu():
+    node = CallingNode(slots=4)
+    parent, other, next_other = (node.call(name, **HALF_GPU) for name in ("outer", "a", "b"))
+    call_and_wait(node, parent, "inner", **HALF_GPU)
+    node.end(other)
+    assert node.running().keys() == {parent, next_other}
+
+
+def test_a_call_for_the_gpu_gets_the_lent_slot_before_a_further_parent(node):
+    parent, _ = node.call("index"), node.call("index")
+    child = call_and_wait(node, parent, "embed", **GPU)
+    assert node.running().keys() == {parent, child}
+
+
+def test_a_wait_that_is_only_behind_a_stall_continues():
+    node = CallingNode(slots=4)
+    _, inner = stall(node, HALF_GPU)
+    behind = call_and_wait(node, node.call("summarize", **HALF_KEY), "inner", **HALF_GPU)
+    assert not node.why_endless(behind)
+    assert "(held by outer)" in node.why_endless(inner[1])
+
+
+def test_a_stall_may_span_a_key_and_the_gpu():
+    node, key = CallingNode(slots=4), {"concurrency": (Concurrency("db", 1),)}
+    first, second = node.call("first", **GPU), node.call("second", **key)
+    assert not node.why_endless(older := call_and_wait(node, first, "ask", **key))
+    assert "keep the GPU" in node.why_endless(call_and_wait(node, second, "embed", **GPU))
+    assert not node.why_endless(older)
+
+
+def test_a_wait_with_a_timeout_gets_some_time_to_end_a_stall():
+    node = CallingNode(slots=4)
+    _, inner = stall(node, HALF_CPU, timeouts=(False, True))
+    assert not node.why_endless(inner[0])
     node.settle(LONG_S)
+    assert node.why_endless(inner[0]) and not node.why_endless(inner[1])
+
+
+def test_the_memory_of_a_desktop_counts_after_a_while(node):
+    node.measure("GPU-0", foreign_bytes=GIB)
+    child = call_and_wait(node, node.call("outer", **HALF_GPU), "inner", **HALF_GPU)
     assert not node.why_endless(child)
-    assert "keep the CPU" in problem_of(node, first).detail
-    assert "keep the CPU" in node.why(child)["behind_waiters"]
+    node.settle(LONG_S)
+    assert "keep the GPU" in node.why_endless(child)
+
+
+def test_a_stall_of_waits_with_timeouts_needs_attention():
+    node = CallingNode(slots=4)
+    outer, inner = stall(node, HALF_CPU, timeouts=(True, True))
+    assert not problem_of(node, outer[0])
+    node.settle(LONG_S)
+    assert not any(map(node.why_endless, inner))
+    assert "keep the CPU" in problem_of(node, outer[0]).detail
+    assert "keep the CPU" in node.why(inner[0])["behind_waiters"]
 
 
 def test_a_backlog_behind_a_game_needs_attention_only_after_a_day(node):

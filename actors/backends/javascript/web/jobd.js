@@ -56,12 +56,12 @@
   const askInOrder = (operation, request) => inOrder(() => ask(operation, request));
 
   // Return a job or a broadcast once it has ended, or after that long.
-  const watch = (operation, id, wait) =>
-    inTurns(() => ask(operation, { params: { id: String(id) }, query: { wait } }));
+  const watch = (operation, id, wait, headers = {}) =>
+    inTurns(() => ask(operation, { params: { id: String(id) }, query: { wait }, headers }));
 
   const ended = async (operation, id) => {
     for (;;) {
-      const found = await watch(operation, id, TURN);
+      const found = await watch(operation, id, TURN, { "JobD-Wait": "untimed" });
       if (ENDED.includes(found.state)) return found;
     }
   };
