@@ -54,10 +54,11 @@ def test_a_first_script_gets_the_line_that_works(terminal, folder):
 
 
 def test_a_script_for_jobd_is_not_sent_to_node_js(terminal, folder):
-    (folder / "setup.js").write_text("function run() { return jobd.store.get('a') }")
+    (folder / "setup.js").write_text("export function run() { return jobd.store.get('a/b') }")
     _, lines = terminal.run("jobctl run setup.js")
     assert lines[-1] == "  jobctl run -t js setup.js"
-    assert terminal.run(lines[-1])[0] == 0
+    exit_code, lines = terminal.run(lines[-1])
+    assert exit_code == 0, lines
 
 
 def test_a_failed_training_has_one_next_step(terminal, folder):

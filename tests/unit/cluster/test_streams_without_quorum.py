@@ -20,6 +20,7 @@ from jobd.discovery.choice import GIVEN, Found
 from tests.unit.client.door import served_door
 from tests.unit.http.facade import facade
 from tests.unit.http.jobs import submit
+from tests.unit.http.members import hears
 from tests.unit.memory.node import TIMEOUT_MS
 
 pytestmark = pytest.mark.timeout(30)
@@ -28,19 +29,6 @@ pytestmark = pytest.mark.timeout(30)
 @pytest.fixture(autouse=True)
 def quick_looks(monkeypatch):
     monkeypatch.setattr(contact, "LOOK_S", 0.05)
-
-
-def hears(served, *, majority):
-    node = served.node
-    served.do(
-        node.peers.update,
-        voters=("n1", "n2", "n3"),
-        alive=frozenset({"n1"}),
-        leader="n1",
-        isolated_since_ms=None if majority else node.clock.monotonic_ms - TIMEOUT_MS,
-        conditions=(),
-        keeps_time=True,
-    )
 
 
 def emit(served, name):

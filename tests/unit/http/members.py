@@ -14,7 +14,7 @@ from actors.model.epoch import Epoch, Member
 from actors.model.level import Level
 from actors.model.session import Session
 from tests.unit.http.facade import Facade
-from tests.unit.memory.node import Elsewhere, LoneNode
+from tests.unit.memory.node import TIMEOUT_MS, Elsewhere, LoneNode
 
 EPOCH = Epoch(3, "c1", (Member("n1"), Member("n2", "n2:7800"), Member("n3")), 2)
 
@@ -79,3 +79,17 @@ def moved(node: LoneNode, job_id: str, to: str) -> None:
 
 def set_level(served: Facade, level: int) -> None:
     served.do(served.node.commit, Txn((), ((keys.LEVEL, encode(Level(level))),)))
+
+
+def hears(served, *, majority):
+    """Make a node one of three voters, which has or hasn't heard from a majority."""
+    node = served.node
+    served.do(
+        node.peers.update,
+        voters=("n1", "n2", "n3"),
+        alive=frozenset({"n1"}),
+        leader="n1",
+        isolated_since_ms=None if majority else node.clock.monotonic_ms - TIMEOUT_MS,
+        conditions=(),
+        keeps_time=True,
+    )
