@@ -81,9 +81,15 @@ class Producers:
         before = [len(each) for each in self.offsets]
         until(lambda: all(len(o) > n + _BATCH for o, n in zip(self.offsets, before, strict=True)))
 
+    def check_errors(self) -> None:
+        assert not self.refusals, self.refusals[:3]
+
+    def log(self) -> str:
+        return f"-- producers\nacknowledged: {list(map(len, self.offsets))}, {self.refusals[:3]}"
+
     def check(self, node: NodeProcess) -> None:
         """Require each acknowledged record at its offset, once and in order."""
-        assert not self.refusals, self.refusals[:3]
+        self.check_errors()
         for partition, offsets in enumerate(self.offsets):
             found = records_of(node, self.topic, partition)
             assert [each["data"] for each in found] == list(range(len(found)))

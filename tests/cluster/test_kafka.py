@@ -92,6 +92,9 @@ def test_a_consumer_gets_its_offset_elsewhere_when_its_node_is_cut_off(cluster, 
         cluster.cut_off(nodes[chosen("readers", nodes)])
         consumer.stop()
         assert consumer.said() == [["committed"], ["1"]]
+        start("d", "consume", "cooperative-sticky")
+        cluster.recover()
+        progress.check(PATIENCE_S)
 
 
 def test_idempotent_producers_and_a_group_survive_the_death_of_nodes_and_consumers(

@@ -16,6 +16,7 @@ from tests.cluster.disk import Forgetful, need_fuse
 from tests.cluster.faults import Faults
 from tests.cluster.network import Direct
 from tests.cluster.producers import producing
+from tests.cluster.reader import reading
 from tests.cluster.trace import Trace
 from tests.integration.node_process import until
 
@@ -42,11 +43,16 @@ def test_power_loss_of_all_nodes_loses_nothing_that_was_acknowledged(
     with running([disk.mount for disk in disks], network=Direct()) as cluster:
         clients = Clients(cluster, trace, ledger, pace=0.5).start()
         faults = Faults(cluster, trace, disks=disks)
-        with producing(lambda: cluster.nodes, "orders", 3) as producers:
+        addresses = [node.at["cluster"] for node in cluster.nodes]
+        with (
+            producing(lambda: cluster.nodes, "orders", 3) as producers,
+            reading(addresses, cluster.token, cluster.nodes[0], producers) as progress,
+        ):
             for _ in range(_ROUNDS):
                 time.sleep(2)
                 faults.one("power loss of all", cluster.nodes, 0)
                 producers.go_on()
+                progress.check()
             time.sleep(2)
         clients.stop()
         producers.check(cluster.nodes[0])

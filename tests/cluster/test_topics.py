@@ -11,8 +11,11 @@ import pytest
 from tests.cluster.cluster import ClusterNode, running
 from tests.cluster.consumer import Consumer
 from tests.cluster.producers import partitions_of, producing, settled
+from tests.cluster.reader import reading
+from tests.integration.client.conftest import cluster_of
 from tests.integration.cluster.three import Three
 from tests.integration.node_process import Refused, until
+from tests.support.progress import Progress
 
 pytestmark = pytest.mark.timeout(300)  # of a busy machine
 
@@ -30,12 +33,14 @@ def test_producers_and_jobs_go_on_whatever_happens_to_an_owner(tmp_path: Path) -
         faults += [cluster.cut_off, without_files, ClusterNode.stop]
         with producing(lambda: cluster.nodes, "orders", 3) as producers:
             consumer = Consumer(door, producers, tmp_path / "ledger")
-            for number, fault in enumerate(faults):
-                settled(door, "orders", set(nodes))
-                fault(nodes[partitions_of(door, "orders")[number % 3]["owner"]])
-                producers.go_on()
-                consumer.go_on()
-                cluster.recover()
+            with Progress(door, "orders", "ledger", [producers]).reporting() as progress:
+                for number, fault in enumerate(faults):
+                    settled(door, "orders", set(nodes))
+                    fault(nodes[partitions_of(door, "orders")[number % 3]["owner"]])
+                    producers.go_on()
+                    consumer.go_on()
+                    cluster.recover()
+                    progress.check()
             until(lambda: min(map(len, producers.offsets)) > 50)
         settled(door, "orders", set(nodes))
         producers.check(door)
@@ -55,9 +60,11 @@ def test_copies_move_to_voters_that_join_and_from_one_that_is_removed(tmp_path: 
                 doors.append(node)
             ids = [cluster.id_of(number) for number in (1, 2, 3, 4)]
             settled(first, "orders", set(ids[:3]))
-            first.call("DELETE", f"/cluster/members/{ids[0]}")
-            settled(doors[1], "orders", set(ids[1:]))
-            producers.go_on()
+            with reading([cluster_of(doors[1])], first.token, doors[1], producers) as progress:
+                first.call("DELETE", f"/cluster/members/{ids[0]}")
+                settled(doors[1], "orders", set(ids[1:]))
+                producers.go_on()
+                progress.check()
         first.end()
         producers.check(doors[3])
     finally:

@@ -21,6 +21,7 @@ from tests.integration.cluster.three import offline
 from tests.integration.consumers.stream_triggers import consume, jobs
 from tests.integration.node_process import running, until
 from tests.support.jobctl import Jobctl
+from tests.support.progress import Progress
 
 
 class Source(NamedTuple):
@@ -133,5 +134,5 @@ def test_jobs_go_on_consuming_across_the_leap_also_where_their_records_are_lost(
         def processed() -> set[str]:
             return {json.loads(line)["data"] for line in ledger.read_text().split("\n")[:-1]}
 
-        until(lambda: {"new", "new too"} <= processed())
+        Progress(node, "orders", "orders").check()
         assert processed() == {"kept", "new", "new too"}

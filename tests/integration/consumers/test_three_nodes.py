@@ -8,6 +8,7 @@ from pathlib import Path
 from tests.cluster import cluster
 from tests.integration.consumers.stream_triggers import consume, jobs, produce
 from tests.integration.node_process import NodeProcess, until
+from tests.support.progress import Progress
 
 
 def test_a_group_goes_on_without_the_owner_and_its_job(tmp_path: Path) -> None:
@@ -27,6 +28,7 @@ def test_a_group_goes_on_without_the_owner_and_its_job(tmp_path: Path) -> None:
         owner.call("POST", f"/nodes/{ids[other.name]}/uncordon")
         owner.lose_power()
         hang.unlink()
+        Progress(other, "orders", "orders").check()
         until(lambda: len(jobs(other, "orders", "succeeded")) == 3)
         assert [job["attempt"] for job in jobs(other, "orders")] == [2, 1, 1]
     seen = [json.loads(line)["data"] for line in ledger.read_text().splitlines()]

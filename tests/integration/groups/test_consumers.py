@@ -22,6 +22,7 @@ from tests.integration.client.conftest import cluster_of
 from tests.integration.groups.conftest import Topic
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Jobctl
+from tests.support.progress import Progress
 
 # Takes one record, says so, and works on it until its input ends. Then it commits.
 BUSY = """
@@ -138,9 +139,12 @@ def test_a_slow_consumer_keeps_its_partitions_until_it_is_killed(
         assert sorted(places(consumer, 6)) == [(p, n) for p in (0, 1) for n in range(3)]
         assert consumer.partitions == [0, 1]
         assert topic.told("rebalanced")[-1]["reason"] == "expired"
+    Progress(node, topic.name, "g").check()
 
 
-def test_a_consumer_that_was_frozen_is_fenced(topic: Topic, node: NodeProcess, capfd) -> None:
+def test_a_consumer_that_was_frozen_is_fenced(
+    topic: Topic, client: Client, node: NodeProcess, capfd
+) -> None:
     topic.produce(1)
     with busy(node, topic) as frozen:
         frozen.send_signal(signal.SIGSTOP)
@@ -150,6 +154,9 @@ def test_a_consumer_that_was_frozen_is_fenced(topic: Topic, node: NodeProcess, c
         assert frozen.communicate(timeout=60)[0] == "fenced\n"
     assert topic.offsets() == [0, 0]
     assert "[lost_membership]" in capfd.readouterr().err
+    with Consumer(client, topic.name, "g") as consumer:
+        assert sorted(places(consumer, 2)) == [(0, 0), (1, 0)]
+    Progress(node, topic.name, "g").check()
 
 
 @pytest.mark.parametrize("in_python", [True, False])

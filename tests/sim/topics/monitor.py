@@ -4,8 +4,8 @@ T1  An offset has one batch, and a batch one offset, whoever is told.
 T2  Whichever copies a takeover would seal now, the latest of their logs has every known batch that
     retention has not taken.
 T3  A read skips nothing above the start of its partition.
-T4  When the faults end, every partition takes records, and its copies become equal and are on
-    voters only.
+T4  When the faults end, every partition takes records and is read to its end, and its copies
+    become equal and are on voters only.
 T5  No actor crashes.
 """
 

@@ -91,6 +91,11 @@ class _Scene(Simulation):
         self.cluster.heal()
         for node in dead:
             self.cluster.start(node)
+        self.doors = tuple(self.cluster.running)
+        for partition in self.partitions:
+            self.keep_producing(partition)
+            self.keep_reading(partition, 0)
+        self.check_progress()
         self.settle()
 
 
@@ -252,7 +257,7 @@ def a_batch_is_damaged_at_every_copy_and_its_neighbours_at_two() -> None:
     assert [disk.damaged for disk in disks] == [{(s.partition, bases[4])}] * 3
     described = s.answer(Describe(s.partition))
     assert set(described.damaged) == {(node, bases[4], bases[5]) for node in s.grant.copies}
-    s.end()
+    s.settle()  # the damage stays, so no reader gets past it
 
 
 def the_only_intact_batch_is_at_a_node_that_is_down() -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from contextlib import AbstractContextManager, suppress
+from functools import partial
 from typing import Any
 from unittest import mock
 
@@ -23,6 +24,7 @@ from tests.sim.outcome import Outcome, broken_by
 from tests.sim.topics.cluster import Cluster
 from tests.sim.topics.monitor import Monitor
 from tests.sim.violation import ViolationError, need
+from tests.support.progress import stalled
 
 _FAULTS_S = 15.0
 _LOSSY = Faults(drop=0.002, duplicate=0.02, reorder=0.2, max_delay_s=0.03, work_s=0.02)
@@ -42,6 +44,7 @@ class Simulation:
         self.doors = self.cluster.nodes  # where clients ask
         self.steps = 0
         self._sent = 0
+        self._read: Counter[str] = Counter()  # how far the readers have come, by partition
         self._is_working = True
         self._crashes: list[BaseException] = []
         self.host.supervision.crashed = lambda *what: self._crashes.append(what[-1])  # type: ignore[method-assign]
@@ -107,6 +110,7 @@ class Simulation:
         def answered(fetched: Fetched | None) -> None:
             if fetched is not None:
                 self.monitor.fetched(partition, offset, fetched)
+                self._read[partition] = max(self._read[partition], fetched.next)
                 self.coverage["read below the start"] += offset < fetched.start
             again = 0 if self.rng.random() < 0.02 else offset if fetched is None else fetched.next
             self._soon(self.keep_reading, partition, again)
@@ -206,7 +210,18 @@ class Simulation:
             self.break_something()
         self.host.faults = Faults()
         self.run_for(3.5)
+        self.check_progress()
         self.settle()
+
+    def check_progress(self) -> None:
+        """Require that the readers pass every known batch, while the producers go on."""
+        ends = [max(self.monitor.known[each], default=-1) + 1 for each in self.partitions]
+        problem = stalled(
+            ends,
+            lambda: [self._read[each] for each in self.partitions],
+            partial(self.run_until, limit_s=30),
+        )
+        need(not problem, "T4", problem)
 
     def settle(self) -> None:
         """End the work, and require T4."""
