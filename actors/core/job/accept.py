@@ -29,7 +29,7 @@ from actors.core.job.files import keep_files
 from actors.core.job.input import keep_input, whole
 from actors.core.job.lost_inputs import check_inputs
 from actors.core.job.modules import keep_module
-from actors.core.job.parents import priority_of, tie
+from actors.core.job.parents import Claim, tied
 from actors.core.job.resume import resumed_spec, take_checkpoint
 from actors.core.job.run_changes import changed_files, changes_of_repeat
 from actors.core.job.run_date import inherited_date
@@ -77,9 +77,7 @@ def accept(
     run: str = "",
     step: str = "",
     parent: str = "",
-    submitter: str = "",
-    has_priority: bool = False,
-    replaces: str = "",
+    claim: Claim | None = None,
     resumes: str = "",
     older_copy: bool = False,
     date: str = "",
@@ -87,14 +85,11 @@ def accept(
 ) -> Txn:
     """Return the transaction that accepts a job.
 
-    `idempotency` has the client's key, the spec's key, both or neither. `trace` is the request's
-    traceparent. `cause` is what started the job, or None for a request. `run` and `step` are set
-    for a step of a pipeline, and `parent` for a call of a durable function. Raises TooLarge for an
-    input that is too large, and Busy if the store holds too many large inputs or permits.
+    `Job` describes most parameters. `idempotency` has the client's key, the spec's key, both or
+    neither. Raises TooLarge for an input that is too large, and Busy if the store holds too many
+    large inputs or permits.
 
     `resumes` is a job whose checkpoint the new job takes over. That raises NotFound or Conflict.
-    `caller` is the narrow token that has started a saved job, and `submitter` the attempt that asks
-    for the job as its own call. Such a call inherits a priority unless its spec `has_priority`.
     """
     spec = _with_inherited_changes(view, retry_of, spec)
     if retry_of and (old := view.get(keys.job(retry_of))):
@@ -112,7 +107,6 @@ def accept(
     if resumes and spec.workspace is None:
         directory, taken = take_checkpoint(view, resumes, job_id, spec, older_copy=older_copy)
         spec, held = cache.refreshing(spec), combined(held, taken)
-    submitter = tie(view, spec, submitter, is_durable=bool(parent))
     record = msgspec.structs.replace(
         _new_job(view, spec, now_ms),
         retry_of=retry_of,
@@ -124,16 +118,16 @@ def accept(
         run=run,
         step=step,
         parent=parent,
-        submitter=submitter,
-        priority=priority_of(view, spec, submitter, has_priority=has_priority),
-        replaces=submitter and replaces,
         resumes=directory,
         date=date,
     )
-    return _stored(view, job_id, spec, _dated(view, record), held, idempotency, code)
+    return _stored(view, job_id, spec, _related(view, record, spec, claim), held, idempotency, code)
 
 
-def _dated(view: View, job: Job) -> Job:
+def _related(view: View, job: Job, spec: JobSpec, claim: Claim | None) -> Job:
+    """Return a new job with its parent and its date, if it takes those from other work."""
+    if claim is not None:
+        job = tied(view, job, spec, claim)
     if job.date or not (date := inherited_date(view, job)):
         return job
     return msgspec.structs.replace(job, date=date)

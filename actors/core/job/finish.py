@@ -331,9 +331,7 @@ def _end(
     else:
         delay_ms = ending.retry_after_ms
         record = after_attempt(work, summary, now_ms=now_ms, rand=rand, delay_ms=delay_ms)
-    if ending.names_call and record.state == "failed":
-        record = replace(record, detail=ending.detail)
-    record = _with_metrics(view, record, ending)
+    record = _with_metrics(view, _with_awaited_call(record, ending), ending)
     if ending.left is not None:
         record = with_leftovers(view, work.spec, record, ending.left)
     inputs = child_inputs.added_to(work.job)
@@ -381,6 +379,11 @@ def _storable(view: View, ending: Ending) -> Ending:
 
 def _storable_notices(view: View, notices: tuple[Notice, ...]) -> tuple[Notice, ...]:
     return tuple(map(shortened, notices)) if level_of(view) >= NOTICES_SCHEMA else ()
+
+
+def _with_awaited_call(record: Job | Task, ending: Ending) -> Job | Task:
+    is_explained = ending.names_call and record.state == "failed"
+    return replace(record, detail=ending.detail) if is_explained else record
 
 
 def _with_metrics(view: View, record: Job | Task, ending: Ending) -> Job | Task:

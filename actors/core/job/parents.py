@@ -7,28 +7,37 @@ child of a durable function always has it.
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
 from actors.core.job.deployed import has_own_priority
 from actors.core.job.priority import DEFAULT
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.job import OWNER, SUBMITTER_SCHEMA
+from actors.model.job import OWNER, SUBMITTER_SCHEMA, Job
 from actors.model.spec import JobSpec
 
 
-def tie(view: View, spec: JobSpec, attempt: str, *, is_durable: bool) -> str:
-    """Return the `submitter` of a call that an attempt asks for, or "" if the call is detached."""
-    if not attempt or level_of(view) < SUBMITTER_SCHEMA:
-        return ""
+class Claim(NamedTuple):
+    """An attempt's wish to own a new call. A spec can't tell whether it `has_priority` of 50."""
+
+    attempt: str
+    has_priority: bool = False
+    replaces: str = ""  # see `repeated_calls.py`
+
+
+def tied(view: View, job: Job, spec: JobSpec, claim: Claim) -> Job:
+    """Return a new job with its submitter and its parent's priority, unless it is detached."""
     is_apart = spec.idempotency_key is not None or spec.trigger.at_ms or spec.trigger.delay_ms
-    return "" if is_apart and not is_durable and OWNER not in spec.labels else attempt
-
-
-def priority_of(view: View, spec: JobSpec, submitter: str, *, has_priority: bool) -> int:
-    """Return a new job's priority. Its spec doesn't tell the default from a stated one."""
-    if not submitter or has_priority or spec.priority != DEFAULT:
-        return spec.priority
-    if spec.app_call is not None and has_own_priority(view, spec.app_call):
-        return spec.priority
-    parent = view.get(keys.job(keys.attempt_parts(submitter)[0]))
-    return spec.priority if parent is None else parent.record.priority
+    is_detached = is_apart and not job.parent and OWNER not in spec.labels
+    if is_detached or level_of(view) < SUBMITTER_SCHEMA:
+        return job
+    job = replace(job, submitter=claim.attempt, replaces=claim.replaces)
+    if claim.has_priority or spec.priority != DEFAULT:
+        return job
+    parent = view.get(keys.job(job.submitted_by))
+    if parent is None or (spec.app_call is not None and has_own_priority(view, spec.app_call)):
+        return job
+    return replace(job, priority=parent.record.priority)

@@ -32,8 +32,9 @@ def raising_attempt(view: View, job: Job) -> str:
     """Return the attempt for whose sake a call waits with the default priority, or ""."""
     attempt = job.submitter if job.priority < DEFAULT else ""
     while attempt:
-        if (held := view.get(attempt)) and (held.record.gpus or held.record.permits):
+        job_id, task, n = keys.attempt_parts(attempt)
+        held, parent = view.get(keys.attempt(job_id, task, n)), view.get(keys.job(job_id))
+        if held is not None and (held.record.gpus or held.record.permits):
             return attempt
-        parent = view.get(keys.job(keys.attempt_parts(attempt)[0]))
         attempt = parent.record.submitter if parent and parent.record.state not in TERMINAL else ""
     return ""

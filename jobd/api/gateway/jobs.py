@@ -15,6 +15,7 @@ from actors.core.job.cache import forget
 from actors.core.job.calls import record_call
 from actors.core.job.deployed import as_deployed
 from actors.core.job.inheritance import as_child
+from actors.core.job.parents import Claim
 from actors.core.job.repeated_calls import is_left_to_parent, repeated_children, replaced_call
 from actors.core.job.work import Work, load_job
 from actors.core.records import buckets
@@ -116,12 +117,15 @@ class Jobs:
                 resumes=resumes,
                 trace=CURRENT.get() or "",
                 cause=cause,
-                submitter=submitter,
-                has_priority=has_priority,
-                replaces=submitter and replaced_call(self._state, submitter, body_hash),
+                claim=self._claim(submitter, body_hash, has_priority=has_priority),
             )
 
         return await self._once(make, known_as, principal, body_hash, now_ms, may_start=may_start)
+
+    def _claim(self, attempt: str, body_hash: str, *, has_priority: bool) -> Claim | None:
+        if not attempt:
+            return None
+        return Claim(attempt, has_priority, replaced_call(self._state, attempt, body_hash))
 
     async def retry(
         self,
@@ -224,8 +228,7 @@ class Jobs:
                 trace=CURRENT.get() or "",
                 cause=within(self._state, parent),
                 parent=parent,
-                submitter=attempt,
-                has_priority=has_priority,
+                claim=Claim(attempt, has_priority),
             )
             txn = with_checks(txn, self._check(child))
             return record_call(self._state, attempt, number, call, txn)

@@ -37,7 +37,9 @@ function retriedText({ name, calls, repeated_children }: RetriedFunction) {
   const children = Object.entries(repeated_children).map(
     ([child, number]) => `${count(number, "call")} of ${child}`,
   );
-  const repeats = children.length ? `, which will repeat ${children.join(", ")} that didn't fail` : "";
+  const repeats = children.length
+    ? `, which will repeat ${children.join(", ")} that didn't fail`
+    : "";
   return `${name}: ${count(calls, "call")}${repeats}`;
 }
 
