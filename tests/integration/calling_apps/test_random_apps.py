@@ -46,7 +46,7 @@ def reasons_to_fail(functions):
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("seed", chosen_seeds() or range(2))
+@pytest.mark.parametrize("seed", chosen_seeds() or (7, 15))  # a failure, and a stall
 def test_an_app_ends_and_a_retry_completes_it(home, seed, tmp_path, monkeypatch):
     app, ledger = f"calling{seed}", tmp_path / "ledger"
     functions = random_functions(seed, home.cpus)
