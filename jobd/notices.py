@@ -7,7 +7,7 @@ A `Notice` asks the user to act, whereas a fact only says what has happened. The
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from contextvars import ContextVar
 from functools import lru_cache
 from typing import Final, TypeVar
@@ -42,6 +42,7 @@ class _Audience:
 _LIBRARY: Final = _Audience(log_notice)
 _AUDIENCE: Final = ContextVar("audience", default=_LIBRARY)
 _IGNORED: Final[ContextVar[frozenset[str]]] = ContextVar("ignored", default=frozenset())
+_AS_IT_IS: Final = nullcontext()
 _MENTION: Final[ContextVar[Callable[[str], None]]] = ContextVar("mention", default=_log_fact)
 
 
@@ -80,6 +81,8 @@ def ignored_by(spec: object) -> frozenset[str]:
 
 def ignoring(spec: object) -> AbstractContextManager[None]:
     """Silence the notices that a spec ignores, in addition to those of the spec around it."""
+    if type(spec) is dict and "ignore" not in spec and "defaults" not in spec:
+        return _AS_IT_IS  # each call of a function comes here several times
     return _setting(_IGNORED, _IGNORED.get() | ignored_by(spec))
 
 
