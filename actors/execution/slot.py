@@ -43,7 +43,6 @@ from actors.core.supervisor.supervisor_protocol import (
     Kill,
     SetTimeout,
     Start,
-    Started,
 )
 from actors.errors import JobdError, Unavailable
 from actors.execution.attempt_files import INTERRUPTED, AttemptFiles, FilesStep, needs_directory
@@ -51,7 +50,7 @@ from actors.execution.attempt_launch import LaunchBuilder
 from actors.execution.attempt_secrets import AttemptSecrets
 from actors.execution.finish_route import FinishRoute, alone
 from actors.execution.run_log import Archive, Archived
-from actors.execution.supervisor_link import Follow, HeldNow, Unfollow
+from actors.execution.supervisor_link import Follow, HeldNow, ReportStart, Unfollow
 from actors.execution.working_directories import WorkingDirectories
 from actors.model import keys
 from actors.model.end_cause import Interruption
@@ -69,6 +68,7 @@ from actors.runtime import (
     Effects,
     Failed,
     LoopActor,
+    PassOn,
     Reply,
     Tell,
     handles,
@@ -191,7 +191,6 @@ class ExecutorSlot(LoopActor):
         self._held: Held | None = None
         self._instance = ""  # of the supervisor; empty until its mirror is complete
         self._link = 0
-        self._has_started = False
         self._epoch = 0  # under which the supervisor holds its pool
         self._can: frozenset[str] = frozenset()
         self._awaited: Awaited | None = None  # when its stop began
@@ -289,14 +288,9 @@ class ExecutorSlot(LoopActor):
             attempt=n,
             problem=self._finish_problem if self._phase == "recording" else "",
         )
+        if self._phase in ("starting", "running"):  # a message at each start would slow all jobs
+            return [PassOn(self._supervisor, ReportStart(self.attempt, report))]
         return [Reply(context.reply, report)]
-
-    @handles(Started)
-    def started(self, message: Started, context: Context) -> Effects:
-        """Note that the attempt runs, which changes no decision."""
-        self._has_started |= message.attempt == self.attempt
-        self._note_phase()
-        return None
 
     def _note_phase(self) -> None:
         if (phase := self._present_phase()) != self._phase:
@@ -318,7 +312,7 @@ class ExecutorSlot(LoopActor):
         if self._sent == "kill":
             return "stopping"
         if self._held is not None:
-            return "running" if self._has_started or self._held.state == "running" else "starting"
+            return "running" if self._held.state == "running" else "starting"
         if self._input is not None:
             return "reading"
         return "cut_off" if self._is_cut_off else "preparing"

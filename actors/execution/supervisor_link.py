@@ -51,12 +51,14 @@ from actors.core.supervisor.supervisor_protocol import (
     WorkerWaits,
 )
 from actors.execution.worker_counter import WorkerStarted
+from actors.model.reports import SlotReport
 from actors.runtime import (
     After,
     Context,
     Effect,
     Effects,
     LoopActor,
+    Reply,
     Tell,
     handles,
 )
@@ -128,6 +130,13 @@ class Follow(msgspec.Struct, frozen=True):
     attempt: str
 
 
+class ReportStart(msgspec.Struct, frozen=True):
+    """Respond with a slot's report, corrected if the attempt has started."""
+
+    attempt: str
+    report: SlotReport
+
+
 class Unfollow(msgspec.Struct, frozen=True):
     """Stop sending `HeldNow` of this attempt."""
 
@@ -193,6 +202,7 @@ class SupervisorLink(LoopActor):
         self._early_kills: dict[str, Kill] = {}
         self._held: dict[str, Held] = {}
         self._followers: dict[str, str] = {}
+        self._started_s: dict[str, float] = {}  # by attempt, until it is acknowledged
         self._unfollowed: set[str] = set()  # reported to the agent, which waits for their exits
         self._has_gpu_workers = False
         self._stays_for_workers = False
@@ -290,6 +300,7 @@ class SupervisorLink(LoopActor):
         if self._welcome is None:
             return  # asked for by an earlier instance of this actor
         self._held = {held.attempt: held for held in message.held}
+        self._started_s = {key: at for key, at in self._started_s.items() if key in self._held}
         if self._early_kills:
             self._send_early_kills()
             return
@@ -329,10 +340,19 @@ class SupervisorLink(LoopActor):
 
     @handles(Started)
     def started(self, message: Started, context: Context) -> Effects:
-        """Note that an attempt is running. Its slot needs to know that only for its report."""
+        """Note that an attempt is running. Its slot doesn't need to know, but asks for a report."""
         self._change(message.attempt, state="running", container=message.container)
-        slot = self._followers.get(message.attempt)
-        return [Tell(slot, message)] if slot else None
+        self._started_s[message.attempt] = self.clock.monotonic_s()
+        return None
+
+    @handles(ReportStart)
+    def report_start(self, message: ReportStart, context: Context) -> Effects:
+        """Respond in the place of a slot, which hasn't heard whether its attempt has started."""
+        report = message.report
+        if (started_s := self._started_s.get(message.attempt)) is not None:
+            running_s = round(self.clock.monotonic_s() - started_s, 3)
+            report = msgspec.structs.replace(report, phase="running", phase_s=running_s)
+        return [Reply(context.reply, report)]
 
     @handles(Waiting)
     def waiting(self, message: Waiting, context: Context) -> Effects:
@@ -437,6 +457,7 @@ class SupervisorLink(LoopActor):
         """Let the supervisor forget an exited attempt, which nobody follows any more."""
         self._followers.pop(message.attempt, None)
         self._held.pop(message.attempt, None)
+        self._started_s.pop(message.attempt, None)
         self._used_s = self.clock.monotonic_s()
         return self._send(message)
 

@@ -18,8 +18,10 @@ from actors.model.reports import (
     SlotReport,
 )
 from actors.model.spec import Placement
+from actors.runtime import PassOn
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.engine.letter import Letter
+from actors.runtime.messages.address import node_of
 from jobd.api.view_builders.reports import in_words
 from tests.sim.cluster.hand_overs import Steps, chain, on
 from tests.sim.cluster.host import at
@@ -32,9 +34,13 @@ _WORDS = Vocabulary(REPORT_TYPES)
 _EVERY_STEPS = 150
 
 
-def _report_of(actor):
+def _report_of(actor, sim=None):
     """Ask between two turns, which leaves the simulation's schedule as it is."""
     (reply,) = actor.receive(Report(), Letter(Report()))
+    if isinstance(reply, PassOn):
+        address = next(key for key, cell in sim.host.cells.items() if cell.actor is actor)
+        link = sim.host.cells[at(node_of(address), reply.to)].actor
+        (reply,) = link.receive(reply.message, Letter(reply.message))
     return _WORDS.decode(*_WORDS.encode(reply.value))
 
 
@@ -61,7 +67,7 @@ def test_every_actor_reports_under_faults():
         while sim.host.clock.elapsed_s < 25 and sim.step():
             for cell in sim.host.cells.values() if sim.steps % _EVERY_STEPS == 0 else ():
                 if cell.state == "running" and Report in cell.actor._handlers:
-                    report = _report_of(cell.actor)
+                    report = _report_of(cell.actor, sim)
                     assert in_words(sim.monitor.truth, report).summary
                     seen.update(_states_in(sim, report))
     assert seen.keys() >= {"running", "recording", "claiming", "advance", "proposed", "committed"}
