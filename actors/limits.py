@@ -572,6 +572,13 @@ ATTENTION_JOBS: Final = 1_000
 UNREAD_S: Final = 300
 # The days without a run that a schedule lists. Older days leave the list.
 SKIPPED_DAYS: Final = 366
+# Unprocessed records that retention has removed need attention for this time.
+LOST_RECORDS_S: Final = 7 * 24 * 3600
+# Skipped records need attention until a reset or retention takes them, or for this time.
+SKIPPED_RECORDS_S: Final = 30 * 24 * 3600
+# The ranges of skipped records that a group lists. Beyond that, ranges are joined, so the share of
+# them that has expired is an estimate.
+SKIPPED_RANGES: Final = 320
 # An app's health is kept for this time after its last failed call.
 HEALTH_APP_S: Final = 24 * 3600
 # The length of a problem's description. The rest is cut off.

@@ -1,4 +1,4 @@
-"""Measures consumer group lag for the metrics, and reports groups that retention has overtaken.
+"""Measures consumer group lag for the metrics, and the records that groups have left unprocessed.
 
 Each node measures the topics that it owns, one partition at a time, with one request for all groups
 of the partition. If a partition doesn't respond, its topic reports no lag in that pass.
@@ -19,8 +19,10 @@ from actors.core.topic.cursors import tell_expired
 from actors.core.topic.groups import group_at
 from actors.core.topic.lag import cursors_of, describe, lags_of, total
 from actors.core.topic.requests import Lag
+from actors.core.topic.unprocessed import may_have_unprocessed, record_measured, survey
 from actors.model import keys
 from actors.model.topic import Topic
+from actors.model.trigger import StreamSource
 from actors.runtime import (
     After,
     Answered,
@@ -106,3 +108,17 @@ class GroupLags(LoopActor):
             txn = found and tell_expired(self._view, found, starts, self.clock.now_ms())
             if txn:
                 yield Ask(addresses.REPLICA, SubmitTxn(txn, grows=False), None)
+        for key, _ in list(self._view.scan(keys.consumer(topic_name, ""))):
+            source = StreamSource(topic_name, keys.last(key))
+            if source.group in behind or may_have_unprocessed(self._view, source):
+                yield from self._count_unprocessed(source)
+
+    def _count_unprocessed(self, source: StreamSource) -> _Pass:
+        asked, answers = survey(self._view, source), []
+        for question in asked.questions:
+            answer = yield Ask(addresses.TOPIC_ROUTER, question, None, limits.TOPIC_REQUEST_S)
+            if answer is None:
+                return
+            answers.append(answer)
+        if txn := record_measured(self._view, asked, answers, self.clock.now_ms()):
+            yield Ask(addresses.REPLICA, SubmitTxn(txn, grows=False), None)

@@ -17,6 +17,7 @@ from actors.core.alert.announce import announce
 from actors.core.alert.news import may_have_news
 from actors.core.cluster.heartbeat import CLOCK_SKEW
 from actors.core.cluster.peers import Peers
+from actors.core.consumer.consumer import trigger_of
 from actors.core.health.assess import assess
 from actors.core.health.gates import assess_gate, gates_of
 from actors.core.health.losses import LOSSES, assess_losses
@@ -51,11 +52,8 @@ _SPREAD_MS: Final = 10  # is added for each such subject, which bounds the rate 
 _DEFINED: Final = tuple(f"{kind}/" for kind in DEFINED_KINDS)
 _REFERRED: Final = tuple(f"{kind}/" for kind in REFERRED_KINDS)
 _OF_NODES: Final = (keys.NODES, keys.SESSIONS, keys.health(keys.NODES))
-_READ_KINDS: Final = tuple(
-    dict.fromkeys(
-        (*DEFINED_KINDS, *REFERRED_KINDS, "template", "job", "run", "step", "deploy", "deleted")
-    )
-)
+_OTHER_KINDS: Final = ("template", "job", "run", "step", "deploy", "deleted", "group")
+_READ_KINDS: Final = tuple(dict.fromkeys((*DEFINED_KINDS, *REFERRED_KINDS, *_OTHER_KINDS)))
 
 
 class _Look(msgspec.Struct, frozen=True):
@@ -131,7 +129,10 @@ class HealthWatch(StoreActor):
             self.rescan()
         if key.startswith(keys.DELETIONS) and self._due.get(LOSSES) is None:
             self._due.set(LOSSES, self.clock.now_ms() + _GATHER_LOSSES_MS)
-        if key.startswith(keys.USUAL_NODES):
+        if keys.is_under(key, keys.GROUPS) and (group := self.view.get(key)):
+            if trigger := trigger_of(self.view, group.record.topic, keys.last(key)):
+                self._due.set(keys.trigger(trigger), 0)
+        elif key.startswith(keys.USUAL_NODES):
             self._unread.append(key)
         elif key.startswith(_OF_NODES):  # a node may have joined or returned
             self._unrefreshed = (usual for usual, _ in walk(self.view, keys.USUAL_NODES))

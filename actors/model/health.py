@@ -13,6 +13,7 @@ SEPARATE_SCHEMA: Final = 8
 SEEN_SCHEMA: Final = 9
 SKIPPED_SCHEMA: Final = 11
 SKIPPED: Final = "skipped"  # the finding and the news of scheduled times without a run
+UNPROCESSED: Final = "unprocessed"  # the finding and the news of records that a group has passed
 MOVED: Final = "moved"  # the finding and the news of work that has left its usual node
 
 
@@ -102,6 +103,8 @@ class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     move: HealthFinding | None = None  # the latest move away from its usual node
     told_of_move: tuple[str, ...] = ()  # the destinations that have heard of it
     skipped: SkippedDays | None = None
+    records: HealthFinding | None = None  # that a stream trigger has left unprocessed
+    told_of_records: dict[str, int] = {}  # the time of those that each destination last heard of
 
     def is_separate(self, finding: HealthFinding | None) -> bool:
         """Return whether a finding is the newest separate failure."""

@@ -73,6 +73,7 @@ from actors.model.spec_needs import schema_of_spec
 from actors.model.token import REVOKED_SCHEMA, RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRecord
+from actors.model.unprocessed import UNPROCESSED_SCHEMA
 from actors.model.used_image import USED_IMAGE_SCHEMA
 from actors.model.usual_node import USUAL_SCHEMA, UsualNode
 from actors.model.worker_starts import WORKER_STARTS_SCHEMA, WorkerStarts
@@ -196,6 +197,8 @@ def _of_deploy(deploy: Deploy) -> int:
 
 
 def _of_group(group: Group) -> int:
+    if group.unprocessed:
+        return UNPROCESSED_SCHEMA
     seats = [member.seat for member in group.members if member.seat]
     if any(seat.rejoin_ms for seat in seats):
         return 6
@@ -205,6 +208,8 @@ def _of_group(group: Group) -> int:
 
 
 def _of_health(health: HealthRecord) -> int:
+    if health.records or health.told_of_records:
+        return UNPROCESSED_SCHEMA
     if health.skipped:
         return SKIPPED_SCHEMA
     if health.move or health.told_of_move:

@@ -9,6 +9,8 @@ from typing import Literal
 
 import msgspec
 
+from actors.model.unprocessed import Unprocessed
+
 
 def partition_id(topic_id: str, number: int) -> str:
     """Return the name of a topic's partition in the store, among actors and on disk."""
@@ -144,6 +146,7 @@ class Group(msgspec.Struct, frozen=True, array_like=True):
     members: tuple[Member, ...] = ()
     behind: tuple[tuple[int, int], ...] = ()
     expired_ms: int = 0
+    unprocessed: Unprocessed | None = None  # only a group of jobs has any
 
 
 class Span(msgspec.Struct, frozen=True, array_like=True):

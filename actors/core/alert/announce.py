@@ -10,9 +10,9 @@ Rules:
   anything else to that destination, so a new owner neither repeats nor overtakes the message.
 - A retry skips the recipients that have the news. If the service didn't respond, or a claim ended
   without a result, nobody can know whether they have it, so the retry is marked as a follow-up.
-- Separate failures can keep coming, so a subject's further ones wait for the next longer pause.
-  While a destination has pending deliveries, they leave half of the alert's room to other news, and
-  wait in their health record.
+- Separate failures and unprocessed records can keep coming, so a subject's further ones wait for
+  the next longer pause. While a destination has pending deliveries, they leave half of the alert's
+  room to other news, and wait in their health record.
 """
 
 from __future__ import annotations
@@ -28,12 +28,13 @@ from actors.core.alert.message import FAILED, Notice, may_have_arrived
 from actors.core.alert.news import failures_for, news_for, owes_recovery, skipped_news
 from actors.core.health.record import record_health
 from actors.core.health.subjects import subject_name
+from actors.core.health.unprocessed import records_news
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.core.trigger.deliveries import OwnMessage, enqueue_own, room_of
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.health import MOVED, SKIPPED, Announced, HealthRecord
+from actors.model.health import MOVED, SKIPPED, UNPROCESSED, Announced, HealthRecord
 from actors.model.hook import ALERT_NEWS, Delivery, HookRecord
 from actors.model.keys import Key
 
@@ -61,6 +62,7 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
     untold: dict[str, dict[str, int]] = {subject: {} for subject in known}
     told_of_move: dict[str, tuple[str, ...]] = dict.fromkeys(known, ())
     told_of_days: dict[str, tuple[str, ...]] = dict.fromkeys(known, ())
+    told_of_records: dict[str, dict[str, int]] = {subject: {} for subject in known}
     messages: dict[str, list[OwnMessage]] = {}
     for destination, hook in destinations(view).items() if known else ():
         name, secret = destination.split("/")
@@ -81,6 +83,10 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
                 told_of_move[subject] += (destination,)
             if SKIPPED in remarks or (health.skipped and destination in health.skipped.told):
                 told_of_days[subject] += (destination,)
+            if health.records is not None and UNPROCESSED in remarks:
+                told_of_records[subject][destination] = health.records.at_ms
+            elif told_ms := health.told_of_records.get(destination):
+                told_of_records[subject][destination] = told_ms
         failures, left = _failure_news(view, destination, hook, known)
         for told in failures:
             last = announced[told.subject].get(destination)
@@ -92,7 +98,11 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
         if notices or failures:
             data = {"notices": msgspec.to_builtins(notices + failures)}
             is_more = all(known[each.subject].separate_count > each.failures for each in failures)
-            due_ms = _due_ms(view, name, secret, now_ms, is_patient=is_more and not notices)
+            is_more &= all(
+                each.news == UNPROCESSED and destination in known[each.subject].told_of_records
+                for each in notices
+            )
+            due_ms = _due_ms(view, name, secret, now_ms, is_patient=is_more)
             message = OwnMessage(ALERT_NEWS, secret, data, due_ms)
             messages.setdefault(name, []).append(message)
     updated = {
@@ -101,6 +111,7 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
             announced=announced[key],
             untold=untold[key],
             told_of_move=told_of_move[key],
+            told_of_records=told_of_records[key],
             skipped=health.skipped and replace(health.skipped, told=told_of_days[key]),
         )
         for key, health in known.items()
@@ -119,7 +130,7 @@ def _remarks(
     news: Announced | None,
     now_ms: int,
 ) -> dict[str, Notice]:
-    """Return the notices of a move and of skipped days that a destination lacks, by their news."""
+    """Return the notices of a move, skipped days and records that a destination lacks, by news."""
     findings = {}
     is_new_move = health.move is not None and health.move.at_ms >= hook.updated_ms
     if is_new_move and destination not in health.told_of_move:
@@ -129,6 +140,10 @@ def _remarks(
         findings[SKIPPED] = skipped_news(
             view, hook, subject, health, recovers=recovers, now_ms=now_ms
         )
+    told_ms = max(health.told_of_records.get(destination, 0), hook.created_ms - 1)
+    has_new_records = health.records is not None and health.records.at_ms > told_ms
+    if has_new_records and _takes_failures(view, *destination.split("/")):
+        findings[UNPROCESSED] = records_news(view, subject)
     return {
         kind: Notice(subject, subject_name(view, subject), kind, finding)
         for kind, finding in findings.items()

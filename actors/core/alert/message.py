@@ -17,11 +17,11 @@ from actors.core.health.losses import LOSSES
 from actors.core.health.results import listed
 from actors.core.python.app_name import APP
 from actors.core.spec.quantity import duration_text
-from actors.model.health import MOVED, SKIPPED, HealthFinding, SeparateFailure
+from actors.model.health import MOVED, SKIPPED, UNPROCESSED, HealthFinding, SeparateFailure
 from actors.model.hook import Delivery
 
 FAILED: Final = "failed"  # the news of separate failures
-_BESIDE_STATE: Final = (FAILED, MOVED, SKIPPED)
+_BESIDE_STATE: Final = (FAILED, MOVED, SKIPPED, UNPROCESSED)
 _FOLLOW_UP: Final = "An earlier message was not confirmed, so you may know this already."
 _VERBS: Final = {
     "cancelled": "was cancelled",
@@ -33,6 +33,7 @@ _VERBS: Final = {
     "overdue": "is overdue",
     "skipped": "skipped a run",
     "stuck": "is stuck",
+    UNPROCESSED: "has left records unprocessed",
 }
 
 
@@ -125,7 +126,7 @@ def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
 def _latest_notices(deliveries: Iterable[Delivery]) -> tuple[list[Notice], bool]:
     """Merge the notices about each subject, and return whether some may have arrived before.
 
-    A subject has at most one notice each for its state, a move, its skipped days and its failures.
+    A subject has at most one notice for its state, and one for each other kind of news.
     """
     latest: dict[tuple[str, str], Notice] = {}
     unconfirmed: set[tuple[str, str]] = set()

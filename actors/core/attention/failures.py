@@ -14,15 +14,18 @@ from actors.core.health.empty_results import empty_upload
 from actors.core.health.origin import origin_of
 from actors.core.health.results import is_inconclusive, result_of
 from actors.core.health.subjects import notifies, subject_name
+from actors.core.health.unprocessed import is_left_to_group, source_of
 from actors.core.job.display_name import display_name
 from actors.core.job.starter import starter_of
 from actors.core.python.map_progress import map_of
+from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthFinding, HealthRecord, shortened
 from actors.model.job import Job
 from actors.model.run import RUN_SUCCEEDED, Run
 from actors.model.spec import JobSpec
+from actors.model.unprocessed import UNPROCESSED_SCHEMA
 
 
 class _Failure(NamedTuple):
@@ -112,7 +115,7 @@ class PastFailures:
         for key, failure in sorted(self._failures.items(), key=lambda each: each[1].finding.at_ms):
             first = self._first(key)
             repaired_ms = max(self._successes.get(each, 0) for each in (first, *failure.same_work))
-            if repaired_ms < failure.finding.at_ms and not self._has_dead_letters(failure.subject):
+            if repaired_ms < failure.finding.at_ms and not self._is_left_to_group(failure):
                 groups.setdefault(failure.subject or failure.name, {})[first] = failure
         for group in groups.values():
             last = max(reversed(group.values()), key=lambda each: each.finding.at_ms)
@@ -144,11 +147,14 @@ class PastFailures:
         calls = descriptions_of(self._view, keys.last(key), spec, is_plain=not subject)
         return tuple((subject, display_name(work), call) for call in calls)
 
-    def _has_dead_letters(self, subject: str) -> bool:
-        """A trigger's dead letters stand for its failures, because only a redrive repeats them."""
-        entry = self._view.get(subject) if keys.is_under(subject, keys.TRIGGERS) else None
-        stream = entry.record.stream if entry else None
-        return stream is not None and stream.on_failure == "dead_letter"
+    def _is_left_to_group(self, failure: _Failure) -> bool:
+        """A group's unprocessed records stand for its failed batches. Older nodes note no skips."""
+        source = source_of(self._view, failure.subject) if failure.input else None
+        if source is None or level_of(self._view) < UNPROCESSED_SCHEMA:
+            return source is not None and source.on_failure != "skip"
+        health = self._view.get(keys.health(failure.subject))
+        in_a_row = health.record.failures if health is not None else 0
+        return is_left_to_group(self._view, failure.subject, in_a_row)
 
     def _note_original(self, key: str, work: Job | Run) -> None:
         if isinstance(work, Run) and work.repeats:

@@ -15,7 +15,7 @@ Rules of this file:
   frees its span, whose records keep their place and count no failure.
 - A record whose chain of causes is a loop is given up without a job. All records of a batch have
   passed the trigger equally often, so that no record lengthens another's chain.
-- An event reports records that retention removed before they were processed.
+- The transaction that passes a record without processing it also counts it, and has an event.
 - Damage pauses a partition only once all earlier records are processed. The cursor is then at the
   damage, so skipping the damage passes no good record.
 """
@@ -23,7 +23,7 @@ Rules of this file:
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from msgspec.structs import replace
 
@@ -37,6 +37,7 @@ from actors.core.job.work import brief
 from actors.core.store.txn import Txn, at, merged
 from actors.core.store.view import View
 from actors.core.topic.damage import Damaged, skip_command
+from actors.core.topic.unprocessed import Passed, note_passed
 from actors.core.trigger.firing import chained
 from actors.core.trigger.start import Refused, too_deep
 from actors.model import keys
@@ -103,6 +104,7 @@ class _Draft:
         self._end = max(consumer.cursor.offset, consumer.cursor.end)
         self._paused = consumer.cursor.paused
         self._events: list[EventDraft] = []
+        self._passed: list[Passed] = []
         self._job: Txn | None = None
         self._cancels: list[Txn | None] = []
         self._has_changed = False
@@ -162,10 +164,10 @@ class _Draft:
         if source is None or self._is_missing(failure):
             return False
         if source.on_failure == "skip":
-            self._tell("skipped", failure)
+            self._report("skipped", failure)
             return True
         if failure.offset == self._known.copied:
-            self._tell("dead_lettered", failure, dead_letters=source.dead_letters)
+            self._report("dead_lettered", failure, dead_letters=source.dead_letters)
             return True
         if source.on_failure == "pause":
             why = failure.detail or failure.reason
@@ -181,7 +183,7 @@ class _Draft:
         """Start no more jobs in this partition."""
         if not self._paused:
             self._paused, self._has_changed = brief(why), True
-            self._tell("paused", failure, detail=self._paused)
+            self._report("paused", failure, detail=self._paused)
 
     # -- the next job
 
@@ -196,6 +198,7 @@ class _Draft:
             gone = min(window.start, span.end)
             expired = {"partition": self._consumer.partition, "from": span.offset, "to": gone}
             self._tell("records_expired", None, partitions=[expired])
+            self._passed.append(Passed("expired", span.offset, gone))
             self._take(span, gone)
             return
         records, is_full = self._batch(span)
@@ -305,6 +308,19 @@ class _Draft:
         self._spans[index : index + 1] = instead
         self._has_changed = True
 
+    def _report(
+        self,
+        fate: Literal["dead_lettered", "skipped", "paused"],
+        failure: Failure | None,
+        **data: object,
+    ) -> None:
+        self._tell(fate, failure, **data)
+        if failure is None:
+            self._passed.append(Passed(fate, 0, 0))
+        else:
+            why = brief(failure.detail or failure.reason)
+            self._passed.append(Passed(fate, failure.offset, failure.offset + 1, why, failure.job))
+
     def _tell(self, word: str, failure: Failure | None, **data: object) -> None:
         consumer = self._consumer
         about: dict[str, object] = {
@@ -333,4 +349,8 @@ class _Draft:
         if consumer.trigger is not None:
             checks.append(at(consumer.trigger_key, consumer.trigger.revision))
         ops = (*job.ops, (consumer.key, encode(cursor)))
-        return Txn(tuple(checks), ops, (*job.events, *self._events), now_ms=self._now_ms)
+        txn = Txn(tuple(checks), ops, (*job.events, *self._events), now_ms=self._now_ms)
+        if not self._passed or consumer.source is None:
+            return txn
+        where = (self._view, consumer.source, consumer.partition_id)
+        return merged(self._now_ms, txn, note_passed(*where, self._passed, self._now_ms))

@@ -19,11 +19,12 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.consumer.consumer import Consumer
 from actors.core.consumer.definition import check_group
-from actors.core.store.txn import Txn, at
+from actors.core.store.txn import Txn, at, merged
 from actors.core.store.view import View
 from actors.core.topic.batch import Record, encode, with_id
 from actors.core.topic.groups import create_group
 from actors.core.topic.requests import Described, Produce
+from actors.core.topic.unprocessed import note_expired
 from actors.errors import Conflict, NotFound
 from actors.model import codec, keys
 from actors.model.cause import Cause
@@ -106,6 +107,8 @@ def redrive(
     else:
         starts = {number: each.start for number, each in bounds.items()}
         txn = create_group(view, name, topic, group, "jobs", starts, now_ms)
+        passed = {topic.partition_id(number): start for number, start in starts.items()}
+        txn = merged(now_ms, txn, note_expired(view, source, passed, now_ms))
     moved = {
         key: codec.encode(replace(cursor, until=by_key[key].end))
         for key, cursor in cursors.items()

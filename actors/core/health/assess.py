@@ -12,6 +12,8 @@ Rules:
 - A failure is a problem until the next success. A delay is a problem while it lasts.
 - Separate failures (`origin.py`) are also listed and counted, and no success takes them back. Work
   with its own input neither repairs nor replaces the failure of a schedule's regular run.
+- A stream trigger's news is what its group has left unprocessed (`unprocessed.py`). Its failed
+  batches are news only if they keep coming and the group has counted nothing, or can't count yet.
 - A hook has a problem while it is disabled.
 - An app needn't be deployed, so its health exists only for `HEALTH_APP_S` after a failed call. A
   call's delay is no problem of its app, unless the call is stuck behind waiting jobs. A deploy that
@@ -38,6 +40,7 @@ from actors.core.health.origin import REGULAR, Origin, origin_of
 from actors.core.health.results import is_inconclusive, listed, result_of, with_log
 from actors.core.health.setup import setup_problem
 from actors.core.health.skipped_days import INTENDED, skipped_days
+from actors.core.health.unprocessed import is_left_to_group, records_finding
 from actors.core.health.work_index import SubjectWork
 from actors.core.placement import NodeRoom
 from actors.core.recurrence.times import due_ms
@@ -59,6 +62,7 @@ from actors.model.job import Job
 from actors.model.run import Run
 from actors.model.schedule import Schedule
 from actors.model.trigger import TriggerRecord
+from actors.model.unprocessed import UNPROCESSED_SCHEMA
 
 FAILURES: Final = frozenset(("failed", "expired", "missed", "skipped"))
 _NEW_SUBJECTS: Final = (keys.HOOKS, keys.APPS)
@@ -117,7 +121,7 @@ def assess(
         health = with_problem(health, delay, now_ms)
     else:
         health = with_problem(health, health.last if health.failures else None, now_ms)
-    health = _with_move(view, subject, health)
+    health = replace(_with_move(view, subject, health), records=records_finding(view, subject))
     if schedule is not None and level_of(view) >= SKIPPED_SCHEMA:
         started = (*work.open.values(), *(entry.record for entry in work.finished.values()))
         days = skipped_days(view, keys.last(subject), schedule, health, now_ms, started)
@@ -172,6 +176,8 @@ def _new_results(
     level = view.get(keys.LEVEL)
     is_first = subject.startswith(_NEW_SUBJECTS) and not health.separate_count
     upgraded = level.revision if level and is_first else 0
+    counts_records = level_of(view) >= UNPROCESSED_SCHEMA
+    are_batches_quiet = counts_records and is_left_to_group(view, subject, health.failures + 1)
     results: list[_Result] = []
     recent, counted = list(health.recent), health.counted
     for key, entry in work.finished.items():
@@ -186,6 +192,8 @@ def _new_results(
             continue
         finding, origin = result
         if entry.revision <= upgraded:  # it ended before hooks and apps had health
+            origin = origin._replace(is_news=False)
+        if are_batches_quiet and origin.input and entry.record.state in FAILURES:
             origin = origin._replace(is_news=False)
         results.append((finding, origin))
         recent.append(HealthFinding(finding.state, finding.at_ms, work=finding.work))

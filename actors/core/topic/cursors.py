@@ -18,10 +18,11 @@ from typing import Literal
 
 from msgspec.structs import replace
 
-from actors.core.store.txn import Op, Txn, at
+from actors.core.store.txn import Op, Txn, at, merged
 from actors.core.store.view import View
 from actors.core.topic.groups import Found
 from actors.core.topic.members import regranted
+from actors.core.topic.unprocessed import after_reset, note_reset
 from actors.errors import Conflict
 from actors.model.codec import encode
 from actors.model.topic import Cursor
@@ -68,6 +69,8 @@ def move(
     """
     group = regranted(found.group, offsets, now_ms)
     group = replace(group, behind=tuple([each for each in group.behind if each[0] not in offsets]))
+    if group.unprocessed is not None:
+        group = replace(group, unprocessed=after_reset(group.unprocessed, found, offsets))
     checks, moves = [found.unchanged], []
     ops: list[Op] = [(found.key, encode(group))]
     for number, offset in sorted(offsets.items()):
@@ -78,7 +81,8 @@ def move(
         ops.append((key, encode(fresh)))
         moves.append({"partition": number, "from": entry.record.offset, "to": offset})
     told = found.event("group_reset", reason=reason, generation=group.generation, partitions=moves)
-    return Txn(tuple(checks), tuple(ops), (told,), now_ms=now_ms)
+    txn = Txn(tuple(checks), tuple(ops), (told,), now_ms=now_ms)
+    return merged(now_ms, txn, note_reset(view, found, offsets, now_ms))
 
 
 def tell_expired(

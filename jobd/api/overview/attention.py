@@ -53,7 +53,8 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
 
     The list has every problem that alerts report, the failures of the last day that no retry has
     repaired, the runs that need approval, and the problems of nodes, pools, topics and the queue.
-    It also has the days that a schedule has skipped, and leaves out paused definitions.
+    It also has the days that a schedule has skipped, and the records that a trigger has left
+    unprocessed. Apart from those records, it leaves out paused definitions.
     """
     gateway, now_ms = call.gateway, call.clock()
     from_ms = now_ms - limits.ATTENTION_S * 1000
@@ -80,6 +81,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += [each async for each in of_groups(gateway, now_ms)]
     items = [each for each in items if not is_paused(view, each)]
     items += (each for each in past if not is_settled_by_pause(view, each))
+    items += [each async for each in live.of_consumers(gateway, now_ms)]
     items += await _of_deletions(gateway, from_ms)
     items += gateway.retention.bulky()
     items += [*gates, *live.of_pools(gateway)]

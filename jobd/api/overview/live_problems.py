@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import aclosing, suppress
+from itertools import islice
 from typing import Final
 
 from actors import limits
 from actors.core.attention.item import Item
-from actors.core.consumer.consumer import consumers_of
+from actors.core.health.unprocessed import record_problems
 from actors.core.job.display_name import display_name
 from actors.core.job.notices import job_notices
 from actors.core.job.work import is_queued
@@ -17,18 +18,18 @@ from actors.core.placement import DISK_FULL
 from actors.core.python.map_progress import MAP, has_failed_items, map_of
 from actors.core.scheduling.stalls import BEHIND_WAITERS, Stalls
 from actors.core.store.view import Entry, View, walk
+from actors.core.topic.unprocessed import measured, survey, unprocessed_of
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.job import Job
 from actors.model.run import Run
-from actors.model.trigger import StreamSource
+from jobd.api.base.pacing import paced
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.jobs.job_details import explanation_of
 from jobd.api.jobs.job_filter import JobList, matching_jobs
 from jobd.api.jobs.maps import find_map
 from jobd.api.streams.topics import all_topics
 from jobd.api.view_builders.runs import run_view
-from jobd.api.views.topic_views import TopicView
 
 _NAMES: Final = 20  # explaining a job and counting a map are slow
 _NEVER_STARTS: Final = ("no_node", "executor", "pool_unknown", "pool_unfit", BEHIND_WAITERS)
@@ -79,7 +80,7 @@ def of_run(view: View, key: str, entry: Entry[Run]) -> Item | None:
 
 
 async def of_topics(gateway: Gateway) -> AsyncIterator[Item]:
-    """Yield the topics with faulty partitions, and the triggers that have left records behind."""
+    """Yield the topics with faulty partitions."""
     topics = {each.name: each for each in await all_topics(gateway)}
     for name, topic in topics.items():
         faults = {"unavailable": topic.unavailable, "damaged": topic.damaged}
@@ -90,16 +91,26 @@ async def of_topics(gateway: Gateway) -> AsyncIterator[Item]:
             yield Item(
                 keys.topic(name), name, ", ".join(facts), level="error" if is_bad else "warning"
             )
-    for key, entry in walk(gateway.view, keys.TRIGGERS) if topics else ():
-        if source := entry.record.stream:
-            paused = [
-                e.cursor.paused for e in consumers_of(gateway.view, source) if e.cursor.paused
-            ]
-            letters = await _dead_letters(gateway, source, topics.get(source.dead_letters))
-            if facts := _facts({"partition% paused": len(paused), "dead letter%": letters}):
-                detail = paused[0] if paused else ""
-                yield Item(key, keys.last(key), ", ".join(facts), detail, level="warning")
-            await asyncio.sleep(0)
+
+
+async def of_consumers(gateway: Gateway, now_ms: int) -> AsyncIterator[Item]:
+    """Yield the triggers' unprocessed records. If a partition is slow, they are as last stored."""
+    view = gateway.view
+    triggers = [each async for each in paced(walk(view, keys.TRIGGERS))]
+    surveys = {key: survey(view, e.record.stream) for key, e in triggers if e.record.stream}
+    questions = [each for asked in surveys.values() for each in asked.questions]
+    answers = iter(await gateway.topics.describe(questions))
+    async for key, asked in paced(surveys.items()):
+        own = [each for each in islice(answers, len(asked.questions)) if each is not None]
+        is_answered = len(own) == len(asked.questions)
+        known = (
+            measured(view, asked, own, now_ms)
+            if is_answered
+            else unprocessed_of(view, asked.source)
+        )
+        for problem, detail, at_ms, job in record_problems(view, key, known):
+            work = keys.job(job) if job else ""
+            yield Item(key, keys.last(key), problem, detail, at_ms, "warning", work)
 
 
 def _facts(counts: dict[str, int]) -> list[str]:
@@ -110,16 +121,6 @@ def _facts(counts: dict[str, int]) -> list[str]:
             ending = "" if count == 1 else "s"
             facts.append(f"{count} {text.replace('%', ending)}")
     return facts
-
-
-async def _dead_letters(gateway: Gateway, source: StreamSource, letters: TopicView | None) -> int:
-    """Count the open dead letters. A redrive only moves the group's cursor past them."""
-    topic = gateway.view.get(keys.topic(source.dead_letters))
-    if letters is None or topic is None or not letters.records:
-        return 0
-    standings = await gateway.groups.standings(topic.record, [source.group])
-    lags = [each[source.group].lag if source.group in each else None for each in standings]
-    return sum(lag.records for lag in lags if lag) if all(lags) else letters.records
 
 
 def _warnings(view: View, job_id: str, job: Job) -> str:

@@ -19,9 +19,8 @@ def health_view(view: View, key: str) -> WorkHealth | None:
         return None
     health = entry.record
     state, problem, work = "healthy", None, None
-    if health.problem:
-        state, problem = health.problem.state, health.problem.detail
-        work = health.problem.work or None
+    if finding := health.problem or health.records:
+        state, problem, work = finding.state, finding.detail, finding.work or None
     usual_node, moved = _usual_node(view, subject)
     return WorkHealth(
         state=state,

@@ -20,7 +20,8 @@ class WorkHealth(msgspec.Struct, frozen=True, kw_only=True):
     """The health of a schedule, a trigger, a pipeline or a hook.
 
     `state` is `healthy`, `failed`, `expired`, `missed`, `skipped`, `stuck`, `overdue`, `disabled`,
-    `incomplete` (it names something that doesn't exist) or `clock` (the clock has been set back).
+    `incomplete` (it names something that doesn't exist), `clock` (the clock has been set back) or
+    `unprocessed` (a stream trigger has dead-lettered, skipped or lost records).
     Unless it is `healthy`, `problem` gives the cause and `work` the job or run, as in `job/ID`.
     `since` is the last break or recovery, and `failures` counts the failed, missed and skipped
     runs in a row. `failed_work` has the last failures of work that had its own input or that a

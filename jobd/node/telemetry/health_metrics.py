@@ -23,7 +23,8 @@ class HealthMetrics(Collector):
         family = GaugeMetricFamily(
             "jobd_unhealthy", "Work and nodes that are unhealthy", labels=["kind", "name"]
         )
-        broken = (key for key, entry in self._view.scan(keys.HEALTH) if entry.record.problem)
+        stored = self._view.scan(keys.HEALTH)
+        broken = (key for key, entry in stored if entry.record.problem or entry.record.records)
         subjects = (key.removeprefix(keys.HEALTH) for key in broken)
         for labels in {(keys.kind(each), subject_name(self._view, each)) for each in subjects}:
             family.add_metric(labels, 1)

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from actors.core.consumer import advance, commit, dead_letters
+from actors.core.topic import unprocessed
 from tests.sim.consumers.world import World
 from tests.sim.violation import ViolationError
 
@@ -44,6 +45,19 @@ BUGS: dict[str, tuple[ModuleType, str, str, str, str]] = {
     "retention is not told": (
         advance, "advance", "if window.start > span.offset:", "if False:", "passed",
     ),
+    "the cursor counts no expired records": (
+        advance, "advance", 'Passed("expired", span.offset, gone)', 'Passed("expired", 0, 0)',
+        "counted",
+    ),
+    "a skipped record is not counted": (
+        advance, "advance", 'self._report("skipped"', 'self._tell("skipped"', "counted",
+    ),
+    "a measurement counts no expired records": (
+        unprocessed, "measured", "if below <= max(cursor.offset, counted):", "if True:", "counted",
+    ),
+    "each measurement counts expired records again": (
+        unprocessed, "record_measured", "known.counted | {partition_id: below}", "{}", "counted",
+    ),
     "a commit is not fenced": (
         commit, "commit", "at(attempt_key, attempt.revision), at(key, entry.revision)",
         "at(key, entry.revision),", "fence",
@@ -76,6 +90,7 @@ def test_every_record_is_processed_or_given_up_in_order() -> None:
     seen: Counter[str] = sum((World(seed).run().seen for seed in range(SEEDS)), Counter())
     met = ("dead_lettered", "skipped", "paused", "records_expired", "committed", "evicted early")
     met += ("marked", "replaced")
+    met += ("dead letter", "dead letter expired", "record expired", "skipped record expired")
     assert all(seen[each] for each in met), seen
 
 

@@ -7,6 +7,7 @@ again    no attempt gets a record that was committed, or processed by a job that
 alone    a record is given up only after it has failed alone
 fence    an attempt that has ended commits nothing
 copies   a record is among the dead letters at most once
+counted  every record is processed, still waiting, or counted once in an item of `status`
 end      once the faults stop, every record is passed
 """
 
@@ -27,22 +28,24 @@ from actors.core.consumer.consumer import consumer_at
 from actors.core.consumer.definition import late_group
 from actors.core.consumer.input import BatchInput
 from actors.core.consumer.window import read_of
+from actors.core.health.unprocessed import record_problems
 from actors.core.job.files import put_template
 from actors.core.job.finish import LOST, Ending
 from actors.core.pausing import set_paused
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
 from actors.core.supervisor.launch import Launch
-from actors.core.topic import batch
+from actors.core.topic import batch, unprocessed
 from actors.core.topic.batch import Record
-from actors.core.topic.requests import Fetched
+from actors.core.topic.requests import Described, Fetched, Lag
 from actors.core.topic.topics import create_topic
 from actors.core.trigger import define_trigger, remove_trigger
 from actors.errors import Conflict
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.ids import make_id
 from actors.model.job import TERMINAL
+from actors.model.level import Level
 from actors.model.session import Session
 from actors.model.spec import JobSpec, NodeLost, Retry
 from actors.model.target import Target
@@ -51,10 +54,16 @@ from actors.model.trigger import StreamSource, TriggerRecord
 from tests.sim.violation import need
 
 TOPIC = Topic("t", 1, 0)
+LETTERS = Topic("d", 1, 0)
 KEY = keys.cursor(TOPIC.partition_id(0), "g")
 TEMPLATE = JobSpec(
     name="c", type="command", retry=Retry(2, delay_ms=1), node_lost=NodeLost(0, "requeue")
 )
+
+
+def is_open(cursor: Cursor, offset: int) -> bool:
+    is_held = any(span.offset <= offset < span.end for span in cursor.spans)
+    return is_held or offset >= max(cursor.offset, cursor.end)
 
 
 class World:
@@ -73,9 +82,11 @@ class World:
         self.state, self.now_ms, self.is_faulty = State(), 1_800_000_000_000, True
         self.template = TEMPLATE
         self.records: list[Record] = []
-        self.start = self.end = 0
+        self.start = self.end = self.letters_start = self.gaps = 0
         self.poison: set[int] = set()
         self.done: set[int] = set()  # processed, or given up and told
+        self.passed: set[int] = set()  # of which an event has told
+        self.processed: set[int] = set()
         self.sure: dict[int, str] = {}  # by a commit (""), or by the success of this job
         self.failed_alone: set[int] = set()
         self.letters: dict[int, int] = {}  # by the id of their batch
@@ -84,7 +95,9 @@ class World:
         self.under_way: list[Callable[[], object]] = []
         self.seen: Counter[str] = Counter()
         self.apply(Txn((), ((keys.session("n"), encode(Session("up", 1, 0))),)))
+        self.apply(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
         self.define()
+        self.apply(create_topic(self.state, ["n"], self.source.dead_letters, LETTERS))
         self.apply(create_topic(self.state, ["n"], "orders", TOPIC))
         self.apply(late_group(self.state, keys.consumer("orders", "g"), self.now_ms))
 
@@ -92,10 +105,11 @@ class World:
         steps = [self.decide] * 6 + [self.deliver] * 8 + [self.work] * 8
         for _ in range(400):
             self.now_ms += 5
-            self.rng.choice([*steps, self.produce, self.fault])()
+            self.rng.choice([*steps, self.produce, self.fault, self.measure, self.correct])()
         self.is_faulty = False
         for _ in range(5_000):
             if self.cursor.offset == self.end:
+                self.check_status()
                 return self
             self.now_ms += 5
             self.rng.choice([*steps, self.repair])()
@@ -126,9 +140,7 @@ class World:
             self.told(event.type.removeprefix("jobd:stream:"), event.data)
         cursor = self.cursor
         for offset in self.open_records():
-            is_held = any(span.offset <= offset < span.end for span in cursor.spans)
-            is_ahead = offset >= max(cursor.offset, cursor.end)
-            need(is_held or is_ahead, "passed", f"{offset} by {cursor}")
+            need(is_open(cursor, offset), "passed", f"{offset} by {cursor}")
 
     def told(self, word: str, data: dict[str, int]) -> None:
         self.seen[word] += 1
@@ -137,10 +149,13 @@ class World:
             need(offset in self.failed_alone, "alone", f"{offset}")
             need(word == "skipped" or offset in self.letters.values(), "passed", f"{offset}")
             self.done.add(offset)
+            self.passed.add(offset)
         elif word == "records_expired":
             (gone,) = msgspec.convert(data["partitions"], list[dict[str, int]])
             end = min(gone["to"], self.start)
-            self.done.update([each for each in self.open_records() if gone["from"] <= each < end])
+            expired = [each.offset for each in self.records if gone["from"] <= each.offset < end]
+            self.done.update(expired)
+            self.passed.update(expired)
 
     def open_records(self) -> list[int]:
         return [record.offset for record in self.records if record.offset not in self.done]
@@ -157,7 +172,8 @@ class World:
     # -- the partition
 
     def produce(self) -> None:
-        self.end += self.rng.choice((0, 0, 0, 3, 2**32))  # compaction and a restore leave gaps
+        gap = self.rng.choice((0, 0, 0, 3, 2**32))  # compaction and a restore leave gaps
+        self.end, self.gaps = self.end + gap, self.gaps + gap % 2**32
         for _ in range(self.rng.randint(1, 6)):
             self.records.append(Record(self.end, 0, None, b"1"))
             self.poison.update([self.end] * (self.rng.random() < 0.08))
@@ -168,6 +184,57 @@ class World:
         some = there[: self.rng.randint(1, 8)]
         batches = b"".join(batch.placed(batch.encode([each]), each.offset, 1) for each in some)
         return Fetched(batches, some[-1].offset + 1 if some else self.end, self.start, self.end)
+
+    def describe(self, asked: unprocessed.Survey) -> list[Described]:
+        records = [each.offset for each in self.records]
+        logs = {
+            TOPIC.partition_id(0): (self.start, self.end, records),
+            LETTERS.partition_id(0): (
+                self.letters_start,
+                len(self.letters),
+                range(len(self.letters)),
+            ),
+        }
+        answers = []
+        for question in asked.questions:
+            start, end, offsets = logs[question.partition]
+            lags = [sum(each >= max(at, start) for each in offsets) for at in question.offsets]
+            answers.append(Described(start, end, 0, 0, (), tuple(Lag(n, 0) for n in lags)))
+        return answers
+
+    # -- what the user is told
+
+    def measure(self) -> None:
+        """Take a measurement whose answers and whose transaction are late."""
+        asked = unprocessed.survey(self.state, self.source)
+        answers = self.describe(asked)
+
+        def record() -> None:
+            txn = unprocessed.record_measured(self.state, asked, answers, self.now_ms)
+            self.later(partial(self.apply, txn))
+
+        self.later(record)
+        if self.state.get(keys.trigger("c")) is not None:
+            self.check_status()
+
+    def check_status(self) -> None:
+        if self.state.get(keys.trigger("c")) is None:
+            self.define()
+        asked = unprocessed.survey(self.state, self.source)
+        known = unprocessed.measured(self.state, asked, self.describe(asked), self.now_ms)
+        letters = others = 0
+        for item in record_problems(self.state, keys.trigger("c"), known):
+            number, noun = item.problem.split(" ", 1)
+            self.seen[noun.replace("s ", " ").removesuffix("s")] += 1
+            letters += int(number) * ("dead letter" in noun)
+            others += int(number) * ("record" in noun)
+        need(letters == len(self.letters), "counted", f"{letters} of {self.letters}")
+        expired = {each.offset for each in self.records if each.offset < self.start}
+        expired = {each for each in expired if is_open(self.cursor, each)}
+        missed = self.passed | (set() if self.cursor.job else expired)  # a job may have them
+        missed -= {*self.processed, *self.letters.values()}
+        most = len(self.passed | expired) + self.gaps  # nobody knows which offsets had a record
+        need(len(missed) <= others <= most, "counted", f"{others} of {missed}: {known}")
 
     # -- the nodes that decide
 
@@ -202,7 +269,7 @@ class World:
         if not found or found[0].offset != failure.offset:
             self.known[node] = Known(missing=failure.offset)
             return
-        produce = dead_letters.dead_letter(consumer, failure, found[0], Topic("d", 1, 0))
+        produce = dead_letters.dead_letter(consumer, failure, found[0], LETTERS)
         self.letters[batch.header(produce.batch).id] = failure.offset
         need(len(set(self.letters.values())) == len(self.letters), "copies", f"{failure}")
         if not self.is_faulty or self.rng.random() > 0.3:  # else the answer is lost
@@ -265,6 +332,7 @@ class World:
             self.finish(attempt, Ending("failed", "exit", 1))
         else:
             self.done.update(offsets)
+            self.processed.update(offsets)
             self.sure = dict.fromkeys(offsets, keys.attempt_parts(attempt)[0]) | self.sure
             self.finish(attempt, Ending("succeeded", "exit", 0))
 
@@ -272,6 +340,7 @@ class World:
         need(self.state.get(attempt) is not None, "fence", attempt)
         self.seen["committed"] += 1
         self.done.update(offsets)
+        self.processed.update(offsets)
         self.sure |= dict.fromkeys(offsets, "")
 
     def fail_with_mark(self, attempt: str, offsets: list[int]) -> None:
@@ -300,7 +369,7 @@ class World:
     # -- faults
 
     def fault(self) -> None:
-        others = (self.restart, self.retain, self.toggle, self.correct)
+        others = (self.restart, self.retain, self.retain, self.toggle)
         self.rng.choice((self.cancel, self.evict, self.evict, *others))()
 
     def correct(self) -> None:
@@ -326,6 +395,7 @@ class World:
         ahead = [each.offset for each in self.records if each.offset >= self.cursor.offset]
         if not self.cursor.job and ahead:
             self.start = max(self.start, self.rng.choice(ahead[:4]))
+        self.letters_start = self.rng.randint(self.letters_start, len(self.letters))
 
     def toggle(self) -> None:
         if self.state.get(keys.trigger("c")) is None:
