@@ -80,10 +80,15 @@ def of_run(view: View, key: str, entry: Entry[Run]) -> Item | None:
 
 
 async def of_topics(gateway: Gateway) -> AsyncIterator[Item]:
-    """Yield the topics with faulty partitions."""
-    topics = {each.name: each for each in await all_topics(gateway)}
-    for name, topic in topics.items():
+    """Yield the topics with faulty partitions. Those whose nodes are only slow share one item."""
+    topics, slow = await all_topics(gateway), []
+    alive = {each.id for each in gateway.cluster.view().members if each.alive}
+    for topic in topics:
+        name, grants = topic.name, gateway.view.scan(keys.partition(topic.id))
         faults = {"unavailable": topic.unavailable, "damaged": topic.damaged}
+        if topic.unavailable and all(alive.issuperset(each.record.copies) for _, each in grants):
+            slow.append(name)
+            del faults["unavailable"]
         facts = _facts({f"partition% {word}": n for word, n in faults.items()})
         facts += _facts({"partition% with replicas that are behind": topic.lagging})
         if facts:
@@ -91,6 +96,13 @@ async def of_topics(gateway: Gateway) -> AsyncIterator[Item]:
             yield Item(
                 keys.topic(name), name, ", ".join(facts), level="error" if is_bad else "warning"
             )
+    if slow:
+        others = f" and {len(slow) - 1} more" if slow[1:] else ""
+        detail = (
+            f"the node of this topic{others} didn't answer within {limits.TOPIC_DESCRIBE_S}s; "
+            "it may only be busy, so try again"
+        )
+        yield Item(keys.topic(slow[0]), slow[0], "no answer in time", detail, level="warning")
 
 
 async def of_consumers(gateway: Gateway, now_ms: int) -> AsyncIterator[Item]:

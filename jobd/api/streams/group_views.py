@@ -8,10 +8,12 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from actors.core.consumer.consumer import trigger_of
+from actors.core.job.work import is_queued
 from actors.core.store.view import View
 from actors.core.topic.lag import total
 from actors.model import keys
 from actors.model.topic import Group, Member
+from actors.model.unprocessed import Unprocessed
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.views.group_views import (
     CursorMove,
@@ -32,16 +34,17 @@ def group_view(view: View, name: str, group: Group, standings: Sequence[Standing
     lag = total(lags) if len(lags) == len(standings) else None
     trigger = trigger_of(view, group.topic, name) if group.kind == "jobs" else ""
     entry = view.get(keys.trigger(trigger)) if trigger else None
+    unread = [each for each in (group.unprocessed or Unprocessed()).lost if each.kind == "unread"]
     return GroupView(
         name=name,
         topic=group.topic,
         kind=group.kind,
-        state="paused" if entry is not None and entry.record.paused else _state(group, standings),
+        state="paused" if entry and entry.record.paused else _state(view, group, standings),
         generation=group.generation,
         member_count=len(group.members),
         lag_records=lag.records if lag else None,
         lag_seconds=lag.age_ms / 1000 if lag else None,
-        expired=sum(map(_expired, standings)),
+        expired=max(sum(map(_expired, standings)), sum(each.records for each in unread)),
         expired_at=stamp_or_none(group.expired_ms),
         created_at=stamp(group.created_ms),
         trigger=trigger or None,
@@ -65,11 +68,15 @@ def group_moved(moved: Moved, *, dry_run: bool) -> GroupMoved:
     return GroupMoved(dry_run, moved.before is None, moves)
 
 
-def _state(group: Group, standings: Sequence[Standing]) -> str:
+def _state(view: View, group: Group, standings: Sequence[Standing]) -> str:
     if any(each.cursor.paused for each in standings):
         return "paused"
     if group.kind == "jobs":
-        return "running" if any(each.cursor.job for each in standings) else "idle"
+        ids = [span.job for each in standings for span in each.cursor.spans if span.job]
+        jobs = [view.get(keys.job(id_)) for id_ in ids]
+        if not jobs:
+            return "idle"
+        return "waiting" if all(job and is_queued(job.record) for job in jobs) else "running"
     if not group.members:
         return "empty"
     return "rebalancing" if any(member.gives_up for member in group.members) else "stable"
