@@ -27,6 +27,7 @@ from jobd.api.views.trigger_views import (
 )
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Items, pages
+from jobd.client.left_records import deleting
 from jobd.client.operation import Operation, Spec
 from jobd.client.sent_files import with_run_changes, with_spec
 from jobd.client.verb import Section, listing, verb
@@ -87,9 +88,9 @@ class Triggers(Section[C]):
         return Ops.get_trigger(name).into(TriggerDetail)
 
     @verb
-    def delete(self, name: str, *, if_match: int | None = None) -> Operation[None]:
+    def delete(self, name: str, *, if_match: int | None = None) -> Flow[None]:
         """Delete a trigger along with its job template. Raises NotFound."""
-        return Ops.delete_trigger(name).only_if(if_match)
+        return deleting(Ops.delete_trigger, name, if_match)
 
     @verb
     def source(self, name: str) -> Operation[Source]:

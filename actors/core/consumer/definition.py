@@ -85,11 +85,11 @@ def waits_for(view: View, source: StreamSource) -> str:
         return error.message
 
 
-def stream_warnings(view: View, source: StreamSource | None) -> list[SpecWarning]:
+def stream_warnings(view: View, name: str, source: StreamSource | None) -> list[SpecWarning]:
     """Warn of a missing topic that looks like a typo. Otherwise its first record will create it."""
     if source is None or view.get(keys.topic(source.topic)) is not None:
         return []
     if not (remedy := similar_name(view, "topic", source.topic, least=_TYPO_SIMILARITY)):
         return []
-    notice = Notice("missing_reference", waits_for(view, source), remedy)
+    notice = Notice("missing_reference", f"{name} waits, because {waits_for(view, source)}", remedy)
     return [SpecWarning("$.trigger.stream.topic", notice)]

@@ -50,6 +50,9 @@ CODES: Final[dict[str, str]] = {
     "invalid_json_line": (
         "A line that you produced looks like JSON but isn't valid, so it was stored as text."
     ),
+    "left_records": (
+        "You have deleted a stream trigger whose group still has waiting records or dead letters."
+    ),
     "log_expired": ("The log that you asked for is older than the retention period."),
     "lost_membership": (
         "A consumer was silent for too long, so its group may deliver its records again."

@@ -74,6 +74,10 @@ CODES: Final[dict[str, str]] = {
         "A narrow token can start this pipeline, and its inputs can decide what a step runs or "
         "can reach."
     ),
+    "skipped_records": (
+        "A saved trigger won't get some records of a topic, because its new group starts after "
+        "them, or because they wait in its former group."
+    ),
     "syntax_error": "jobctl's Python can't parse the `code` of a job that you have saved.",
     "taken_name": "A dry run has found that another definition has this name, path or group.",
     "uncollected_artifacts": (
@@ -103,6 +107,10 @@ CODES: Final[dict[str, str]] = {
     "unpinned": (
         "A definition seems to need one machine, for example because it names a local path, but "
         "has no placement."
+    ),
+    "unread_batch": (
+        "A stream trigger's command has no `stdin: input`, and neither it nor its sent files "
+        "mention `JOBD_INPUT`."
     ),
     "unrequested_gpu": "A container has a variable that chooses GPUs, but asks for no GPU.",
     "unshared_limit": (

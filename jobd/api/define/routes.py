@@ -8,7 +8,6 @@ from typing import Annotated, Any, Final
 from msgspec import Meta
 from msgspec.structs import replace
 
-from actors.core.consumer.definition import stream_warnings
 from actors.core.define.define import Defined
 from actors.core.define.request import DefineRequest, Files
 from actors.core.pipeline_spec import ReadPipeline
@@ -27,6 +26,7 @@ from jobd.api.base.reading import read_text
 from jobd.api.define.effect import effect_of
 from jobd.api.gateway.definitions import Expected
 from jobd.api.jobs.code_check import check_code
+from jobd.api.jobs.consumer_warnings import consumer_warnings
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.jobs.references import definition_warnings
@@ -197,7 +197,7 @@ async def _read_job(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, l
     found += fit_warnings(call.gateway, spec)
     if call.principal.may("run"):  # checking the code starts a process
         found += await check_code(call.gateway, spec)
-    found += stream_warnings(view, spec.trigger.stream)
+    found += await consumer_warnings(call.gateway, name, spec.trigger.stream, spec)
     spec = with_origin(call, with_source(view, spec, call.body))
     return DefineRequest.of_job(spec, call.principal.token_id), found
 

@@ -6,7 +6,7 @@ from actors.core.consumer.commit import commit
 from actors.core.consumer.dead_letters import redrive, redriven_source
 from actors.core.consumer.definition import Starts, check_group
 from actors.core.store.txn import Txn
-from actors.core.topic.requests import Describe
+from actors.core.topic.unprocessed import letter_questions
 from actors.model import keys
 from actors.model.trigger import StreamSource
 from jobd.api.gateway.groups import Groups
@@ -45,6 +45,12 @@ class Consumers:
 
         return await self._writer.write(decide, frees=True)
 
+    async def dead_letters(self, source: StreamSource) -> int:
+        """Count the dead letters that no redrive has processed, as far as their owners answer."""
+        questions = letter_questions(self._view, source)
+        answers = await self._topics.describe(questions)
+        return sum([each.lags[0].records for each in answers if each is not None])
+
     async def redrive(self, topic_name: str, group: str) -> tuple[str, int]:
         """Have a group read its dead letters; return their topic and how many are still to be read.
 
@@ -56,11 +62,8 @@ class Consumers:
         if entry is None:
             return source.dead_letters, 0
         topic = entry.record
-        bounds = {}
-        for number in range(topic.partitions):
-            cursor = self._view.get(keys.cursor(topic.partition_id(number), group))
-            offset = cursor.record.offset if cursor is not None else 0
-            bounds[number] = await self._topics.ask(Describe(topic.partition_id(number), (offset,)))
+        questions = letter_questions(self._view, source)
+        bounds = {number: await self._topics.ask(each) for number, each in enumerate(questions)}
 
         def decide() -> Txn | None:
             return redrive(self._view, source, topic, bounds, self._clock.now_ms())

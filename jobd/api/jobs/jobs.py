@@ -14,7 +14,6 @@ from msgspec import Meta
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.consumer.definition import stream_warnings
 from actors.core.define.request import DefineRequest
 from actors.core.history.list_order import Order
 from actors.core.job.latest import is_outdated
@@ -47,6 +46,7 @@ from jobd.api.history.callers import own_call, own_job, own_steps
 from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
 from jobd.api.jobs.artifact_warnings import artifact_warnings
 from jobd.api.jobs.code_check import check_code
+from jobd.api.jobs.consumer_warnings import consumer_warnings
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.hidden_specs import shown_to
 from jobd.api.jobs.job_deletion import erase_job
@@ -455,9 +455,9 @@ async def _define(
     gateway = call.gateway
     warnings = [*warnings, *replacement_warnings(gateway.view, spec, noun)]
     warnings += await check_code(gateway, spec)
+    warnings += await consumer_warnings(gateway, spec.name, spec.trigger.stream, spec)
     request = DefineRequest.of_job(spec, call.principal.token_id)
     written = await gateway.definitions.put_once(request, call.request_key("submit_job"))
-    warnings += stream_warnings(gateway.view, spec.trigger.stream)
     warnings += definition_warnings(gateway.view, f"{noun}/{spec.name}")
     defined = Accepted("", written.key, f"{noun}/{spec.name}", places_of(warnings, spec.ignore))
     headers = {"Location": f"/api/v1/{noun}s/{spec.name}"}

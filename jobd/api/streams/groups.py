@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final
 
 import msgspec
 from msgspec import Meta
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core.spec.problems import Problems, TooManyProblemsError
@@ -18,6 +19,7 @@ from actors.errors import InvalidInput, NotFound
 from actors.model import keys
 from actors.model.ids import GROUP_RE, MEMBER_RE
 from actors.model.topic import Start
+from actors.model.trigger import StreamSource
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
@@ -107,7 +109,9 @@ async def get_group(call: Call[ReadQuery, None]) -> Reply:
     standings = await call.gateway.groups.standings(topic, [name])
     if not all(standings):
         raise NotFound(f"the group {name} has just been deleted")
-    return Reply(group_detail(call.gateway.view, name, group, [each[name] for each in standings]))
+    detail = group_detail(call.gateway.view, name, group, [each[name] for each in standings])
+    letters = await call.gateway.consumers.dead_letters(StreamSource(group.topic, name))
+    return Reply(replace(detail, dead_letters=letters))
 
 
 @ROUTES.add(

@@ -7,11 +7,11 @@ from typing import Final
 import msgspec
 
 from actors.core.attention.unpinned import advice_for
-from actors.core.consumer.definition import stream_warnings
 from actors.core.registration import is_finished
 from actors.core.spec.registration import parse_registration, registration_schema
 from actors.model import keys
 from jobd.api.base.reading import read_text
+from jobd.api.jobs.consumer_warnings import consumer_warnings
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery
@@ -50,9 +50,10 @@ async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
     name = name_of(call.path("name"))
     spec = await read_text(lambda: parse_registration(call.body, name), len(call.body))
     call.principal.check_defines()
+    warnings = await consumer_warnings(call.gateway, name, spec.stream)
     revision = await call.gateway.registrations.put(name, spec, principal=call.principal.token_id)
     finished = is_finished(call.gateway.view, name, call.clock())
-    warnings = stream_warnings(call.gateway.view, spec.stream) + source_warnings(spec.events)
+    warnings += source_warnings(spec.events)
     notices = [warning.notice for warning in warnings]
     key = keys.schedule(name) if spec.cron else keys.trigger(name)
     if advice := advice_for(call.gateway.view, key):

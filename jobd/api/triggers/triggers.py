@@ -27,6 +27,7 @@ from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.gateway.definitions import Expected
+from jobd.api.jobs.consumer_warnings import consumer_warnings
 from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply
@@ -113,10 +114,11 @@ async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
     if spec.target is not None:
         call.principal.check_defines()
     request = DefineRequest(name, spec, call.principal.token_id)
+    warnings = await consumer_warnings(call.gateway, name, spec.stream, spec.template)
     revision = await call.gateway.definitions.put(
         request, Expected(call.if_match, call.if_none_match)
     )
-    warnings = await with_pipeline_warnings(
+    warnings += await with_pipeline_warnings(
         call.gateway.view, spec.warnings, spec.target, spec.events
     )
     warnings += definition_warnings(call.gateway.view, keys.trigger(name))

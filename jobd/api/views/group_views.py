@@ -14,9 +14,10 @@ class GroupView(msgspec.Struct, frozen=True):
     """A consumer group. Its lag is null while any partition is unavailable.
 
     For a group of clients, `state` is `empty`, `rebalancing` or `stable`. For a group of jobs, it
-    is `idle`, `running` or `paused`; `paused` means that a partition or the `trigger` is paused. A
-    group without a trigger starts no jobs. `expired` counts the offsets that retention deleted
-    before the group reached them, and `expired_at` is when that was last detected.
+    is `idle`, `running`, `waiting` (none of its jobs has started) or `paused` (a partition or the
+    `trigger` is paused). A group without a trigger starts no jobs. `expired` counts the offsets
+    that retention deleted before the group reached them, and `expired_at` is when that was last
+    detected.
     """
 
     name: str
@@ -65,10 +66,11 @@ class CursorView(msgspec.Struct, frozen=True):
 
 
 class GroupDetail(GroupView, frozen=True):
-    """A consumer group with its members and its offsets."""
+    """A consumer group with its members, its offsets, and the dead letters that await a redrive."""
 
     members: list[MemberView]
     partitions: list[CursorView]
+    dead_letters: int = 0
 
 
 class GroupPage(Page[GroupView], frozen=True):

@@ -27,6 +27,7 @@ from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import Document, files_of, id_of, values_of
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import all_items
+from jobd.client.left_records import deleting
 from jobd.client.operation import Operation, body_of
 
 _PAGE: Final = 500
@@ -178,8 +179,9 @@ class Applied:
 
     def delete(self, id_: str) -> None:
         """Delete a definition, then its mark."""
+        delete = endpoint_named(f"delete_{id_.partition('/')[0]}")
         with suppress(NotFound):  # it is gone already
-            self._session.client.call(operation_on("delete", id_))
+            self._session.client.run(deleting(delete, name_of(id_)))
         self.forget(id_)
 
     def dropped_ids(self, name: str = "") -> list[str]:

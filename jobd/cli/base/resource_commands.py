@@ -14,6 +14,7 @@ from jobd.cli.base.output import note_warnings, output_option, print_items
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Endpoint
+from jobd.client.left_records import deleting
 
 
 class _SpecFile(Protocol):
@@ -85,5 +86,5 @@ class ResourceCommands:
         @if_match_option
         @pass_session
         def _(session: Session, name: str, if_match: int | None) -> None:
-            session.client.call(delete(name).only_if(if_match))
+            session.client.run(deleting(delete, name, if_match))
             note_deleted(session.client, f"{self._kind}/{name}")

@@ -12,6 +12,7 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.verbs.definitions import check_first_name, one_definition, split_kind
 from jobd.client.definition_names import Definition
 from jobd.client.endpoints import endpoint_named
+from jobd.client.left_records import deleting
 
 
 @click.command()
@@ -28,7 +29,7 @@ def delete(session: Session, names: tuple[str, ...]) -> None:
     found = [_whole_definition(client, name) for name in names]
     distinct = {definition.id: definition for definition in found}
     for definition in distinct.values():
-        client.call(endpoint_named(f"delete_{definition.kind}")(definition.name))
+        client.run(deleting(endpoint_named(f"delete_{definition.kind}"), definition.name))
         note_deleted(client, definition.id)
 
 

@@ -12,7 +12,7 @@ import os
 import shutil
 import subprocess
 import sys
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from functools import partial
 from importlib import import_module
 from itertools import count
@@ -36,7 +36,9 @@ from actors.model.session import Session
 from jobd.client import Client
 from jobd.transport import http_connection
 from tests.integration.python.conftest import write_wheel
+from tests.unit.cluster.test_streams_without_quorum import hears
 from tests.unit.http.members import hears, populate
+from tests.unit.memory.topics import topics_of
 from tests.unit.rules.work import JOB, set_level, settle
 
 RESUMABLE = {"checkpoint": {}}
@@ -47,6 +49,7 @@ class Desk:
     def __init__(self, served, jobctl, monkeypatch, ignore):
         self.served, self.node, self.jobctl = served, served.node, jobctl
         self.patch, self.ignore, self._numbers = monkeypatch, ignore, count()
+        self.stack = ExitStack()
 
     def client(self):
         return Client(self.served.url, token=self.served.token)
@@ -285,6 +288,14 @@ def mixed_time_zone_data(desk):
 def newline_in_secret(desk):
     Path("value").write_text("hush\n")
     return "secret put key --from-file value", None
+
+
+def left_records(desk):
+    desk.stack.enter_context(topics_of(desk.served, Path("../topics").absolute()))
+    desk.served.api("PUT", "/streams/orders", {})
+    desk.submit(stdin="input", trigger={"stream": {"topic": "orders"}})
+    desk.served.api("POST", "/streams/orders/records", {"records": [{"data": 1}]})
+    return "delete j", lambda client: client.triggers.delete("j")
 
 
 def still_needed(desk):

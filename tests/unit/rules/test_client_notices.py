@@ -196,6 +196,7 @@ ROWS = {
     "incomplete_dataset": Scene(BOTH),
     "incomplete_log": lacks_a_log,
     "invalid_json_line": Elsewhere(JOBCTL, "unit/cli/test_stream_input.py"),
+    "left_records": Scene(BOTH),
     "log_expired": Scene(BOTH),
     "lost_membership": Elsewhere(PYTHON, "integration/groups/test_consumers.py"),
     "mistaken_program": Command("run -d redis:7", takes_ignore=True),
@@ -301,8 +302,9 @@ def test_a_notice_about_sending(served, jobctl, caplog, code, client, is_ignored
 )
 def test_a_scene(served, jobctl, caplog, monkeypatch, code, client, is_ignored):
     desk = scenes.Desk(served, jobctl, monkeypatch, {"ignore": [code]} if is_ignored else {})
-    action = getattr(scenes, code)(desk)
-    assert times_shown(served, jobctl, caplog, code, client, *action) == (0 if is_ignored else 1)
+    with desk.stack:
+        shown = times_shown(served, jobctl, caplog, code, client, *getattr(scenes, code)(desk))
+    assert shown == (0 if is_ignored else 1)
 
 
 @pytest.mark.slow

@@ -49,6 +49,7 @@ from tests.unit.access import sign_ins
 from tests.unit.deploys.shop import PC, Shop, schedule
 from tests.unit.jobs.file_sets import A, B, store
 from tests.unit.jobs.home import CARD
+from tests.unit.memory.topics import topics_of
 from tests.unit.rules.specs import (
     FUNCTION,
     HOOK,
@@ -75,6 +76,7 @@ POD = CONTAINER | {"placement": {"pool": "big"}, "cwd": "/app"}
 SCRIPT = {"name": "a", "type": "js"}
 NEEDS_DAY = {"inputs": {"properties": {"day": {}}, "required": ["day"]}}
 WEBHOOK = {"name": "a", "webhook": {"url": "https://example.com"}, "on": "jobd:job:failed"}
+ORDERS = {"trigger": {"stream": {"topic": "orders"}}}
 REUSED_GPU = {"reuse": True, "resources": {"gpu": 1}}
 
 
@@ -265,6 +267,13 @@ def rejected_rule(clients, client, ignore):
     return clients.shown_of(listed_in(clients.api("GET /sso/providers")["items"][0]))
 
 
+def after_a_record(route, clients, client, ignore):
+    with topics_of(clients.served, Path("topics").absolute()):
+        clients.api("PUT /streams/orders", {})
+        clients.api("POST /streams/orders/records", {"records": [{"data": 1}]})
+        return clients.send(client, route, JOB | ORDERS | ignore)
+
+
 def in_jobctl(command, spec, before=()):
     """A row for a warning that jobctl finds by itself."""
     return document(Route("", command, None), spec, before, clients=("pipe", "terminal"))
@@ -429,6 +438,9 @@ ROWS = {
         *document(PIPELINE, RISKY, [("POST /tokens", {"name": "t", "only": ["pipeline/a"]})]),
         *grant("pipeline/a", [("PUT /pipelines/a", RISKY)], has_spec=True),
     ],
+    "skipped_records": [
+        Case(route.command, partial(after_a_record, route)) for route in (SAVE, SUBMIT, TRIGGER)
+    ],
     "syntax_error": in_jobctl("apply", FUNCTION | {"code": "def f(:", "trigger": "manual"}),
     "taken_name": in_jobctl("plan", pipeline(schedule="@daily"), [("POST /jobs", NIGHTLY)]),
     "uncollected_artifacts": job(POD | {"artifacts": ["out"]}, PLACED),
@@ -447,6 +459,9 @@ ROWS = {
     "unnamed_compose_project": job(JOB | {"cmd": "docker", "args": ["compose", "up"]}),
     "unnamed_results": job(JOB | {"checkpoint": {"folder": True, "copy_every": "10m"}}, ALONE),
     "unpinned": job(JOB | {"args": ["/srv/photos"]}, (*SAVED, *STEPS, "hook"), [second_node()]),
+    "unread_batch": [
+        case for route in (SAVE, SUBMIT, TRIGGER) for case in document(route, JOB | ORDERS)
+    ],
     "unrequested_gpu": job(CONTAINER | {"environment": {"CUDA_VISIBLE_DEVICES": "0"}}),
     "unshared_limit": document(
         PIPELINE, pipeline(**LIMITED), [("PUT /pipelines/b", pipeline(name="b", **LIMITED))]
@@ -565,7 +580,7 @@ def test_a_step_ignores_only_its_own_warnings(clients):
 @pytest.mark.parametrize(
     "spec",
     [
-        JOB | {"trigger": {"stream": {"topic": "new"}}},
+        JOB | {"stdin": "input", "trigger": {"stream": {"topic": "new"}}},
         pipeline(jobs=TYPED_STEPS | {"s": JOB}),
     ],
     ids=["a new topic", "no output_schema"],

@@ -201,9 +201,10 @@ def desk(served, jobctl, tmp_path, monkeypatch):
 
 
 def warnings(ran):
-    """The node in memory runs only commands, and a checkpoint is another matter."""
+    """The node in memory runs only commands, and checkpoints and batches are other matters."""
+    others = ("_fitting_node]", "unused_checkpoint]", "unread_batch]")
     lines = (line for line in ran.err.splitlines() if "warning" in line)
-    return [line for line in lines if not line.endswith(("_fitting_node]", "unused_checkpoint]"))]
+    return [line for line in lines if not line.endswith(others)]
 
 
 def assert_warning(ran, is_due, named="main.py"):

@@ -10,7 +10,7 @@ import { Facts, ObjectPage, Page } from "@/components/page";
 import { reactionFacts } from "@/components/reaction";
 import { serverFacts } from "@/components/server";
 import { Time, Value } from "@/components/text";
-import { streamFacts } from "@/components/topic/consumer";
+import { LeftRecords, streamFacts } from "@/components/topic/consumer";
 import { useParams } from "@/lib/address";
 import { API } from "@/lib/api";
 import { nounOf, workOf } from "@/lib/definitions";
@@ -36,7 +36,12 @@ function Actions(definition: DefinitionDetail) {
       <More>
         {other}
         {schedule && <Backfill name={name} />}
-        <Delete noun={kind} name={name} title={`Delete ${nounOf(definition)} ${name}`} />
+        <Delete
+          noun={kind}
+          name={name}
+          title={`Delete ${nounOf(definition)} ${name}`}
+          context={trigger?.stream && <LeftRecords {...trigger.stream} />}
+        />
       </More>
     </>
   );

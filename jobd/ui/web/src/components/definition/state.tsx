@@ -22,11 +22,14 @@ function misses({ fires, missed, skipped }: ScheduleView) {
   return total ? `${number(total)} of ${count(total + fires, "run")} ${how}` : "many runs missed";
 }
 
-function troubleOf({ stream, waits, refused_at, last_at }: TriggerView, deadLetters?: number) {
+function troubleOf(trigger: TriggerView, deadLetters?: number) {
+  const { stream, waits, refused_at, last_at, health } = trigger;
+  const unprocessed = health?.state === "unprocessed" && health.problem;
   if (stream && isStopped(stream)) return "partitions paused";
   if (stream?.waits) return "not reading";
   if (waits) return "events may wait";
   if (deadLetters) return count(deadLetters, "dead letter");
+  if (unprocessed) return unprocessed;
   const lastWasRejected = refused_at && refused_at > (last_at ?? "");
   return lastWasRejected ? "last input rejected" : undefined;
 }

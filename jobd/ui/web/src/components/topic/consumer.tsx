@@ -4,7 +4,7 @@ import { pageOf, pageOfGroup, pageOfRecords } from "@/lib/address";
 import { get, url } from "@/lib/api";
 import { openDeadLetters } from "@/lib/dead-letters";
 import { count, duration, words } from "@/lib/format";
-import { POLLED, useRead } from "@/lib/queries";
+import { POLLED, useApi, useRead } from "@/lib/queries";
 import type { Redriven, StreamView } from "@/lib/schema";
 import { Action } from "../action";
 import { Link } from "../link";
@@ -60,6 +60,21 @@ export function useDeadLetters(stream?: StreamView | null) {
     );
   }
   return useRead(["dead letters", name], read, { ...POLLED, enabled: Boolean(stream) }).data;
+}
+
+/** Warns about the records that a deleted trigger would leave in its group. */
+export function LeftRecords({ topic, group }: StreamView) {
+  const found = useApi("/streams/{topic}/groups/{group}", { topic, group }, { live: false }).data;
+  const left = [
+    found?.lag_records && count(found.lag_records, "waiting record"),
+    found?.dead_letters && count(found.dead_letters, "dead letter"),
+  ].filter(Boolean);
+  if (!left.length) return null;
+  return (
+    <p className="ask">
+      It leaves {left.join(" and ")}. Another trigger can continue with the group {group}.
+    </p>
+  );
 }
 
 export function DeadLetters(stream: StreamView) {

@@ -1,0 +1,31 @@
+"""Delete a definition, and warn about the records that a stream trigger leaves."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+from actors.core.text.left_records import left_text, takeover_advice
+from actors.errors import JobdError
+from actors.model.notice import Notice
+from jobd.client.endpoints import Endpoint, Ops
+from jobd.client.flow import Flow
+from jobd.notices import report
+
+
+def deleting(delete: Endpoint, name: str, if_match: int | None = None) -> Flow[None]:
+    """Delete an object through its endpoint. Raises NotFound."""
+    stream: dict[str, Any] | None = None
+    if delete is Ops.delete_trigger:
+        with suppress(JobdError):  # the deletion gives the error
+            stream = (yield Ops.get_trigger(name)).get("stream")
+    yield delete(name).only_if(if_match)
+    if stream is None:
+        return
+    topic, group = stream["topic"], stream["group"]
+    with suppress(JobdError):  # the topic may not exist
+        left = yield Ops.get_group(topic, group)
+        waiting, letters = left["lag_records"] or 0, left.get("dead_letters") or 0
+        if waiting or letters:
+            text = left_text(name, topic, group, waiting, letters)
+            report(Notice("left_records", text, takeover_advice(topic, group, letters)))
