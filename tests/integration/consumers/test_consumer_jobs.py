@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
+import re
 import shlex
 import sys
 from collections.abc import Callable, Iterator
@@ -367,6 +368,11 @@ def test_a_loop_ends_unless_its_topic_allows_it(node: NodeProcess, allow_loops: 
         ("event", name),
         ("job", None),
     ] * 2
+    until(lambda: node.call("GET", f"/triggers/{name}")["health"]["state"] == "unprocessed")
+    (item,) = [each for each in node.call("GET", "/attention")["items"] if each["name"] == name]
+    for command in re.findall("`jobctl (.+?)`", item["detail"]):
+        Jobctl(node.data)(*command.split(), code=0)
+    assert processed(node, name, 6) == [1, 2, 3, 4, 5, 6]
 
 
 def test_a_script_produces_and_reads(node: NodeProcess) -> None:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from actors.core.alert.announce import announce
+from actors.core.alert.announce import announce, sent_together
+from actors.core.alert.message import message_of
 from actors.core.health.assess import assess
 from actors.core.health.subjects import DEFINED_KINDS
 from actors.core.health.work_index import WorkIndex
+from actors.core.trigger import Sent, sent
 from actors.model import keys
 from tests.unit.memory.node import MemoryNode
 
@@ -21,3 +23,15 @@ def record_health(node: MemoryNode) -> None:
     found = {each: assess(state, rooms, each, index.work_of(each), now_ms) for each in subjects}
     if txn := announce(state, found, now_ms):
         node.commit(txn)
+
+
+def deliver_alerts(node: MemoryNode) -> list[str]:
+    """Send the pending alerts, and return their texts."""
+    state, now_ms, texts = node.state, node.clock.time_ms, []
+    for key, entry in list(state.scan(keys.DELIVERIES)):
+        if state.get(key).record.state == "pending":
+            parts = sent_together(state, key, entry.record)
+            for part in parts:
+                node.commit(sent(state, part, Sent(200, "", 1), now_ms=now_ms))
+            texts.append(" ".join(message_of(parts.values()).lines))
+    return texts

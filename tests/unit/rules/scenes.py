@@ -36,7 +36,6 @@ from actors.model.session import Session
 from jobd.client import Client
 from jobd.transport import http_connection
 from tests.integration.python.conftest import write_wheel
-from tests.unit.cluster.test_streams_without_quorum import hears
 from tests.unit.http.members import hears, populate
 from tests.unit.memory.topics import topics_of
 from tests.unit.rules.work import JOB, set_level, settle

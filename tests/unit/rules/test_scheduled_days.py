@@ -20,11 +20,8 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from actors.core import job, schedule
-from actors.core.alert.announce import sent_together
-from actors.core.alert.message import message_of
 from actors.core.cluster import node_state
 from actors.core.store.txn import Txn
-from actors.core.trigger import Sent, sent
 from actors.homes.deploys import DeployHome
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -33,7 +30,7 @@ from actors.model.session import Session
 from jobd.node.telemetry.schedule_metrics import ScheduleMetrics
 from tests.support.crossing import covering
 from tests.support.seeds import chosen_seeds
-from tests.unit.memory.health import record_health
+from tests.unit.memory.health import deliver_alerts, record_health
 from tests.unit.rules.work import JOB, on_terminal, open_tasks, set_level, settle
 
 pytestmark = pytest.mark.slow
@@ -137,7 +134,7 @@ class Cluster:
                 break
             self.served.do(self.node.run, tasks[0][0])
             self.ran.append(date.fromisoformat(self.call("GET", f"/jobs/{tasks[0][0]}")["date"]))
-        self.served.do(self._deliver)
+        self.alerts += self.served.do(deliver_alerts, self.node)
 
     def _decide(self):
         node = self.node
@@ -147,15 +144,6 @@ class Cluster:
             settle(node)
         record_health(node)
         return open_tasks(node)
-
-    def _deliver(self):
-        state, now_ms = self.node.state, self.node.clock.time_ms
-        for key, entry in list(state.scan(keys.DELIVERIES)):
-            if state.get(key).record.state == "pending":
-                parts = sent_together(state, key, entry.record)
-                for part in parts:
-                    self.node.commit(sent(state, part, Sent(200, "", 1), now_ms=now_ms))
-                self.alerts.append(" ".join(message_of(parts.values()).lines))
 
     def status(self, client="pipe"):
         match client:
