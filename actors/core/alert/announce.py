@@ -97,11 +97,7 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
             untold[subject][destination] = count
         if notices or failures:
             data = {"notices": msgspec.to_builtins(notices + failures)}
-            is_more = all(known[each.subject].separate_count > each.failures for each in failures)
-            is_more &= all(
-                each.news == UNPROCESSED and destination in known[each.subject].told_of_records
-                for each in notices
-            )
+            is_more = all(_is_more(each, known, destination) for each in notices + failures)
             due_ms = _due_ms(view, name, secret, now_ms, is_patient=is_more)
             message = OwnMessage(ALERT_NEWS, secret, data, due_ms)
             messages.setdefault(name, []).append(message)
@@ -119,6 +115,14 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
     return _with_deliveries(
         view, record_health(view, {**found, **updated}, now_ms), messages, now_ms
     )
+
+
+def _is_more(notice: Notice, known: Mapping[str, HealthRecord], destination: str) -> bool:
+    """Return whether a notice continues the failures or the records of an earlier one."""
+    health = known[notice.subject]
+    if notice.news == FAILED:
+        return health.separate_count > notice.failures
+    return notice.news == UNPROCESSED and destination in health.told_of_records
 
 
 def _remarks(

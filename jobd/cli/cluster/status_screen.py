@@ -111,7 +111,13 @@ def _attention(attention: Attention) -> list[str]:
     columns = (("NAME", _subject), ("AGE", lambda item: age(item["since"], "")), ("WHY", _why))
     _, *rows = list_lines(Layout(columns, drop=("AGE",), shorten=("NAME", "WHY")), attention.items)
     heading = bold(f"{count(attention.total, 'thing')} {verb} attention")
-    return [heading, *rows, *prose(attention.remarks)]
+    whole = [f"{item['name']}: {item['detail']}" for item in attention.items if _has_steps(item)]
+    return [heading, *rows, *prose([*whole, *attention.remarks])]
+
+
+def _has_steps(item: _Item) -> bool:
+    """The commands that recover a trigger's records are too long for its row."""
+    return bool(item["kind"] == "trigger" and "`jobctl " in item["detail"])
 
 
 def _subject(item: _Item) -> str:
@@ -122,7 +128,7 @@ def _subject(item: _Item) -> str:
 
 
 def _why(item: _Item) -> str:
-    return joined(problem_text(item), item["detail"], by=": ")
+    return joined(problem_text(item), "" if _has_steps(item) else item["detail"], by=": ")
 
 
 def _next_step(attention: Attention) -> list[str]:

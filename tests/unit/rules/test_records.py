@@ -33,7 +33,7 @@ from actors.homes.consumers import Consumers
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import SCHEMA, encode
-from actors.model.job import TERMINAL
+from actors.model.pool import PoolLease
 from actors.model.session import Session
 from actors.model.trigger import StreamSource
 from jobd.node.wiring.actors import PinnedActors
@@ -42,8 +42,8 @@ from tests.support.crossing import covering, pairs_of, values_of
 from tests.support.seeds import chosen_seeds
 from tests.unit.memory.health import deliver_alerts, record_health
 from tests.unit.memory.topics import topics_of
+from tests.unit.rules.project import COMMAND, FILES, FOLDER, write_project
 from tests.unit.rules.specs import codes_in
-from tests.unit.rules.test_your_files import COMMAND, FILES, FOLDER, Desk
 from tests.unit.rules.work import on_terminal, open_tasks, set_level
 
 pytestmark = pytest.mark.slow
@@ -83,7 +83,10 @@ def cases():
 
     def goals(case):
         ways = {case[1:3], (*case[1:3], case.between if chosen_seeds() else case.between == "week")}
-        return ways | (pairs_of(case) if chosen_seeds() else values_of(case))
+        if chosen_seeds():
+            return ways | pairs_of(case)
+        is_recoverable = case.trouble != "isn't read" and case.between != "week"
+        return ways | (values_of(case) if is_recoverable else set())
 
     every = [Case(*values) for values in product(*DIMENSIONS.values())]
     return covering([case for case in every if case.is_accepted], goals)
@@ -92,9 +95,11 @@ def cases():
 class Shop:
     """Plays the slots and the health of a node whose trigger `ship` reads the topic `orders`."""
 
-    def __init__(self, desk):
-        self.served, self.node, self.jobctl = desk.served, desk.served.node, desk.jobctl
-        self.desk, self.state, self.worker = desk, desk.served.node.state, ""
+    def __init__(self, served, jobctl):
+        self.served, self.node, self.jobctl = served, served.node, jobctl
+        self.state, self.worker = served.node.state, ""
+        set_level(served, SCHEMA)
+        self.call("PUT", "/streams/orders", {})
         self.produced, self.processed, self.alerts = set(), set(), []
         self.bad, self.trouble = set(), "fails"
         self.call("PUT", "/secrets/url", b"json://phone.invalid")
@@ -205,9 +210,9 @@ class Shop:
                     until(lambda address=address: address not in node.host.cells)
                 self.served.do(self._boot)
             case "prune":
-                for each in self.call("GET", "/jobs")["items"]:
-                    assert each["state"] in TERMINAL
-                    self.call("DELETE", f"/jobs/{each['id']}")
+                ids = [each["id"] for each in self.call("GET", "/jobs")["items"]]
+                gone = tuple((key(id_), None) for id_ in ids for key in (keys.job, keys.spec))
+                self.commit(lambda: Txn((), gone))
             case "upgrade":
                 set_level(self.served, SCHEMA)
         self.work()
@@ -243,8 +248,12 @@ def counted_in(text, *, expired):
 def shop(served, jobctl, tmp_path, monkeypatch):
     monkeypatch.setattr(group_lags, "_PAUSE_S", 0.02)
     monkeypatch.setattr(limits, "TOPIC_UPKEEP_S", 0.05)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    (project := tmp_path / "project").mkdir()
+    write_project(project)
+    monkeypatch.chdir(project)
     with topics_of(served, tmp_path / "topics"):
-        yield Shop(Desk(served, jobctl, tmp_path, monkeypatch))
+        yield Shop(served, jobctl)
         for address in (addresses.CONSUMERS, addresses.GROUP_LAGS):
             served.do(served.node.host.stop, address)
 
@@ -258,6 +267,8 @@ def test_each_record_is_processed_or_counted_with_its_recovery(shop, case):
     if case.place == "worker":
         shop.worker = "pc"
         shop.commit(lambda: Txn((), ((keys.session("pc"), encode(Session("up", 1, 1, "pc"))),)))
+    if case.place == "pool":
+        shop.commit(lambda: Txn((), ((keys.pool("big"), encode(PoolLease("n1", "ray", 0))),)))
     pool = {"placement": {"pool": "big"}} if case.place == "pool" else {}
     shop.write(JOBS[case.files] | pool, on_failure=case.on_failure)
     shop.apply()

@@ -26,24 +26,11 @@ from jobd.client import Client
 from jobd.files.received import Received
 from tests.support.crossing import covering, pairs_of
 from tests.unit.memory.topics import topics_of
+from tests.unit.rules.project import COMMAND, FILES, NEW, OLD, write_project
 from tests.unit.rules.work import on_terminal, open_tasks, set_level, settle
 
 pytestmark = pytest.mark.slow
 
-OLD, NEW = "print('old')\n", "print('new')\n"  # of the same size
-COMMAND = {"type": "command", "cmd": "true"}
-FOLDER = {"files": ["."]}
-# The flags that send `main.py`, and the keys that do the same.
-FILES = {
-    "file": ("--send main.py -- true", COMMAND | {"files": ["main.py"]}),
-    "folder": ("--send . -- true", COMMAND | FOLDER),
-    "project": ("--project . -- true", COMMAND | {"project": "."}),
-    "build": ("--build .", {"type": "container", "build": "."}),
-    "script": ("-t python main.py", {"type": "python", "module": "main.py"}),
-    "image": ("--image alpine --send . -- true", {"type": "container", "image": "alpine"} | FOLDER),
-    "js": ("-t js --module job.js --send .", {"type": "js", "module": "job.js"} | FOLDER),
-    "wasm": ("--send . -t wasm tool.wasm", {"type": "wasm", "module": "tool.wasm"} | FOLDER),
-}
 KINDS = {
     "saved job": "manual",
     "schedule": {"cron": "0 3 * * *"},
@@ -98,17 +85,7 @@ class Desk:
         self.printed = top / "specs" / "printed.yaml"
         for folder in (self.project, self.elsewhere, self.printed.parent):
             folder.mkdir()
-        for name, text in {
-            "main.py": OLD,
-            "job.js": "export default () => 1",
-            "tool.wasm": "\0asm\1\0\0\0",
-            "Dockerfile": "FROM alpine\nCOPY . .\n",
-            "requirements.txt": "six==1.16.0\n",
-            ".python-version": "3.11\n",
-            ".gitignore": "*.log\n",
-            ".dockerignore": "*.log\n",
-        }.items():
-            (self.project / name).write_text(text)
+        write_project(self.project)
         (self.elsewhere / "main.py").write_text("unrelated")
         set_level(served, SCHEMA)
         served.api("PUT", "/streams/orders", {})
