@@ -8,7 +8,7 @@ alone    a record is given up only after it has failed alone
 fence    an attempt that has ended commits nothing
 copies   a record is among the dead letters at most once
 counted  every record is processed, still waiting, or counted once in an item of `status`
-end      once the faults stop, every record is passed
+end      once the faults stop, every record is passed, also while more are produced
 """
 
 from __future__ import annotations
@@ -52,6 +52,7 @@ from actors.model.target import Target
 from actors.model.topic import Cursor, Topic
 from actors.model.trigger import StreamSource, TriggerRecord
 from tests.sim.violation import need
+from tests.support.progress import stalled
 
 TOPIC = Topic("t", 1, 0)
 LETTERS = Topic("d", 1, 0)
@@ -107,14 +108,21 @@ class World:
             self.now_ms += 5
             self.rng.choice([*steps, self.produce, self.fault, self.measure, self.correct])()
         self.is_faulty = False
-        for _ in range(5_000):
-            if self.cursor.offset == self.end:
-                self.check_status()
-                return self
-            self.now_ms += 5
-            self.rng.choice([*steps, self.repair])()
-        need(False, "end", f"{self.cursor} of {self.end}")
+        self.catch_up([*steps, self.repair], is_producing=True)
+        self.catch_up([*steps, self.repair], is_producing=False)
+        self.check_status()
         return self
+
+    def catch_up(self, steps: list[Callable[[], None]], *, is_producing: bool) -> None:
+        def wait(has_arrived: Callable[[], bool]) -> None:
+            for step in range(5_000):
+                if has_arrived():
+                    return
+                self.now_ms += 5
+                (self.produce if is_producing and step % 200 == 0 else self.rng.choice(steps))()
+
+        problem = stalled([self.end], lambda: [self.cursor.offset], wait)
+        need(not problem, "end", f"{problem}: {self.cursor}")
 
     # -- the store
 
