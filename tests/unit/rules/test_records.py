@@ -75,7 +75,7 @@ class Case(NamedTuple):
     def is_accepted(self):
         if (self.between, self.on_failure) == ("upgrade", "skip") and self.trouble != "isn't read":
             return False  # the rule's exception
-        return self.place != "pool" or self.files in ("no files", "folder", "image")
+        return self.place != "pool" or JOBS[self.files]["type"] in ("command", "python")
 
 
 def cases():
