@@ -1,7 +1,7 @@
-"""The cost of a pipeline's step on three nodes, beside that in a release.
+"""The cost of a pipeline's step on three nodes or on one, beside that in a release.
 
-Run: scripts/bench steps [--release VERSION] [--steps N] [--rounds N]. Both clusters run at once,
-and take turns. The CPU time is that of the three nodes, without job supervisors and jobs.
+Run: scripts/bench steps [--release VERSION] [--nodes N] [--steps N] [--rounds N]. Both clusters run
+at once, and take turns. The CPU time is that of the nodes, without job supervisors and jobs.
 """
 
 from __future__ import annotations
@@ -35,8 +35,8 @@ class _Cost(NamedTuple):
     commands: float
 
 
-def _start(stack: ExitStack, folder: Path, checkout: Path, steps: int) -> Cluster:
-    places = [folder / f"n{number}" for number in (1, 2, 3)]
+def _start(stack: ExitStack, folder: Path, checkout: Path, nodes: int, steps: int) -> Cluster:
+    places = [folder / f"n{number + 1}" for number in range(nodes)]
     cluster = Cluster(places, "--slots=4", environment=DEFAULTS, network=Direct())
     stack.callback(cluster.end)
     for node in cluster.nodes:
@@ -52,18 +52,21 @@ def _start(stack: ExitStack, folder: Path, checkout: Path, steps: int) -> Cluste
 
 def _measure(cluster: Cluster, name: str, steps: int) -> _Cost:
     first, pids = cluster.nodes[0], [node.pid for node in cluster.nodes]
-    commands, spent_s = first.metrics()["jobd_consensus_executed"], cpu_s(pids)
+    commands, spent_s = first.metrics().get("jobd_consensus_executed", 0), cpu_s(pids)
     took_s = run_pipeline(Client(first), name)
     spent_s = cpu_s(pids) - spent_s
-    commands = first.metrics()["jobd_consensus_executed"] - commands
+    commands = first.metrics().get("jobd_consensus_executed", 0) - commands
     return _Cost(1e3 * spent_s / steps, 1e3 * took_s / steps, commands / steps)
 
 
-def _compare(report: Report, name: str, release: str, rounds: list[list[_Cost]]) -> None:
+def _compare(
+    report: Report, name: str, asked: argparse.Namespace, rounds: list[list[_Cost]]
+) -> None:
+    release, goals = asked.release, _GOALS if asked.nodes > 1 else {}
     for field, what in (("cpu_ms", "CPU time"), ("time_ms", "time")):
         ratio = statistics.median(getattr(new, field) / getattr(old, field) for new, old in rounds)
         report.add(
-            f"{name}: {what} / that of {release}", ratio, "x", at_most=_GOALS.get((name, field))
+            f"{name}: {what} / that of {release}", ratio, "x", at_most=goals.get((name, field))
         )
     new, old = (statistics.median(e.commands for e in costs) for costs in zip(*rounds, strict=True))
     report.add(f"{name}: commands per job", new, at_most=_MOST_COMMANDS.get(name))
@@ -74,6 +77,7 @@ def main() -> None:
     """Run a chain and a map on both clusters."""
     parser = argparse.ArgumentParser(prog="scripts/bench steps", description=__doc__)
     parser.add_argument("--release", choices=COMMITS, default="0.7.0")
+    parser.add_argument("--nodes", type=int, choices=(1, 3), default=3)
     parser.add_argument("--steps", type=int, default=100)
     parser.add_argument("--rounds", type=int, default=5)
     asked = parser.parse_args()
@@ -81,14 +85,15 @@ def main() -> None:
         report = Report("steps", Path(folder))
         checkouts = {"new": ROOT, "old": checkout_of(asked.release)}
         clusters = [
-            _start(stack, Path(folder, key), each, asked.steps) for key, each in checkouts.items()
+            _start(stack, Path(folder, key), each, asked.nodes, asked.steps)
+            for key, each in checkouts.items()
         ]
         for name in ("chain", "map"):
             rounds = [
                 [_measure(each, name, asked.steps) for each in clusters]
                 for _ in range(asked.rounds)
             ]
-            _compare(report, name, asked.release, rounds)
+            _compare(report, name, asked, rounds)
         report.keep()
 
 
