@@ -7,6 +7,7 @@ from collections import Counter
 import pytest
 
 from actors import addresses
+from actors.core.scheduling.room import SILENT_MS
 from actors.errors import ReadOnly
 from actors.model import keys
 from actors.model.reports import (
@@ -94,3 +95,20 @@ def test_a_slot_says_why_its_result_cannot_be_recorded():
     report = _report_of(slot)
     assert report.phase == "recording" and report.phase_s > 3
     assert "the last try failed: the disk is full" in in_words(sim.monitor.truth, report).summary
+
+
+def test_a_scheduler_reports_the_node_that_has_missed_its_turn():
+    sim = Steps()
+
+    def skipped():
+        reports = [_report_of(sim.host.cells[at(n, addresses.SCHEDULER)].actor) for n in "ab"]
+        return [in_words(sim.monitor.truth, each).details.get("Skipped nodes") for each in reports]
+
+    for node in "ab":  # the idle node ranks first
+        sim.running(argv=("60000:0",), placement=Placement(node=node))
+    assert skipped() == [None, None]
+    sim.host.pause("c", 3)
+    sim.running()
+    assert ["c"] in skipped()
+    sim.run_for(SILENT_MS / 1000)
+    assert skipped() == [None, None]

@@ -7,6 +7,7 @@ import pytest
 from actors import addresses
 from actors.core.consensus.group import Receive
 from actors.core.consensus.messages import Accept, Commit, Fetched, Packet, RecoverAck
+from actors.model.reports import Report
 from actors.runtime.messages.address import at_node
 from actors.store.image_backlog import ImageBacklog
 from actors.store.replica import ConsensusReplica
@@ -76,16 +77,22 @@ def test_late_repeated_and_new_messages_contradict_nothing(message, node):
 def test_the_replica_ignores_the_process_that_contradicted_it(node, caplog):
     replica = ConsensusReplica(node.chain, node.state, node="a", backlog=ImageBacklog({}, []))
     replica._now_ms = lambda: 1_000
-    context = SimpleNamespace(sender=at_node("b", addresses.REPLICA))
+    context = SimpleNamespace(sender=at_node("b", addresses.REPLICA), reply=None)
 
     def is_heard(id_, incarnation):
         list(replica.packet(packet(Commit(id_, 600), incarnation=incarnation), context))
         return bool(node.chain.contradiction(packet(Commit(id_, 601))))
 
+    def ignored(asked):
+        (reply,) = replica.report(asked, context)
+        return reply.value.ignored, reply.value.ignored_total
+
     assert not list(replica.packet(packet(Commit(WAITING, WAITING_TS + 1)), context))
     assert "node b contradicts" in caplog.text
     assert not is_heard(NEW, incarnation=1)
+    assert (ignored(Report()), ignored(Report(limit=0))) == ((("b",), 1), ((), 1))
     assert is_heard(NEW, incarnation=2)
+    assert ignored(Report()) == ((), 0)
 
 
 class CheckingCluster(Cluster):
