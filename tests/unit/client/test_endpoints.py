@@ -48,7 +48,7 @@ ONLY_IN_JOBCTL = {
     "for `apply`": "plan_definition put_definition",
     "logging in": "accept_invite sign_in start_sign_in",
     "backups": "delete_backup get_backup put_recovery_key read_backup stage_backup",
-    "other methods cover them": "get_actor list_pipeline_runs list_records stream_broadcast",
+    "other methods cover them": "list_pipeline_runs list_records stream_broadcast",
 }
 
 
