@@ -74,8 +74,7 @@ def explain(
     job = work.job
     answer = _facts(job_id, job)
     if job.cancel_ms and job.state not in TERMINAL:
-        text = cancel_text(job.cancel_reason)
-        asked = f"the job was asked to stop ({text}); waiting for its processes to exit"
+        asked = _stop_text(job.cancel_reason)
         stopping = new_reason("stopping", asked, since_ms=job.cancel_ms)
         return answer | {"reasons": [stopping, *unseen_reasons(view, work, nodes)]}
     if job.is_held and job.state not in TERMINAL:
@@ -113,6 +112,11 @@ def explain(
         answer["next_due_ms"] = max(timer, now_ms)
     stalls = _behind_waiters(view, work, nodes, now_ms)
     return answer | {"reasons": [*stalls, *reasons, *_cache(work)]}
+
+
+def _stop_text(cancel_reason: str) -> str:
+    text = cancel_text(cancel_reason)
+    return f"the job was asked to stop{text and f' ({text})'}; waiting for its processes to exit"
 
 
 def _facts(job_id: str, job: Job) -> dict[str, Any]:

@@ -91,6 +91,16 @@ def test_pending_for_each_reason() -> None:
     assert _messages(_explain(given, given.accept())) == ["a node is about to start the job"]
 
 
+def test_a_stop_without_a_reason_has_no_empty_parentheses() -> None:
+    given = Given()
+    job_id = given.accept()
+    given.claim(job_id)
+    given.commit(job.cancel(given.state, job_id, "", given.now))
+    assert _messages(_explain(given, job_id)) == [
+        "the job was asked to stop; waiting for its processes to exit"
+    ]
+
+
 def test_running_stopping_and_ended() -> None:
     given = Given()
     job_id = given.accept()
