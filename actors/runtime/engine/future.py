@@ -24,6 +24,10 @@ M = TypeVar("M")
 _FIRST: Final = threading.Lock()
 
 
+class GetTimeout(AskTimeout, pykka.Timeout):
+    """The caller's own time limit has passed, which Pykka's futures report as `Timeout`."""
+
+
 class LoopFuture(pykka.Future[T]):
     """A value or an error that the host's thread sets once. Later results are ignored."""
 
@@ -101,7 +105,7 @@ class LoopFuture(pykka.Future[T]):
             self.add_done_callback(event.set)
             try:
                 if not event.wait(timeout):
-                    raise AskTimeout(f"no response within {timeout} s")
+                    raise GetTimeout(f"no response within {timeout} s")
             finally:
                 self.remove_done_callback(event.set)
         return self._result()

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, TypeVar
 
 from actors.errors import AskTimeout, InvalidInput
+from actors.runtime.engine.future import GetTimeout
 from actors.runtime.remote.handle import ActorHandle
 from actors.runtime.remote.ref import Ref, wait_for_some
 
@@ -129,7 +130,7 @@ class ActorPool:
             try:
                 wait_for_some([ref for _, ref in self._running.values()], 1, left_s)
             except AskTimeout:
-                raise AskTimeout(f"the pool has no result after {timeout_s} s") from None
+                raise GetTimeout(f"the pool has no result after {timeout_s} s") from None
 
     def _hand_out(self) -> None:
         """Note the calls that have finished, and give each free actor its next call."""

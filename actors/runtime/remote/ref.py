@@ -19,8 +19,8 @@ from collections.abc import Callable, Sequence
 from threading import Thread, get_ident
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from actors.errors import ActorDied, AskTimeout, DeadLetter, TaskError
-from actors.runtime.engine.future import LoopFuture
+from actors.errors import ActorDied, DeadLetter, TaskError
+from actors.runtime.engine.future import GetTimeout, LoopFuture
 from actors.runtime.remote.task_error import as_raised_here
 
 if TYPE_CHECKING:
@@ -144,7 +144,7 @@ class _Gate:
         if self._timeout_s is not None:
             left_s = max(0.0, self._end_s - time.monotonic())
         if not self._lock.acquire(timeout=left_s):
-            raise AskTimeout(f"no response within {self._timeout_s} s")
+            raise GetTimeout(f"no response within {self._timeout_s} s")
 
 
 def wait_for_all(refs: Sequence[Ref[Any]], timeout_s: float | None) -> None:

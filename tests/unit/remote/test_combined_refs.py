@@ -122,3 +122,12 @@ def test_a_join_of_thousands_needs_no_deep_stack() -> None:
     for number, future in reversed(list(enumerate(futures))):
         future.set(number)
     assert joined.get(timeout=0) == list(range(5_000))
+
+
+@pytest.mark.parametrize("make", KINDS)
+@pytest.mark.parametrize("caught", [pykka.Timeout, actors.AskTimeout])
+def test_a_timeout_is_caught_as_in_either_library(
+    make: Callable[[], Any], caught: type[Exception]
+) -> None:
+    with pytest.raises(caught, match="no response within 0 s"):
+        pykka.get_all([make().map(str)], timeout=0)
