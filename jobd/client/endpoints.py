@@ -40,11 +40,13 @@ class Endpoint:
         media_type: str = "application/json",
         *,
         takes_s: float = 0.0,
+        probes_node: bool = False,
     ) -> None:
         self.method, _, self.path = route.partition(" ")
         self.repetition = repetition
         self.media_type = media_type
         self.takes_s = takes_s
+        self.probes_node = probes_node
 
     def __set_name__(self, owner: type, name: str) -> None:
         self.name = name
@@ -65,6 +67,7 @@ class Endpoint:
             "once" if self.repetition == "once" else "safe",
             self.takes_s,
             is_read=self.repetition == "read",
+            probes_node=self.probes_node,
         )
         return operation.with_key(mint_key()) if self.repetition == "keyed" else operation
 
@@ -342,7 +345,7 @@ class Ops:
     put_client_key = Endpoint("PUT /cluster/keys/{name}", "safe")
     delete_client_key = Endpoint("DELETE /cluster/keys/{name}", "once")
     list_actors = Endpoint("GET /actors", "read")
-    get_actor = Endpoint("GET /actors/{address:.+}", "read")
+    get_actor = Endpoint("GET /actors/{address:.+}", "read", probes_node=True)
     stage_backup = Endpoint("POST /backups", "once")
     get_backup = Endpoint("GET /backups/{id}", "safe")
     read_backup = Endpoint("GET /backups/{id}/bytes", "safe")

@@ -61,6 +61,7 @@ class Operation(NamedTuple, Generic[T_co]):
     deadline: float = math.inf  # the monotonic time at which the caller's own timeout ends
     awaits_end: bool = False  # it waits for work that continues while the network is down
     is_step: bool = False  # of longer work, which a brief failure should not end
+    probes_node: bool = False  # NodeUnreachable is its result, so no other node is tried
 
     def reading(self, read: Callable[[ApiReply], T]) -> Operation[T]:
         """Compute the value from the whole response."""

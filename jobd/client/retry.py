@@ -189,7 +189,8 @@ class Retry:
 
     def after(self, error: JobdError, place: str) -> float:
         """Return the pause before the next try. Raises the call's error if there will be none."""
-        if not error.retryable:
+        is_result = self._operation.probes_node and isinstance(error, NodeUnreachable)
+        if is_result or not error.retryable:
             raise error
         stays = isinstance(error, InFlight)
         if not stays:

@@ -88,6 +88,13 @@ def test_a_node_that_can_not_is_left_for_the_next_and_not_waited_for(error: Jobd
         retry.after(error, "b:1")
 
 
+def test_an_actor_s_silent_node_is_not_tried_next() -> None:
+    nodes = nodes_at("a:1", "frozen:1")
+    assert not again(Ops.get_actor("slot/0"), NodeUnreachable("/slot/0 is stuck"), nodes)
+    assert nodes.current == "a:1"
+    assert again(Ops.get_actor("slot/0"), Busy(""), nodes)
+
+
 def test_a_request_in_flight_is_asked_of_the_same_node() -> None:
     nodes = nodes_at("a:1", "b:1")
     Retry(submission("k"), nodes, Patience(30)).after(InFlight(""), "a:1")
