@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any, TypeVar
 
 from actors import addresses
-from actors.errors import ActorUnavailable, AskTimeout, Conflict, NotFound
+from actors.errors import ActorUnavailable, AskTimeout, Conflict
 from actors.model.ids import short_id
 from actors.model.reports import (
     GpusReport,
@@ -23,7 +23,7 @@ from actors.model.topic import partition_id
 from jobd.api.views.gpu_views import GpuPause
 from jobd.api.views.job_views import JobDetail, QueueView
 from jobd.api.views.log_views import LogLine, LogPageView
-from jobd.api.views.node_views import ActorView, DrainMode, NodeView
+from jobd.api.views.node_views import DrainMode, NodeView
 from jobd.api.views.run_views import RunDetail
 from jobd.api.views.story_views import RunStory
 from jobd.api.views.topic_views import TopicSettings
@@ -45,9 +45,7 @@ class LogLines(list[LogLine]):
 
 
 def _report(actor: NodeActor[Any]) -> Flow[Any]:
-    view = yield from actor._find()
-    if view is None:
-        return SlotReport(phase="free", phase_s=0.0)
+    view = yield from actor._view()
     if view.report is not None:
         return view.report
     why = view.summary or "the connected node runs an older version of JobD, which has no reports"
@@ -121,15 +119,6 @@ class SlotHandle(NodeActor[C]):
         """Cancel its whole job, and return that job. Raises Conflict if the slot is free."""
         job, _ = yield from self._held()
         return (yield from PLANS.cancel(job, reason))
-
-    def _find(self) -> Flow[ActorView | None]:
-        try:
-            return (yield from self._view())
-        except NotFound:  # a slot's actor starts with its first job
-            node = yield from PLANS.get_node(self.node)
-            if self.address not in map(addresses.slot, range(node.slots_total)):
-                raise
-            return None
 
     def _held(self) -> Flow[tuple[str, SlotReport]]:
         report: SlotReport = yield from _report(self)

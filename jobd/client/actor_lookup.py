@@ -59,7 +59,7 @@ class ActorVerbs(Verbs[C]):
             return make(None)
         handle = make((yield from _site(node)))
         if not path.startswith((RUNS, PARTITIONS)) and path not in EVERY_NODE_HAS:
-            yield from handle._find()
+            yield from handle._view()
         return handle
 
 
@@ -76,7 +76,7 @@ def everywhere(client: Any, address: str) -> Flow[list[NodeActor[Any]]]:
         try:
             if path not in EVERY_NODE_HAS:
                 with suppress(NodeUnreachable):  # it may have the actor, so its calls say why not
-                    yield from handle._find()
+                    yield from handle._view()
         except NotFound:
             continue
         handles.append(handle)

@@ -80,10 +80,6 @@ class NodeActor(Verbs[C]):
         view: ActorView = yield Ops.get_actor(self.address[1:], node=self.node).into(ActorView)
         return view
 
-    def _find(self) -> Flow[ActorView | None]:
-        """Return the view, or None if the actor will start on demand. Raises NotFound."""
-        return self._view()
-
     def proxy(self) -> Any:
         """Return a `pykka.ActorProxy` with this handle's methods, which then return a `Ref`.
 

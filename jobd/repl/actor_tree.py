@@ -32,11 +32,9 @@ def is_describable(value: object) -> TypeGuard[NodeActor[Blocking]]:
 def described(actor: NodeActor[Blocking], *, in_one_line: bool = False) -> str:
     """Return what an actor is doing now, or its counters if it gives no report."""
     try:
-        view: ActorView | None = actor._client.run(actor._find())
+        view = actor.view()
     except JobdError as error:
         return one_line(f"{actor._title()}: {error.message}")
-    if view is None:
-        return f"{one_line(actor._title())}: free; it has had no job yet"
     title = actor._title(view.node_name)
     if view.report is not None or view.stuck:
         details = [] if in_one_line else labelled(view.details)

@@ -8,9 +8,10 @@ from typing import Any, Final
 import msgspec
 from msgspec.structs import replace
 
-from actors import limits
+from actors import addresses, limits
 from actors.core.cluster.node_names import name_of
 from actors.errors import NodeUnreachable, NotFound
+from actors.model.reports import SlotReport
 from jobd.api.cluster.actor_places import Place, place_of
 from jobd.api.gateway.actor_reports import NoReport
 from jobd.api.gateway.gateway import Gateway
@@ -93,7 +94,30 @@ async def get_actor(call: Call[ActorGet, None]) -> Reply:
         if error.is_stuck and early is not None and early.cancel():
             raise _frozen(place, where["node_name"]) from error
         said = {"summary": str(error), "stuck": error.is_stuck}
-    return Reply(replace(await (early or _counters(gateway, place)), **where, **said))
+    try:
+        return Reply(replace(await (early or _counters(gateway, place)), **where, **said))
+    except NotFound:  # a slot's actor starts with its first job
+        slots = range(gateway.cluster.find_node(place.node).slots_total)
+        if place.address not in map(addresses.slot, slots):
+            raise
+        return Reply(replace(_unused_slot(place.address), **where))
+
+
+def _unused_slot(address: str) -> ActorView:
+    return ActorView(
+        address=address,
+        parent=addresses.EXECUTION,
+        class_="ExecutorSlot",
+        state="unstarted",
+        mailbox=0,
+        handled=0,
+        rate=0.0,
+        handler_s=0.0,
+        restarts=0,
+        last_error=None,
+        report=SlotReport(phase="free", phase_s=0.0),
+        summary="free; it has had no job yet",
+    )
 
 
 async def _counters(gateway: Gateway, place: Place) -> ActorView:
@@ -108,7 +132,7 @@ async def _counters(gateway: Gateway, place: Place) -> ActorView:
             return row
     raise NotFound(
         f"there is no actor at {place.address}",
-        remedy="`jobctl actor list` lists the running actors. A slot starts with its first job.",
+        remedy="`jobctl actor list` lists the running actors.",
     )
 
 

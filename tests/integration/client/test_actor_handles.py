@@ -22,6 +22,7 @@ from tests.integration.client.conftest import cluster_of
 from tests.integration.client.prompt import PROMPT, Terminal
 from tests.integration.cluster.three import Three
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 NAMES = ["n1", "n2", "pc"]
 REPORT = {
@@ -136,11 +137,15 @@ def test_a_session_at_a_terminal(client: Client, enter: Any, slow_disk: Path) ->
     assert re.search(r"^node_name +pc$", enter('actors["pc/home"]'), re.MULTILINE)
 
 
-def test_a_slot_that_has_had_no_job_is_free(client: Client, enter: Any) -> None:
+def test_a_slot_that_has_had_no_job_is_free(cluster: Three, client: Client, enter: Any) -> None:
     last = f"/slot/{client.get_node('n2').slots_total - 1}"
     assert not list(client.list_actors(last, node="n2"))
     assert enter(f'actors["n2{last}"]') == f"{last} on n2: free; it has had no job yet"
     assert client.actor(f"n2{last}").report().phase == "free"
+    for node in (cluster.nodes[1], cluster.nodes[2]):
+        assert node.call("GET", f"/actors{last}?node=n2")["report"]["phase"] == "free"
+    shown = Jobctl(cluster.nodes[1].data)("actor", "get", last, "--node=n2", code=0)
+    assert "free; it has had no job yet" in shown.text
     assert enter('len(actors.everywhere("/slot/0")), len(actors.everywhere("/slot/1"))') == "(3, 2)"
 
 

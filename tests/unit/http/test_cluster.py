@@ -188,11 +188,13 @@ def test_actors_of_another_node_are_asked_there(three: Facade) -> None:
     assert three.api("GET", "/actors?node=n1").status == 200
     assert three.node.asked == []
     assert three.api("GET", "/actors?node=n2&prefix=/slot&limit=5").json["items"] == []
-    assert three.api("GET", "/actors/slot/0?node=name-n2").status == 404  # its list is empty
+    assert three.api("GET", "/actors/slot/0?node=name-n2").json["state"] == "unstarted"
     assert three.node.asked == [
         ("n2", "list_actors", {}, (("prefix", "/slot"), ("limit", "5"))),
         ("n2", "list_actors", {}, (("prefix", "/slot/0"), ("limit", "1"))),
     ]
+    for address in ("slot/999", "slot/00", "home"):  # its list is empty
+        assert three.api("GET", f"/actors/{address}?node=name-n2").status == 404
 
 
 def test_why_names_the_home(three: Facade) -> None:
