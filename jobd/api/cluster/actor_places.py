@@ -63,7 +63,7 @@ def _open_run(view: View, wanted: str) -> str:
             return run_id
     raise NotFound(
         f"there is no unfinished run {wanted!r}, and only those have an actor",
-        remedy="`jobctl run list` lists the runs.",
+        remedy="`jobctl runs list` lists the runs.",
     )
 
 

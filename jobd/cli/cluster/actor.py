@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import click
 
+from actors.errors import NotFound
 from jobd.cli.base.complete import ACTOR, NODE
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, paragraph, sections, summary
@@ -15,7 +16,7 @@ from jobd.cli.base.drawing.words import count, span
 from jobd.cli.base.options import cursor_option
 from jobd.cli.base.output import output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.cluster.node_names import node_id
+from jobd.cli.cluster.node_names import known_node_id, node_id
 from jobd.client.endpoints import Ops
 
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -94,9 +95,17 @@ def get(session: Session, address: str, node: str | None, form: str) -> None:
     """Show what the actor at ADDRESS is doing.
 
     These actors give a report: /scheduler, /slot/N, /run/ID, /partition/TOPIC/N, /replica and
-    /gpus. Without --node, a run or a partition is asked on its owner.
+    /gpus. ADDRESS can begin with a node, as in pc/slot/0. Without a node, a run or a partition is
+    asked on its owner.
     """
-    body = session.client.call(Ops.get_actor(address.lstrip("/"), node=_id(session, node)))
+    try:
+        body = session.client.call(Ops.get_actor(address.lstrip("/"), node=_id(session, node)))
+    except NotFound:  # the slash is optional, so `slot/0` is an address even if a node is `slot`
+        first, _, path = address.partition("/")
+        named = known_node_id(session, first) if first and path and node is None else None
+        if named is None:
+            raise
+        body = session.client.call(Ops.get_actor(path, node=named))
     print_one(form, body, name=f"actor{body['address']}", screen=_screen)
 
 

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import os
 import re
 import signal
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -147,6 +149,21 @@ def test_a_slot_that_has_had_no_job_is_free(cluster: Three, client: Client, ente
     shown = Jobctl(cluster.nodes[1].data)("actor", "get", last, "--node=n2", code=0)
     assert "free; it has had no job yet" in shown.text
     assert enter('len(actors.everywhere("/slot/0")), len(actors.everywhere("/slot/1"))') == "(3, 2)"
+
+
+@pytest.mark.usefixtures("client")
+def test_jobctl_takes_the_addresses_of_the_prompt(cluster: Three) -> None:
+    get = partial(Jobctl(cluster.nodes[1].data), "actor", "get", "--output=json")
+    for address, place in {
+        "pc/scheduler": ("pc", "/scheduler"),
+        "n2/slot/0": ("n2", "/slot/0"),
+        "slot/0": ("n1", "/slot/0"),
+    }.items():
+        found = json.loads(get(address, code=0).text)
+        assert (found["node_name"], found["address"]) == place
+    assert "no actor at /slot/1" in get("pc/slot/1", code=66).both
+    assert "no actor at /slot/9" in get("slot/9", code=66).both
+    assert "`jobctl runs list`" in get("/run/none", code=66).both  # `run list` would start a job
 
 
 def test_the_session_in_the_readme(client: Client, enter: Any, slow_disk: Path) -> None:
