@@ -9,10 +9,12 @@ from typing import Any, Final, TypeVar
 
 import msgspec
 
+from actors.core.topic.batch import Record
 from jobd.api.views.event_views import EventView
-from jobd.api.views.job_views import AttemptView, JobView
+from jobd.api.views.job_views import AttemptView, JobView, QueuedJob
 from jobd.api.views.node_views import ActorView, NodeView
 from jobd.api.views.run_views import StepView
+from jobd.api.views.story_views import CauseLink
 from jobd.cli.base import output
 from jobd.cli.base.drawing import lists
 from jobd.cli.base.drawing.display import is_screen, screen_width
@@ -21,11 +23,42 @@ from jobd.cli.base.shown import one_line, unmarked
 
 T = TypeVar("T")
 _NARROWEST: Final = 8
+_NESTED: Final = (CauseLink, QueuedJob, Record, StepView)  # a field with a list of these is a table
 
 Cell = Callable[[Any], Any]
 age: Final = partial(output.age, unknown="")
 
 _COLUMNS: Final[tuple[tuple[type, tuple[tuple[str, Cell], ...]], ...]] = (
+    (
+        QueuedJob,
+        (
+            ("id", lambda job: job.id),
+            ("name", lambda job: job.display_name or job.name),
+            ("standing", lambda job: job.standing),
+            ("position", lambda job: job.position),
+            ("priority", lambda job: job.priority),
+            ("status", lambda job: job.obstacle or job.sentence or job.reason),
+        ),
+    ),
+    (
+        CauseLink,
+        (
+            ("kind", lambda link: link.kind),
+            ("id", lambda link: link.id),
+            ("name", lambda link: link.name),
+            ("state", lambda link: link.state),
+            ("by", lambda link: link.by_name or link.through),
+            ("reason", lambda link: "no longer stored" if link.lost else link.reason),
+        ),
+    ),
+    (
+        Record,
+        (
+            ("offset", lambda record: record.offset),
+            ("key", lambda record: record.key),
+            ("value", lambda record: record.value),
+        ),
+    ),
     (
         JobView,
         (
@@ -118,9 +151,9 @@ def fields(record: Any) -> str:
 
 
 def _lines(value: Any) -> list[str]:
-    """Return a field's value in one line, or a run's steps as a table."""
-    is_steps = isinstance(value, list) and isinstance(value[0], StepView)
-    return lines_of(value) if is_steps else [_text(value)]
+    """Return a field's value in one line, or a list of steps, jobs or the like as a table."""
+    is_table = isinstance(value, list) and isinstance(value[0], _NESTED)
+    return lines_of(value) if is_table else [_text(value)]
 
 
 def labelled(details: Mapping[str, Sequence[str]]) -> list[str]:

@@ -166,6 +166,19 @@ def test_jobctl_takes_the_addresses_of_the_prompt(cluster: Three) -> None:
     assert "`jobctl runs list`" in get("/run/none", code=66).both  # `run list` would start a job
 
 
+def test_the_results_of_commands_show_their_lists_as_tables(client: Client, enter: Any) -> None:
+    run = waiting_run(client)
+    assert re.search(r"^chain +kind +id", enter(f'actors["{run.address}"].why()'), re.MULTILINE)
+    run.cancel()
+    job = on_pc(client, "later", "true", placement={"node": "absent"}, priority=70)
+    queue = enter('actors["pc/scheduler"].queue()')
+    client.cancel(job)
+    assert re.search(rf"{short_id(job)} +later +\w+ +\d* +70 ", queue), queue
+    client.streams.create("shown")
+    client.streams.produce("shown", [{"data": 7}])
+    assert re.search(r"^records +offset ", enter('actors["/partition/shown/0"].fetch()'))
+
+
 def test_the_session_in_the_readme(client: Client, enter: Any, slow_disk: Path) -> None:
     (session,) = re.findall(r"```pycon\n(.*?)```", (ROOT / "README.md").read_text("utf-8"), re.S)
     slow_disk.touch()
