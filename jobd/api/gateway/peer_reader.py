@@ -159,7 +159,7 @@ class PeerReader:
         try:
             value = await self._host.ask(address, request, timeout_s=READ_S + takes_s)
         except AWAY as error:
-            raise _unreachable(node, "it", error) from error
+            raise _unreachable(node, "what you asked for", error) from error
         return _accepted(ApiReply.of(value))
 
     async def download(

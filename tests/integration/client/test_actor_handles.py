@@ -304,3 +304,10 @@ def test_commands_work_while_the_actors_node_is_frozen(cluster: Three, client: C
     finally:
         os.kill(cluster.nodes[3].pid, signal.SIGCONT)
     scheduler.uncordon()
+
+
+def test_the_error_for_a_node_that_is_off_has_a_subject(cluster: Three, client: Client) -> None:
+    cluster.nodes[3].stop()
+    until(lambda: client.get_node("pc").state != "up")
+    with pytest.raises(NodeUnreachable, match=r"^what you asked for is on node pc"):
+        list(client.list_actors(node="pc"))
