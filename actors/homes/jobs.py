@@ -7,7 +7,7 @@ calls to their app's new version, and forgets idempotency keys and closed bucket
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import ClassVar, Final
 
 from actors import addresses
@@ -18,6 +18,8 @@ from actors.core.job.due import waits_only_for_a_slot
 from actors.core.job.owner import Owned
 from actors.core.job.permits import Waiters, hash_of
 from actors.core.job.work import open_jobs, peek_spec
+from actors.core.placement import NodeRoom
+from actors.core.scheduling.wait_log import describe_awaited
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.core.store.view import Change, Entry, Rows
@@ -42,8 +44,11 @@ class JobHome(Home):
         *("permit", "session", "node", "pool", "app", "cluster"),
     )
 
-    def __init__(self, state: State, peers: Peers) -> None:
+    def __init__(
+        self, state: State, peers: Peers, rooms: Callable[[], Iterable[NodeRoom]] = tuple
+    ) -> None:
         super().__init__(state, peers)
+        self._rooms = rooms
         self._state = state
         self._waiters = Waiters()
         # wait, or are about to start, with another `on_limit` than queue
@@ -58,7 +63,11 @@ class JobHome(Home):
 
     def due(self, key: str, now_ms: int) -> Txn | None:
         """Return the transaction that is due for a record now, if any."""
-        return job.due(self.view, key, now_ms=now_ms, rand=self.rng.random())
+        rand = self.rng.random()
+        return job.due(self.view, key, now_ms=now_ms, rand=rand, describe_call=self._describe_call)
+
+    def _describe_call(self, job_id: str) -> str:
+        return describe_awaited(self.view, [job_id], list(self._rooms()), self.clock.now_ms())
 
     # -- the feed
 

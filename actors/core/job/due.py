@@ -15,6 +15,8 @@ Rules:
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import msgspec
 
 from actors.core.job import calls, permits, rates, retry
@@ -23,7 +25,6 @@ from actors.core.job.calls import awaited_child
 from actors.core.job.cancel import cancel, flag
 from actors.core.job.deployed import is_outdated
 from actors.core.job.displace import displacer, has_given_way
-from actors.core.job.display_name import display_name
 from actors.core.job.finish import lose, loss_due_at
 from actors.core.job.owner import why_abandoned
 from actors.core.job.redeploy import update_call
@@ -65,14 +66,19 @@ def due_at(view: View, key: str) -> int | None:
     return buckets.due_at(key) if keys.kind(key) == "closed" else None
 
 
-def due(view: View, key: str, *, now_ms: int, rand: float) -> Txn | None:
-    """Return what is due for an entity now, or None. `rand` in [0, 1) is a retry's jitter."""
+def due(
+    view: View, key: str, *, now_ms: int, rand: float, describe_call: Callable[[str], str] = str
+) -> Txn | None:
+    """Return what is due for an entity now, or None. `rand` in [0, 1) is a retry's jitter.
+
+    `describe_call` turns the id of an awaited call into words for a timeout's error.
+    """
     entry = view.get(key)
     if entry is None:
         return None
     if keys.is_under(key, keys.JOBS):
         work = load_job(view, keys.last(key))
-        return _job_due(view, work, now_ms, rand) if work is not None else None
+        return _job_due(view, work, now_ms, rand, describe_call) if work is not None else None
     if keys.is_under(key, keys.TASKS):
         work = load_task(view, key)
         return _attempt_due(view, work, now_ms, rand) if work is not None else None
@@ -109,7 +115,9 @@ def _job_due_at(view: View, work: Work) -> int | None:
     return earliest(*times)
 
 
-def _job_due(view: View, work: Work, now_ms: int, rand: float) -> Txn | None:
+def _job_due(
+    view: View, work: Work, now_ms: int, rand: float, describe_call: Callable[[str], str]
+) -> Txn | None:
     job = work.job
     if job.state in TERMINAL:
         return None
@@ -120,7 +128,9 @@ def _job_due(view: View, work: Work, now_ms: int, rand: float) -> Txn | None:
     if _is_due(_total_at(work), now_ms):
         if job.state == "running":
             return flag(work.job_id, job, work.job_revision, TOTAL_TIMEOUT, now_ms)
-        return _end(work, "timeout", "failed", now_ms, "timeout", _total_detail(view, work))
+        child_id = awaited_child(view, work) if job.awaits else ""
+        cause = f" while it waited for {describe_call(child_id)}" if child_id else ""
+        return _end(work, "timeout", "failed", now_ms, "timeout", f"total_timeout expired{cause}")
     if is_outdated(view, work) and now_ms >= job.submitted_ms:
         return update_call(view, work, now_ms)
     limited = _limited(view, work, now_ms)
@@ -131,14 +141,6 @@ def _job_due(view: View, work: Work, now_ms: int, rand: float) -> Txn | None:
     if work.spec.fanned_out and job.state != "scheduled":
         return None
     return _attempt_due(view, work, now_ms, rand)
-
-
-def _total_detail(view: View, work: Work) -> str:
-    child_id = awaited_child(view, work) if work.job.awaits else ""
-    if not child_id or (child := view.get(keys.job(child_id))) is None:
-        return "total_timeout expired"
-    call = f"{display_name(child.record)} (job {child_id})"
-    return f"total_timeout expired while it waited for {call}, which was {child.record.state}"
 
 
 def _is_due(time_ms: int | None, now_ms: int) -> bool:

@@ -59,11 +59,9 @@ class WaitLog:
             for job_id, waits in self._waits.get(attempt, {}).items()
             if (waits.open or waits.ended_s >= since_s - _SLACK_S) and self._is_unanswered(job_id)
         )
-        if not jobs or (first := load_job(self._view, jobs[0])) is None:
+        if not jobs:
             return Awaited()
-        others = f" and {len(jobs) - 1} more" if len(jobs) > 1 else ""
-        delay = _delay(self._view, first, list(rooms()), now_ms)
-        return Awaited(jobs, f"{display_name(first.job)} (job {jobs[0]}){others}; {delay}")
+        return Awaited(jobs, describe_awaited(self._view, jobs, list(rooms()), now_ms))
 
     def _is_unanswered(self, job_id: str) -> bool:
         """A process that is being stopped may cancel its calls itself."""
@@ -71,8 +69,18 @@ class WaitLog:
         return entry is not None and entry.record.state not in TERMINAL - {"cancelled"}
 
 
+def describe_awaited(
+    view: View, jobs: Sequence[str], rooms: Sequence[NodeRoom], now_ms: int
+) -> str:
+    """Name the first of some awaited jobs, and say why it has no result yet."""
+    if (first := load_job(view, jobs[0])) is None:
+        return f"job {jobs[0]}"
+    others = f" and {len(jobs) - 1} more" if len(jobs) > 1 else ""
+    delay = _delay(view, first, rooms, now_ms)
+    return f"{display_name(first.job)} (job {jobs[0]}){others}; {delay}"
+
+
 def _delay(view: View, call: Work, rooms: Sequence[NodeRoom], now_ms: int) -> str:
-    """Say why a call has no result yet."""
     needed, subject = needed_for(view, call.job_id) or call, "that call"
     if needed.job_id != call.job_id:
         subject = f"its child {display_name(needed.job)}"

@@ -218,14 +218,15 @@ class Node(NodeParts):
         self.space.start(actors, logs, outputs, engine, self.directory_gone)
 
     def _start_controllers(self, homes: Homes) -> None:
-        actors, state = self.actors, self.state
-        actors.spawn(addresses.HOME, lambda: JobHome(state, self.peers))
+        actors, state, own = self.actors, self.state, self.inspector
+        actors.spawn(
+            addresses.HOME, lambda: JobHome(state, self.peers, lambda: own.scheduler.rooms)
+        )
         actors.spawn(addresses.EVICTOR, lambda: Evictor(state, self.peers))
         actors.spawn(
             addresses.SCHEDULES,
             lambda: ScheduleHome(state, self.peers, self.metrics.schedules.observe_lateness),
         )
-        own = self.inspector
         actors.spawn(
             addresses.HEALTH,
             lambda: HealthWatch(state, self.peers, lambda: own.scheduler.rooms, own.details),

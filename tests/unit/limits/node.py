@@ -63,8 +63,8 @@ class ControlledNode(Facade):
         host.entities(
             addresses.task_set(""), lambda at: TaskSet(state, keys.last(at), homes), idle_s=60
         )
+        actors.spawn(addresses.HOME, lambda: JobHome(state, peers, node.gateway.rooms))
         for address, controller in (
-            (addresses.HOME, JobHome),
             (addresses.REGISTRATIONS, RegistrationHome),
             (addresses.EXPIRY, ExpiryHome),
             (addresses.FILE_SETS, FileSetHome),

@@ -141,11 +141,12 @@ def test_a_timeout_spares_the_call_of_another_job(family):
 
 
 def test_a_suspended_function_names_its_child_at_its_total_timeout(family):
-    attempt = family.begin(Case(kind="durable", source="sent"), {"total_timeout": "1m"})
+    attempt = family.begin(Case(kind="durable", source="sent"), {"total_timeout": "1m"}, NOWHERE)
     call = family.submit(attempt)
     family.node.do(family.node.node.end, attempt, job.Ending("preempted", "suspended", awaits=1))
     family.node.pass_time(60)
-    assert call in family.job(keys.attempt_parts(attempt)[0])["detail"]
+    detail = family.job(keys.attempt_parts(attempt)[0])["detail"]
+    assert call in detail and "gpu=yes" in detail, detail
     assert family.job(call)["state"] == "cancelled"
 
 
