@@ -1,4 +1,4 @@
-"""Let a job that is stopped inside `result()` take along all the calls that it still holds.
+"""Let a job that is stopped while it waits or polls take along all the calls that it still holds.
 
 A node sees only the call that a job is waiting for at the moment. Only the job's own process knows
 which others it would wait for next, and which it has merely handed out.
@@ -9,10 +9,13 @@ from __future__ import annotations
 import os
 import signal
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, Final
+from weakref import WeakKeyDictionary
 
+from actors.core.python.poll import Poll
 from actors.core.python.stop import stop
 from actors.errors import Conflict, JobdError, NotFound
 from actors.model.job import OWNER
@@ -21,6 +24,7 @@ from jobd.client.endpoints import Ops
 
 kept: Final = stop.kept_calls
 _waits: Final[list[None]] = []  # an entry for each wait; those of asyncio end in any order
+_polls: Final[WeakKeyDictionary[object, Poll]] = WeakKeyDictionary()  # by kept call
 _TIMEOUT_S: Final = 5.0
 _MOMENT_S: Final = 0.001
 
@@ -66,6 +70,35 @@ def _usual() -> Any:
 def _cancel_and_stop(number: int, _frame: object) -> None:
     signal.signal(number, signal.SIG_DFL)
     try:
+        _take_kept_calls_along()
+    finally:
+        signal.signal(number, _usual())
+        signal.raise_signal(number)
+
+
+def note_poll(job_id: str, *, has_finished: bool) -> None:
+    """Let a loop that asks for the state of a kept call count as a wait, as the node does."""
+    if (call := kept.get(job_id)) is None:
+        return
+    now_s, stop.before_unwinding = time.monotonic(), _end_polling
+    if has_finished:
+        _polls.pop(call, None)
+    elif (poll := _polls.get(call)) is None:
+        _polls[call] = Poll(now_s, now_s)
+    else:
+        poll.repeat(now_s, now_s, may_give_up=False)
+
+
+def _end_polling() -> None:
+    now_s = time.monotonic()
+    polls = (poll for call in list(kept.values()) if (poll := _polls.get(call)))
+    if any(poll.longest_gap_s and now_s < poll.asked_s + poll.lasts_s for poll in polls):
+        _take_kept_calls_along()
+
+
+def _take_kept_calls_along() -> None:
+    _polls.clear()
+    try:
         job_id = os.environ["JOBD_JOB_ID"]
         with Client(timeout_s=_TIMEOUT_S) as client:  # the interrupted client may hold a lock
             job = client.get_job(job_id)
@@ -77,6 +110,3 @@ def _cancel_and_stop(number: int, _frame: object) -> None:
                         client.run(Ops.get_job(call_id, output=True).waiting(_MOMENT_S))
     except JobdError as error:
         os.write(2, f"JobD can't cancel this job's calls: {error.message}\n".encode())
-    finally:
-        signal.signal(number, _usual())
-        signal.raise_signal(number)

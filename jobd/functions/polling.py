@@ -8,8 +8,10 @@ from __future__ import annotations
 import time
 from typing import Final
 
+from actors.model.job import TERMINAL
 from jobd.client import Client, JobDetail
 from jobd.client.endpoints import Ops
+from jobd.functions.awaited import note_poll
 
 _PERIOD_S: Final = 1.0
 _BUSY_CORES: Final = 0.1
@@ -40,6 +42,8 @@ def poll(client: Client, job_id: str) -> JobDetail:
     if _load.is_busy():
         request = request.with_headers({"JobD-Wait": "busy"})
     try:
-        return client.run(request)
+        job = client.run(request)
     finally:
         _load.asking_s += time.process_time() - began_s
+    note_poll(job_id, has_finished=job.state in TERMINAL)
+    return job

@@ -52,6 +52,8 @@ def _raise_stopped(number: int, frame: FrameType | None) -> None:
     if _signal.getsignal(number) is _raise_stopped:
         die_if_stopped()
         stop.is_requested = True
+        if stop.before_unwinding is not None:
+            stop.before_unwinding()
         _wait_for_subprocess(frame)
         raise Stopped(128 + number)
 

@@ -13,6 +13,7 @@ class Stopped(SystemExit):
 class _Stop:
     handler: Any = None  # of SIGTERM; it raises Stopped
     is_requested = False
+    before_unwinding: Any = None  # a function, which the handler calls
     kept_calls: Final[WeakValueDictionary[str, object]] = WeakValueDictionary()  # unfinished, by id
 
 

@@ -17,6 +17,7 @@ from actors.core.job.abandonment import Awaited
 from actors.core.job.calls import has_finished
 from actors.core.placement import NodeRoom
 from actors.core.python.function_name import function_of
+from actors.core.python.poll import Poll
 from actors.core.scheduling.stalls import Stalls, why_unplaceable
 from actors.core.scheduling.wait_log import WaitLog
 from actors.core.store.view import View
@@ -26,7 +27,6 @@ from actors.model import keys
 from actors.model.job import TERMINAL
 from actors.model.wait import Wait
 from actors.runtime import Clock, LoopHost
-from jobd.api.gateway.job_polls import Poll
 from jobd.api.gateway.reads import Reads
 
 _LISTED_JOBS: Final = 8  # of one attempt; the others are listed as these finish

@@ -118,7 +118,7 @@ def drive(name: str) -> None:
 
 @jobd.job
 def spawn(children: list[dict], ending: str) -> None:
-    """Submit calls, keep those that aren't named "dropped", and then sleep, wait or return."""
+    """Submit calls, keep those that aren't named "dropped", and sleep, wait, poll or return."""
     calls = []
     for keys in children:
         grandchild = {"name": "grandchild", "placement": {"labels": {"no": "node"}}}
@@ -129,6 +129,8 @@ def spawn(children: list[dict], ending: str) -> None:
     sys.stdout.write(f"{os.getpid()}\n")
     if ending == "wait":
         calls[0].result()
+    while ending == "poll" and not all(call.done() for call in calls):
+        time.sleep(0.1)
     if ending == "download":  # of a result that takes long to arrive
         from jobd.functions import call
 
