@@ -371,12 +371,13 @@ class Scheduler(RoomKeeper):
     def waits_changed(self, message: WaitsChanged, context: Context) -> Iterator[Effect]:
         """Claim for the slots that functions have lent. Most reports only follow a new poll."""
         if message.waits != self._held.reported_waits:
+            known = {wait.attempt for wait in self._held.reported_waits}
             self._held.reported_waits = message.waits
             self._count_waiting_scripts()
-            waiting = {wait.attempt for wait in message.waits}
-            for worker in self._workers.listed:
-                if worker.call in waiting:
-                    yield Tell(_WORKERS_LINK, WorkerWaits(worker.key))
+            workers = {worker.call: worker.key for worker in self._workers.listed}
+            for attempt in (wait.attempt for wait in message.waits if wait.function):
+                if attempt in workers or attempt not in known:
+                    yield Tell(_WORKERS_LINK, WorkerWaits(workers.get(attempt, ""), attempt))
             yield from self.look_at_waits(_LookAtWaits(), context)
 
     @handles(_LookAtWaits)

@@ -221,9 +221,10 @@ class Dismiss(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class WorkerWaits(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """The call in a GPU worker waits for other jobs. It needs the capability `warm_up`."""
+    """An attempt waits for other jobs, in this GPU worker if any. It needs `warm_up`."""
 
     worker: str
+    attempt: str = ""
 
 
 class ListHeld(msgspec.Struct, frozen=True, array_like=True, tag=True):

@@ -84,17 +84,17 @@ def test_a_cancel_reaches_the_calls_that_a_waiting_job_has_kept(client):
     assert _cancelled(client, "dropped", "staying") == [False] * 4
 
 
-@pytest.mark.parametrize("reuse", [False, True])
-def test_a_timeout_reaches_the_calls_that_a_waiting_job_has_kept(client, reuse):
-    names = f"first-{reuse:d}", f"second-{reuse:d}", "dropped"
+@pytest.mark.parametrize(("reuse", "ending"), [(False, "wait"), (True, "wait"), (False, "poll")])
+def test_a_timeout_reaches_the_calls_that_a_waiting_job_has_kept(client, reuse, ending):
+    names = f"first-{ending}-{reuse:d}", f"second-{ending}-{reuse:d}", "dropped"
     children = [{"name": name, "placement": {"labels": {"no": "node"}}} for name in names]
-    parent = f.spawn.options(client=client, reuse=reuse).submit(children, "wait")
+    parent = f.spawn.options(client=client, reuse=reuse).submit(children, ending)
     _pid(client, parent, is_waiting=True)
     ran_s = time.time() - datetime.fromisoformat(client.get_job(parent).started_at).timestamp()
     client.update(parent, timeout=f"{int(ran_s) + 2}s")
     detail, first = client.wait(parent).detail, next(client.list_jobs(name=names[0]))
     assert f"timeout while it waited for {first.name} (job {first.id}) and 1 more" in detail
-    assert "no=node" in detail and "model" not in detail
+    assert "no=node" in detail and "model" not in detail + _log(client, parent)
     assert _cancelled(client, *names)[:3] == [True, True, False]
 
 

@@ -237,6 +237,8 @@ class ReusingPythons(Pythons):
         """Hold no calls back for a worker's first call, because it may be waiting for them."""
         if (worker := self._on_gpus.get(frame.worker)) is not None:
             self._warm_ups.forget(worker.call[0].key)
+        if (worker := self._busy.get(frame.attempt)) is not None:
+            worker.has_waited = True
 
     def kill_idle_gpu_workers(self) -> None:
         """Free the GPUs of all idle workers at once."""
@@ -357,14 +359,15 @@ class ReusingPythons(Pythons):
         super()._complete(process)
         self._warm_ups.forget(attempt.key)
         if worker := self._busy.pop(attempt.key, None):
-            worker.spoil(reason_of_last_call(attempt, is_first=worker.calls == 1))
+            worker.spoil(reason_of_last_call(attempt, worker))
             self._clear_away(worker)
 
     def _may_be_loading(self, attempt: Attempt) -> bool:
+        if (worker := self._busy.get(attempt.key)) is not None and worker.has_waited:
+            return False
         if attempt.new_worker is not None:
             return True
         # The functions that share a GPU worker usually have a model each.
-        worker = self._busy.get(attempt.key)
         return worker is not None and worker.name in self._on_gpus and worker.is_new_function
 
     def _idle_ended(self, worker: Worker) -> None:

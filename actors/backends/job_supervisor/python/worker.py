@@ -48,6 +48,7 @@ class Worker:
         self.group: Group | None = None
         self.calls = 0
         self.is_new_function = False  # its latest call is its first of that function
+        self.has_waited = False  # its latest call, for other jobs
         self._functions: set[str] = set()
         self.end_reason = ""  # completes "the last worker ended, because"
         self.idle_s: float = REUSED_WORKER_IDLE_S  # after its latest call
@@ -160,6 +161,7 @@ class Worker:
         self.idle_s = python.reuse.idle_ms / 1000 or REUSED_WORKER_IDLE_S
         self.is_new_function = python.reuse.function not in self._functions
         self._functions.add(python.reuse.function)
+        self.has_waited = False
         self.call, self.calls = (attempt, plan), self.calls + 1
 
     def guard(self, work: Callable[..., None], *arguments: object) -> None:

@@ -88,12 +88,12 @@ def _subjects_of(reuse: Reuse) -> tuple[str, str]:
     return reuse.key.hex(), reuse.function
 
 
-def reason_of_last_call(attempt: Attempt, *, is_first: bool) -> str:
+def reason_of_last_call(attempt: Attempt, worker: Worker) -> str:
     """Return why a worker has ended together with its call."""
-    job = f"job {attempt.key.split('/')[1]}"
+    job, is_first = f"job {attempt.key.split('/')[1]}", worker.calls == 1
     if attempt.cause is None:
         return f"its process exited or crashed during {job}"
-    if attempt.cause == "timeout" and is_first:
+    if attempt.cause == "timeout" and is_first and not worker.has_waited:
         return f"{job} timed out; {SLOW_FIRST_CALL}"
     stopped = f"{job} was stopped ({attempt.kill_reason or attempt.cause})"
     if is_first:
