@@ -34,7 +34,7 @@ import msgspec
 from msgspec.structs import astuple, replace
 
 from actors.core.gpu.admission import CardRoom, beside, choose, keep, lack
-from actors.core.python.function_name import function_of
+from actors.core.python.function_name import caller_of, function_of
 from actors.core.python.worker_settings import gpu_worker_kind
 from actors.core.supervisor.container_rules import IMAGE_BUILDS, NO_BUILDS
 from actors.core.supervisor.isolation import ISOLATED_JOBS
@@ -273,7 +273,7 @@ class NodeRoom(NamedTuple):
 
     def defers(self, spec: JobSpec) -> bool:
         """Return whether a call must leave the room to the calls that its function awaits."""
-        return function_of(spec) in self.deferred
+        return caller_of(spec) in self.deferred
 
     def _beside(
         self, spec: JobSpec, gpus: Collection[GpuGrant]
@@ -508,7 +508,7 @@ def shape_of(spec: JobSpec) -> Shape:
         spec.isolated,
         spec.build is None,
         spec.gpu and gpu_worker_kind(spec),
-        function_of(spec),
+        caller_of(spec),
         *where,
     )
 

@@ -24,7 +24,7 @@ from actors.core.placement import (
     feasible,
     place,
 )
-from actors.core.python.function_name import function_of
+from actors.core.python.function_name import caller_of
 from actors.core.scheduling.call_order import (
     NO_ORDER,
     OwnCaps,
@@ -171,7 +171,7 @@ class RoomKeeper(SlotKeeper):
             return
         running = self._running_calls() if has_caps else Counter[str]()
         if self._caps.listed:
-            queued = (function_of(spec) for spec, _ in self.queued)
+            queued = (caller_of(spec) for spec, _ in self.queued)
             self._caps.expire(self.view, {*running, *queued}, self.clock.now_ms())
         self._order = call_order(self.view, self.rooms, running, self._waiting.listed_asker)
         self._room.deferred = self._order.deferred

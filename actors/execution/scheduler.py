@@ -43,7 +43,7 @@ from actors.core.placement import (
     place,
     shape_of,
 )
-from actors.core.python.function_name import function_of
+from actors.core.python.function_name import caller_of
 from actors.core.scheduling.call_order import NO_ORDER
 from actors.core.scheduling.lending import borrowers
 from actors.core.scheduling.pending import Pending
@@ -492,7 +492,7 @@ class Scheduler(RoomKeeper):
 
     def _in_place_of(self, spec: JobSpec) -> Asker | None:
         """Return the awaited call that takes the turn of another call of its function."""
-        first = self._order.first.get(function_of(spec))
+        first = self._order.first.get(caller_of(spec))
         asker = self._waiting.listed_asker(first) if first is not None else None
         return asker if asker and shape_of(asker.spec) == shape_of(spec) else None
 
@@ -575,7 +575,7 @@ class Scheduler(RoomKeeper):
         spec = spec_of(after, job_id)
         if not job.can_claim_with_accept(spec):
             return None
-        if self._order.turns and any(function_of(spec) in e.functions for e in self._order.turns):
+        if self._order.turns and any(caller_of(spec) in e.functions for e in self._order.turns):
             return None
         if not self._held.free_for([spec.type]) or is_on_hold(self.view):
             return None

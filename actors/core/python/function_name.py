@@ -20,3 +20,13 @@ def function_of(spec: JobSpec) -> str:
     if function == DJANGO_ENTRY:  # it runs every task, and each job is named after its task
         function = spec.name
     return f"{spec.labels.get(APP) or spec.backend.get('module')}:{function}"
+
+
+def caller_of(spec: JobSpec) -> str:
+    """Return the name under which a job leaves room for the calls that it awaits, or "".
+
+    A script has slots of its own, so it can only be in their way if it reserves something.
+    """
+    if spec.type == "js" and (spec.concurrency or spec.resources.kinds):
+        return f"js/{spec.backend.get('module') or spec.name}:{spec.backend.get('function') or ''}"
+    return function_of(spec)

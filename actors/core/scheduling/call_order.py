@@ -7,6 +7,7 @@ Rules:
   whole cluster. It doesn't apply to the calls that those functions await themselves.
 - An awaited call is never deferred for an older wait, so the newest chain of calls can always
   advance. If its function would be deferred, the call takes that function's next turn instead.
+- A script that reserves anything counts as a function here (see `caller_of`).
 - All of this comes from heartbeats, so it is only a hint. At worst, another wait fails.
 """
 
@@ -20,7 +21,7 @@ from actors import limits
 from actors.core.gpu.admission import card_rooms
 from actors.core.job.work import Work
 from actors.core.placement import HeldBack, NodeRoom, Placed, Shape, fits, shape_of
-from actors.core.python.function_name import function_of
+from actors.core.python.function_name import caller_of
 from actors.core.scheduling.kept_room import kept_room
 from actors.core.scheduling.wait_graph import Waiter, WaitGraph, first_queued
 from actors.core.scheduling.waiting import Asker, work_of
@@ -102,8 +103,8 @@ def is_about_room(view: View, wait: Wait) -> bool:
 
 def is_capped(graph: WaitGraph, work: Work, cap: Cap) -> bool:
     """Return whether a cap applies to a queued job."""
-    return function_of(work.spec) in cap.functions and not any(
-        each.wait.function in cap.functions for each in graph.ancestors(work.job_id)
+    return caller_of(work.spec) in cap.functions and not any(
+        each.caller in cap.functions for each in graph.ancestors(work.job_id)
     )
 
 
@@ -125,7 +126,7 @@ def call_order(
     awaited: dict[str, Work] = {}  # by function
     seen = set[tuple[Shape, str]]()
     for waiter, child in _awaited_calls(graph):
-        function, kind = function_of(child.spec), (shape_of(child.spec), waiter.wait.function)
+        function, kind = caller_of(child.spec), (shape_of(child.spec), waiter.caller)
         if kind in seen or (nodes.get(function) and function not in awaited):
             continue
         if any(is_capped(graph, child, cap) for cap in full) or not (asker := asker_of(child)):
@@ -133,8 +134,8 @@ def call_order(
         seen.add(kind)
         awaited.setdefault(function, child)
         for parent in graph.ancestors(child.job_id):
-            if parent.wait.function:
-                nodes[parent.wait.function].update(_contested(graph, asker, parent, rooms))
+            if parent.caller:
+                nodes[parent.caller].update(_contested(graph, asker, parent, rooms))
     for name in (name for cap in full for name in cap.functions):
         nodes[name].update(room.node for room in rooms)
     deferred = {
@@ -162,6 +163,8 @@ def _contested(
     shares_key = not {e.key for e in wanted.concurrency}.isdisjoint(e.key for e in held.concurrency)
     shares_room = (wanted.gpu and held.gpu) or {*wanted.resources.kinds} & {*held.resources.kinds}
     if not (shares_key or shares_room):  # it would only take a slot
+        if not parent.wait.function:
+            return []  # a script's slot is of another kind
         needs_turn = wanted.gpu or wanted.concurrency  # other calls borrow a slot out of turn
         return [room.node for room in rooms if needs_turn and fits(wanted, _with_slot(room))]
     # Where waiters keep the child's room, deferring could keep them waiting for good.
@@ -185,4 +188,4 @@ def _emptied(room: NodeRoom) -> NodeRoom:
 
 def _function_of_job(view: View, job_id: str) -> str:
     entry = view.get(keys.spec(job_id))
-    return function_of(entry.record) if entry is not None else ""
+    return caller_of(entry.record) if entry is not None else ""

@@ -244,7 +244,7 @@ class Stalls:
         by_depth = defaultdict[int, list[str]](list)
         for each in holders:
             depth = len(_among(self._graph.ancestors(each.work.job_id), holders))
-            by_depth[depth].append(each.wait.function)
+            by_depth[depth].append(each.caller)
         rivals = (names for _, names in sorted(by_depth.items()) if len(names) > 1)
         return frozenset(filter(None, next(rivals, ())))
 
@@ -289,7 +289,7 @@ class Stalls:
 
     def _kept_turns(self, work: Work, blocked: Mapping[str, Waiter]) -> Kept | None:
         for cap in (cap for room in self._rooms.values() for cap in room.caps):
-            keepers = [each for each in blocked.values() if each.wait.function in cap.functions]
+            keepers = [each for each in blocked.values() if each.caller in cap.functions]
             if len(keepers) >= cap.most and is_capped(self._graph, work, cap):
                 return Kept("the room of its function", keepers)
         return None

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from actors.core.job.calls import awaited_child
 from actors.core.job.work import Work, is_queued, load, load_job
 from actors.core.placement import NodeRoom
+from actors.core.python.function_name import caller_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import Attempt
@@ -22,6 +23,11 @@ class Waiter(NamedTuple):
     attempt: Attempt
     revision: int
     work: Work
+
+    @property
+    def caller(self) -> str:
+        """The name that it shares with further calls of its function or its script."""
+        return self.wait.function or caller_of(self.work.spec)
 
     @property
     def has_reserved(self) -> bool:

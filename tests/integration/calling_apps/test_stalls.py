@@ -110,6 +110,20 @@ def test_only_the_newest_wait_of_a_backlog_fails(home, tmp_path, function, remed
     assert "call the function directly" in failed["detail"] and remedy in failed["detail"]
 
 
+def test_only_one_wait_of_a_backlog_of_scripts_fails(home):
+    key = {"concurrency": {"key": "mail", "max": 2}}
+    code = """
+    export async function run({ input: child }) {
+      await new Promise((resolve) => setTimeout(resolve, 300));
+      await jobd.jobs.wait(await jobd.jobs.submit(child));
+    }
+    """
+    child = {"name": "child", "type": "command", "cmd": "true"} | key
+    spec = {"name": "parent", "type": "js", "code": code, "input": child} | key
+    jobs = home.voter.call("POST", "/jobs/batch", {"jobs": [spec] * 5})["items"]
+    assert [home.voter.ended(job["id"])["state"] for job in jobs].count("succeeded") >= 4
+
+
 @pytest.mark.parametrize("function", ["evaluate", "evaluate_async"])
 def test_loops_that_ask_for_their_calls_lend_all_slots(home, tmp_path, function):
     calls = start_together(home, tmp_path / "gate", 3, [function] * 4)
