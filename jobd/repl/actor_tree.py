@@ -34,7 +34,8 @@ def described(actor: NodeActor[Blocking], *, in_one_line: bool = False) -> str:
     try:
         view = actor.view()
     except JobdError as error:
-        return one_line(f"{actor._title()}: {error.message}")
+        is_named = error.message.startswith(actor._title())
+        return one_line(error.message if is_named else f"{actor._title()}: {error.message}")
     title = actor._title(view.node_name)
     if view.report is not None or view.stuck:
         details = [] if in_one_line else labelled(view.details)

@@ -289,7 +289,9 @@ def test_the_async_client_has_the_same_handles(cluster: Three, client: Client) -
     asyncio.run(use())
 
 
-def test_commands_work_while_the_actors_node_is_frozen(cluster: Three, client: Client) -> None:
+def test_commands_work_while_the_actors_node_is_frozen(
+    cluster: Three, client: Client, enter: Any
+) -> None:
     pc = client.get_node("pc").id
     while (run := waiting_run(client)).report().owner != pc:
         run.cancel()
@@ -298,6 +300,7 @@ def test_commands_work_while_the_actors_node_is_frozen(cluster: Three, client: C
         scheduler = client.actor("pc/scheduler")
         with pytest.raises(NodeUnreachable):
             scheduler.report()
+        assert enter('actors["pc/scheduler"]').count("/scheduler on pc") == 1
         assert scheduler.cordon().cordoned
         client.actor(run.address).approve("publish")
         assert run.wait(60).state == "succeeded"
