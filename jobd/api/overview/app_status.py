@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter, defaultdict
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from typing import Any, Final
 
 from actors.core.deploy.definitions import owned
@@ -39,6 +39,7 @@ from jobd.api.views.app_status_views import (
 from jobd.api.views.job_views import JobView
 
 _SHOWN_CALLS: Final = 100
+_SHOWN_PARENTS: Final = 10
 _FAILED: Final = ("failed", "expired")
 
 ROUTES: Final = Routes()
@@ -87,6 +88,13 @@ def _is_left(call: Call[Any, Any], job: Job) -> bool:
     return job.state in _FAILED and call.gateway.jobs.is_left_to_parent(
         job, lambda parent_id: bool(_unsettled_function(call, parent_id))
     )
+
+
+def _failed_parents(view: View, job_ids: Iterable[str]) -> list[str]:
+    """Return the names of the jobs that have submitted these calls, and then failed."""
+    calls = filter(None, (view.get(keys.job(job_id)) for job_id in job_ids))
+    parents = filter(None, (view.get(keys.job(each.record.submitted_by)) for each in calls))
+    return sorted({each.record.name for each in parents if each.record.state in _FAILED})
 
 
 def _functions(call: Call[Any, Any], *, has_calls: bool) -> list[str]:
@@ -179,6 +187,7 @@ async def retry_app_calls(call: Call[ChangeCallsQuery, None]) -> Reply:
             functions[job_id] = function
     failed = list(functions)
     _functions(call, has_calls=bool(failed or left))
+    parents = _failed_parents(call.gateway.view, failed)[:_SHOWN_PARENTS]
     retries, errors = list[str](), list[JobdError]()
     counts, children = Counter[str](), defaultdict[str, Counter[str]](Counter)
 
@@ -212,7 +221,7 @@ async def retry_app_calls(call: Call[ChangeCallsQuery, None]) -> Reply:
         raise errors[0]
     listed = [RetriedFunction(name, counts[name], dict(children[name])) for name in sorted(counts)]
     problem = problem_of(errors[0]) if errors else None
-    return Reply(RetriedCalls(len(failed), retries, problem, listed, left))
+    return Reply(RetriedCalls(len(failed), retries, problem, listed, left, parents))
 
 
 @ROUTES.add(

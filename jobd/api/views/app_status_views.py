@@ -45,7 +45,7 @@ class AppStatus(msgspec.Struct, frozen=True, kw_only=True):
 class RetriedFunction(msgspec.Struct, frozen=True):
     """How many `calls` of a function were retried.
 
-    `repeated_children` counts their calls that haven't failed, but will run again, by their names.
+    `repeated_children` counts their other calls, which will run again too, by their names.
     """
 
     name: str
@@ -57,6 +57,7 @@ class RetriedCalls(msgspec.Struct, frozen=True):
     """The number of `failed` calls, and the ids of their `retries`. A `problem` stopped others.
 
     `left_to_parents` counts the further failed calls, which their parents may submit again.
+    `failed_parents` names up to ten failed jobs that would repeat these calls if you retried them.
     """
 
     failed: int
@@ -64,6 +65,7 @@ class RetriedCalls(msgspec.Struct, frozen=True):
     problem: ProblemDetails | None = None
     functions: list[RetriedFunction] = []
     left_to_parents: int = 0
+    failed_parents: list[str] = []
 
 
 class CancelledCalls(msgspec.Struct, frozen=True):

@@ -240,6 +240,8 @@ def retry(session: Session, name: str, *, wait: bool, follow: bool) -> None:
         note(f"  {_retried(each)}")
     if left := done.get("left_to_parents"):
         note(f"  Left to a parent that may call again: {_calls(left)}.")
+    for parent in done.get("failed_parents", ()):
+        note(f"  If you also retry the failed job {parent}, its calls will run once more.")
     if problem := done["problem"]:
         raise Failure(problem.get("detail") or problem["title"], remedy=problem.get("remedy", ""))
     if wait or follow:
@@ -251,7 +253,7 @@ def retry(session: Session, name: str, *, wait: bool, follow: bool) -> None:
 def _retried(function: _Item) -> str:
     line = f"{function['name']}: {_calls(function['calls'])}"
     children = [f"{_calls(n)} of {name}" for name, n in function["repeated_children"].items()]
-    repeats = f", which will repeat {', '.join(children)} that didn't fail" if children else ""
+    repeats = f", which will also repeat {', '.join(children)}" if children else ""
     return line + repeats
 
 

@@ -266,6 +266,18 @@ def test_a_failed_call_is_repeated_once(family, case):
     assert retried(family)[0] == []
 
 
+@pytest.mark.parametrize("client", CLIENTS)
+@pytest.mark.parametrize("exit_code", [0, 1])
+def test_a_retry_names_the_failed_step_that_would_repeat_its_call(family, client, exit_code):
+    attempt = family.begin(Case(start="step", client=client))
+    step = family.job(keys.attempt_parts(attempt)[0])["name"]
+    failed_call(family, attempt)
+    family.fail(attempt, exit_code)
+    names, shown = retried(family)
+    assert names == ["send"]
+    assert (step in shown) == bool(exit_code)
+
+
 @pytest.mark.parametrize(
     "case", cases(["repair"], kinds=("result", "script"), sources=["deployed"], places=PLACES[:1])
 )

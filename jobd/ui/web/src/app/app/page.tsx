@@ -37,9 +37,7 @@ function retriedText({ name, calls, repeated_children }: RetriedFunction) {
   const children = Object.entries(repeated_children).map(
     ([child, number]) => `${count(number, "call")} of ${child}`,
   );
-  const repeats = children.length
-    ? `, which will repeat ${children.join(", ")} that didn't fail`
-    : "";
+  const repeats = children.length ? `, which will also repeat ${children.join(", ")}` : "";
   return `${name}: ${count(calls, "call")}${repeats}`;
 }
 
@@ -56,7 +54,7 @@ function Retry({ name, only, failed }: { name: string; only?: string; failed: nu
         path: url("/apps/{name}/retry", { name, function: only }),
         jobctl: ["app", "retry", only ? `${name}/${only}` : name],
       })}
-      report={({ retries, problem, functions }) => (
+      report={({ retries, problem, functions, failed_parents }) => (
         <>
           <p>
             Retried {count(retries.length, "call")}.{" "}
@@ -64,6 +62,11 @@ function Retry({ name, only, failed }: { name: string; only?: string; failed: nu
           </p>
           {functions?.map((each) => (
             <p key={each.name}>{retriedText(each)}</p>
+          ))}
+          {failed_parents?.map((parent) => (
+            <p key={parent}>
+              If you also retry the failed job {parent}, its calls will run once more.
+            </p>
           ))}
         </>
       )}
