@@ -46,6 +46,7 @@ from actors.core.store.view import View
 BEHIND_WAITERS: Final = "behind_waiters"  # the code of a reason in `job why`
 _DIRECT_CALL: Final = "call the function directly, without `submit` or `map`"
 _DURABLE: Final = "give the waiting function `durable=True`"
+_TWO_KEYS: Final = "use two keys"
 
 
 class Stall(NamedTuple):
@@ -192,7 +193,7 @@ class Stalls:
             return None
         if not (kept := self._kept(work, list(self._long_still.values()), is_final=False)):
             return None
-        remedy = "use two keys" if kept.is_key else "let them reserve less, or make them durable"
+        remedy = _TWO_KEYS if kept.is_key else "let them reserve less, or make them durable"
         detail = (
             f"{named(self._view, work.job_id)} can't start, because jobs that wait for queued "
             f"calls keep {kept.what}; {remedy}"
@@ -236,8 +237,11 @@ class Stalls:
 
     def _why(self, stuck: _Stuck, keepers: str) -> str:
         because = f"{named(self._view, stuck.work.job_id)} can never start, because {keepers} keep"
-        other_remedy = "use two keys" if stuck.kept.is_key else _DURABLE
-        return f"{because} {stuck.kept.what}; {_DIRECT_CALL}, or {other_remedy}"
+        if stuck.work.spec.type == "python":
+            remedy = f"{_DIRECT_CALL}, or {_TWO_KEYS if stuck.kept.is_key else _DURABLE}"
+        else:
+            remedy = _TWO_KEYS if stuck.kept.is_key else "let the waiting jobs reserve less"
+        return f"{because} {stuck.kept.what}; {remedy}"
 
     def _rivals(self, holders: Sequence[Waiter]) -> frozenset[str]:
         """Return the functions of the outermost holders that have run side by side."""

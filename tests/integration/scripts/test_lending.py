@@ -49,7 +49,7 @@ def test_a_script_fails_instead_of_waiting_for_its_own_key(node: NodeProcess) ->
     await jobd.jobs.wait(await jobd.jobs.submit({ ...child, concurrency: { key: "db", max: 1 } }));
     """
     failed = node.ended(submit(node, code, concurrency={"key": "db", "max": 1}))
-    assert "use two keys" in failed["detail"]
+    assert "; use two keys" in failed["detail"]
 
 
 def test_other_scripts_borrow_within_the_bound_also_after_a_restart(node: NodeProcess) -> None:
