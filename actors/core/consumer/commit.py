@@ -55,9 +55,11 @@ def commit(view: View, job_id: str, n: int, offset: int | None, now_ms: int) -> 
     attempt = view.get(attempt_key)
     if attempt is None:
         raise Conflict(f"attempt {n} of job {job_id} is not running, so it can't commit")
-    if offset is not None and (type(offset) is not int or not batch.offset <= offset < batch.end):
+    if offset is not None and type(offset) is not int:
+        raise InvalidInput(f"an offset must be an integer, not {offset!r}")
+    if offset is not None and not batch.offset <= offset < batch.end:
         raise InvalidInput(
-            f"the batch has the offsets {batch.offset} to {batch.end - 1}, not {offset!r}",
+            f"the batch has the offsets {batch.offset} to {batch.end - 1}, not {offset}",
             remedy="give the offset of the last record that the job has processed",
         )
     entry, span = span_of(view, job_id, batch)

@@ -126,7 +126,8 @@ def test_a_wrong_commit_is_named_and_commits_nothing(node, mark):
     produce(node, name, "a")
     consume(node, name, {}, shell=f"""echo '{{"commit": {mark}}}' > "$JOBD_OUTPUT"; exit 1""")
     (letter,) = events(node, "dead_lettered", name)
-    assert "nothing was committed, because the batch has the offsets 0 to 0" in letter["detail"]
+    why = "the batch has the offsets 0 to 0" if mark == "7" else "an offset must be an integer"
+    assert f"nothing was committed, because {why}" in letter["detail"]
 
 
 @pytest.mark.parametrize("given", ["JOBD_URL", "JOBD_TOKEN"])
