@@ -152,9 +152,10 @@ class PastFailures:
         source = source_of(self._view, failure.subject) if failure.input else None
         if source is None or level_of(self._view) < UNPROCESSED_SCHEMA:
             return source is not None and source.on_failure != "skip"
-        health = self._view.get(keys.health(failure.subject))
-        in_a_row = health.record.failures if health is not None else 0
-        return is_left_to_group(self._view, failure.subject, in_a_row)
+        if (entry := self._view.get(keys.health(failure.subject))) is None:
+            return True
+        health = entry.record
+        return is_left_to_group(self._view, failure.subject, health.failures, health.success_ms)
 
     def _note_original(self, key: str, work: Job | Run) -> None:
         if isinstance(work, Run) and work.repeats:

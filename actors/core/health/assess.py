@@ -177,7 +177,9 @@ def _new_results(
     is_first = subject.startswith(_NEW_SUBJECTS) and not health.separate_count
     upgraded = level.revision if level and is_first else 0
     counts_records = level_of(view) >= UNPROCESSED_SCHEMA
-    are_batches_quiet = counts_records and is_left_to_group(view, subject, health.failures + 1)
+    are_batches_quiet = counts_records and is_left_to_group(
+        view, subject, health.failures + 1, health.success_ms
+    )
     results: list[_Result] = []
     recent, counted = list(health.recent), health.counted
     for key, entry in work.finished.items():

@@ -38,13 +38,16 @@ def source_of(view: View, subject: str) -> StreamSource | None:
     return entry.record.stream if entry is not None else None
 
 
-def is_left_to_group(view: View, subject: str, failures: int) -> bool:
+def is_left_to_group(view: View, subject: str, failures: int, success_ms: int) -> bool:
     """Return whether a stream trigger's unprocessed records stand for so many failures in a row.
 
-    They don't if it keeps failing without passing any, for example because it commits them first.
+    They don't if it keeps failing, and has passed none since its last success. It may commit its
+    records first, for example.
     """
     source = source_of(view, subject)
-    return source is not None and (failures < 2 or unprocessed_of(view, source).noted_ms > 0)
+    if source is None:
+        return False
+    return failures < 2 or unprocessed_of(view, source).noted_ms > success_ms
 
 
 def records_finding(view: View, subject: str) -> HealthFinding | None:

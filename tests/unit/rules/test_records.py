@@ -339,10 +339,17 @@ def test_a_consumer_that_keeps_failing_keeps_alerting(shop):
     assert len(shop.alerts) == 4 and counted_in(shop.alerts[-1], expired=False) == 3
 
 
-def test_a_consumer_alerts_if_it_keeps_failing_after_its_commits(shop):
+@pytest.mark.parametrize("has_dead_letter", [False, True])
+def test_a_consumer_alerts_if_it_keeps_failing_after_its_commits(shop, has_dead_letter):
     shop.write()
     shop.apply()
+    shop.bad = {1} if has_dead_letter else set()
     for value in (1, 2):
+        shop.produce(value)
+        shop.work()
+        shop.pass_days(1)
+    shop.alerts.clear()
+    for value in (3, 4):
         shop.produce(value)
         [(job_id, _)] = until(lambda: shop.served.do(open_tasks, shop.node))
         attempt = shop.served.do(shop.node.start, job_id)
@@ -350,7 +357,7 @@ def test_a_consumer_alerts_if_it_keeps_failing_after_its_commits(shop):
         shop.served.do(shop.node.end, attempt, Ending("failed", "exit", 1))
         shop.work()
     [alert] = shop.alerts
-    assert "exit code 1" in alert and "exit code 1" in shop.status()
+    assert "exit code 1" in alert and "failed for record 3" in shop.status()
 
 
 def test_a_pause_hides_no_dead_letter(shop):
