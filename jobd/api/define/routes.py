@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Annotated, Any, Final
 
 from msgspec import Meta
@@ -10,13 +11,15 @@ from msgspec.structs import replace
 
 from actors.core.define.define import Defined
 from actors.core.define.request import DefineRequest, Files
+from actors.core.define.rivals import replaced_by
 from actors.core.pipeline_spec import ReadPipeline
 from actors.core.records.source_text import with_source
 from actors.core.spec.document import read_document
 from actors.core.spec.form import AS_WRITTEN
 from actors.core.spec.hook import HookSpec, ignored_by_hook
 from actors.core.spec.trigger_document import TriggerSpec
-from actors.errors import InvalidInput, InvalidSpec, Problem
+from actors.core.store.view import View
+from actors.errors import Conflict, InvalidInput, InvalidSpec, Problem
 from actors.model import keys
 from actors.model.ids import NAME_RE
 from actors.model.spec_kind import kind_of_spec
@@ -155,7 +158,19 @@ async def _read(call: Call[Any, bytes]) -> tuple[DefineRequest, list[SpecWarning
     """Return the request that a call makes, and the warnings about its spec."""
     owner = _owner_in(call.query)
     request, warnings = await _read_spec(call, name_of(call.path("name")))
-    return request._replace(owner=owner, may_replace=call.query.replace), warnings
+    request = request._replace(owner=owner, may_replace=call.query.replace)
+    if _changes_trigger(call.gateway.view, request):
+        source = request.spec.stream if isinstance(request.spec, TriggerSpec) else None
+        warnings += await consumer_warnings(call.gateway, request.name, source, request.job)
+    return request, warnings
+
+
+def _changes_trigger(view: View, request: DefineRequest) -> bool:
+    """Return whether a request saves the trigger of its name, or replaces it with another kind."""
+    trigger = keys.trigger(request.name)
+    with suppress(Conflict):  # storing the definition gives the error
+        return request.key == trigger or trigger in replaced_by(view, request)
+    return False
 
 
 def _owner_in(query: DefineQuery | PlanQuery) -> Files | None:
@@ -197,7 +212,6 @@ async def _read_job(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, l
     found += fit_warnings(call.gateway, spec)
     if call.principal.may("run"):  # checking the code starts a process
         found += await check_code(call.gateway, spec)
-    found += await consumer_warnings(call.gateway, name, spec.trigger.stream, spec)
     spec = with_origin(call, with_source(view, spec, call.body))
     return DefineRequest.of_job(spec, call.principal.token_id), found
 

@@ -460,6 +460,24 @@ def test_a_trigger_counts_the_records_that_it_leaves(shop, way):
 
 
 @pytest.mark.parametrize(
+    "spec",
+    [
+        COMMAND | {"trigger": {"every": "1h"}},
+        {"webhook": {"path": "ship", "auth": {"scheme": "none"}}, "emit": "shipped"},
+        {"jobs": {"pack": COMMAND}},
+    ],
+    ids=["schedule", "webhook", "pipeline"],
+)
+def test_a_definition_of_another_kind_counts_the_records_of_the_trigger_it_replaces(shop, spec):
+    shop.write()
+    shop.apply()
+    shop.jobctl("pause", "ship", code=0)
+    shop.produce(1, 2)
+    Path("ship.json").write_text(json.dumps(spec | {"name": "ship"}))
+    assert shop.apply().count("leaves 2 waiting records") == 1
+
+
+@pytest.mark.parametrize(
     ("spec", "warns"),
     [
         ({"type": "command", "shell": "jq -c .data >> audit.log"}, True),
