@@ -435,6 +435,13 @@ def test_a_new_group_that_skips_nothing_has_no_warning(shop):
     assert not codes_in(shop.jobctl("delete", "ship", code=0).err)
 
 
+def test_a_consumer_of_a_new_topic_has_a_warning_only_for_a_likely_typo(shop):
+    shop.write(topic="invoices")
+    assert not codes_in(shop.apply())
+    shop.write(topic="ordrs")
+    assert "ship waits" in shop.apply()
+
+
 @pytest.mark.parametrize("way", ["delete", "trigger delete", "prune", "another group"])
 def test_a_trigger_counts_the_records_that_it_leaves(shop, way):
     with_dead_letter(shop)
