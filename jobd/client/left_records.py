@@ -23,9 +23,16 @@ def deleting(delete: Endpoint, name: str, if_match: int | None = None) -> Flow[N
     if stream is None:
         return
     topic, group = stream["topic"], stream["group"]
-    with suppress(JobdError):  # the topic may not exist
+    waiting, letters = yield from backlog_of(topic, group)
+    if waiting or letters:
+        text = left_text(name, topic, group, waiting, letters)
+        report(Notice("left_records", text, takeover_advice(topic, group, letters)))
+
+
+def backlog_of(topic: str, group: str) -> Flow[tuple[int, int]]:
+    """Return the numbers of a group's waiting records and dead letters, as far as they're known."""
+    try:
         left = yield Ops.get_group(topic, group)
-        waiting, letters = left["lag_records"] or 0, left.get("dead_letters") or 0
-        if waiting or letters:
-            text = left_text(name, topic, group, waiting, letters)
-            report(Notice("left_records", text, takeover_advice(topic, group, letters)))
+    except JobdError:  # the topic may not exist
+        return 0, 0
+    return left["lag_records"] or 0, left.get("dead_letters") or 0

@@ -8,10 +8,15 @@ def records_text(number: int, noun: str = "record") -> str:
     return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
+def backlog_text(waiting: int, letters: int) -> str:
+    """Return the numbers of waiting records and dead letters, or "" if there are none."""
+    numbers = ((waiting, "waiting record"), (letters, "dead letter"))
+    return " and ".join(records_text(number, noun) for number, noun in numbers if number)
+
+
 def left_text(trigger: str, topic: str, group: str, waiting: int, letters: int) -> str:
     """Say how many waiting records and dead letters a trigger leaves."""
-    numbers = ((waiting, "waiting record"), (letters, "dead letter"))
-    left = " and ".join(records_text(number, noun) for number, noun in numbers if number)
+    left = backlog_text(waiting, letters)
     return f"the trigger {trigger} leaves {left} in the group {group} of the topic {topic}"
 
 

@@ -10,6 +10,7 @@ from typing import Any, Final
 import click
 
 from actors import limits
+from actors.core.text.left_records import backlog_text
 from jobd.cli.base.complete import TOPIC
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, sections, summary
@@ -31,6 +32,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
+from jobd.client.left_records import backlog_of
 
 _OFFSETS: Final = re.compile(r"[0-9]{1,3}=[0-9]{1,16}(,[0-9]{1,3}=[0-9]{1,16})*")
 _DRY_RUN: Final = click.option(
@@ -188,9 +190,12 @@ def skip(session: Session, /, topic: str, group: str, form: str, **body: Any) ->
 @pass_session
 def delete_group(session: Session, topic: str, group: str) -> None:
     """Delete an unused consumer group and its offsets."""
+    backlog = backlog_text(*session.client.run(backlog_of(topic, group)))
     session.client.call(Ops.delete_group(topic, group))
     plain = f"stream/{topic}/group/{group} deleted"
     say_done(f"Deleted the group {group} of the stream {topic}.", plain=plain)
+    if backlog:
+        note(f"The group still had {backlog}.")
 
 
 def _start_of(text: str) -> str | dict[str, int]:

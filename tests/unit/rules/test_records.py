@@ -466,6 +466,15 @@ def test_a_trigger_counts_the_records_that_it_leaves(shop, way):
     assert not shop.missing
 
 
+def test_deleting_a_group_counts_the_records_that_it_had_not_processed(shop):
+    with_dead_letter(shop)
+    shop.jobctl("pause", "ship", code=0)
+    shop.produce(2, 3)
+    shop.jobctl("delete", "ship", code=0)
+    said = shop.jobctl("stream", "delete-group", "orders", "ship", code=0).err
+    assert "2 waiting records and 1 dead letter" in said
+
+
 @pytest.mark.parametrize(
     "spec",
     [
