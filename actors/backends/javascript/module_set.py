@@ -78,6 +78,7 @@ class ModuleSet:
             "path": f"/{name}",
             "used": code.used,
             "usedLater": code.used_later,
+            "called": code.called,
             "handlesRejections": code.handles_rejections,
             "mayStopAllTimers": code.may_stop_all_timers,
             "hasExports": code.has_exports,

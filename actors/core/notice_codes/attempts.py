@@ -91,6 +91,10 @@ _JAVASCRIPT: Final = {
         "function never ran."
     ),
     "entry_runs_twice": "The script called `run` or `main` after JobD had already called it.",
+    "entry_skipped": (
+        "The script has its own call of `run` or `main`, but a condition skipped it, so that "
+        "function never ran. A script that stops with `process.exit()` doesn't get this warning."
+    ),
     "result_not_json": "The function's result has no JSON form, so the job has no output.",
     "lossy_json": (
         "A value such as `NaN` or a promise lost its content when JobD converted it to JSON."

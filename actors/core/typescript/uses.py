@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 from actors.core.typescript.background import Background
@@ -22,6 +23,13 @@ _NO_USE_AFTER: Final = re.compile(
              | \.(?!(?:call|apply|bind)\b) )              # only a property is needed""",
     re.VERBOSE,
 )
+_CALL: Final = re.compile(r"\s*(?:\?\.|\.call|\.apply)?\(")
+# The host decides whether such code makes its call. Released jobs leave that call to JobD.
+_ASKS_HOST: Final = re.compile(
+    r"(?<![\w$.])(?:addEventListener\(|if\s*\(globalThis\.\w+\)"
+    r"|typeof (?:require|module|exports|process)(?![\w$.]))"
+)
+_IF: Final = re.compile(r"if\b")
 _META: Final = "import.meta"
 _BEFORE_TIMER: Final = ("clearInterval(", "clearTimeout(")
 _PROPERTY_PATH: Final = re.compile(r"[\w$]+(?:\.[\w$]+)*")
@@ -34,6 +42,7 @@ class Watched(NamedTuple):
     source: str
     used: tuple[str, ...] = ()
     used_later: tuple[str, ...] = ()  # from another function, which may outlast the top-level code
+    called: tuple[str, ...] = ()  # directly, by code that runs without that function
     has_exports: bool = False
     handles_rejections: bool = False  # on its way to such a use
     may_stop_all_timers: bool = False  # the entry, for which no other code seems to wait
@@ -80,6 +89,7 @@ def watched(source: str, names: Sequence[str], hook: str) -> Watched:
         edited(source, list(edits)),
         used=tuple(use.name for use in reached),
         used_later=tuple(use.name for use in reached if use.scope.of_vars() is not module.scope),
+        called=tuple(name for name in names if _has_direct_call(outline, name)),
         has_exports=has_exports,
         handles_rejections=not way.isdisjoint(outline.statements_with(_HANDLER)),
         may_stop_all_timers=may_stop_all_timers,
@@ -94,6 +104,21 @@ def _reported_uses(outline: Outline, names: Sequence[str], hook: str) -> Iterato
             yield Edit(use.at, use.at + len(use.name), f"{key}{hook}.use({use.name})")
         elif source.startswith(_META, use.at):
             yield Edit(use.at, use.at + len(_META), f"{hook}.meta({_META})")
+
+
+def _has_direct_call(outline: Outline, name: str) -> bool:
+    source = outline.module.source
+    others = outline.statements - {outline.declared.get(name)}
+    roots = others - outline.definitions
+    asking = outline.users_of(outline.statements_with(_ASKS_HOST) & roots, roots)
+    # The parser counts the body of a top-level `if` as the next statement.
+    heads = {start for start in asking if _IF.match(source, start)}
+    roots -= asking | {body for head, body in pairwise(outline.module.starts) if head in heads}
+    return any(
+        _CALL.match(source, use.at + len(name)) and _may_lead_to_call(use, source)
+        for use in outline.uses_in(outline.needed_by(roots, others & outline.definitions))
+        if use.name == name
+    )
 
 
 def _way_to_entry(outline: Outline, entry: int) -> set[int]:

@@ -44,9 +44,10 @@ JOBS = {
     "doubtful_registration": script(
         "jobd.register({name: 'doubtful', function: 'f', events: 'jobd:no'}); function f() {}"
     ),
-    "entry_guessed": script("function main() {} if (false) main()"),
+    "entry_guessed": script("function main() {} new Set().add(main)"),
     "entry_not_called": script("function main() {} try { JSON.parse('?'); main() } catch {}"),
     "entry_runs_twice": script("export function main(ctx) {} setTimeout(main, 10)"),
+    "entry_skipped": script("function main() {} if (false) main()"),
     "ignored_fetch_option": returning("fetch('unsent:', {proxy: true}).catch(String)"),
     "ignored_locale": returning("['a', 'B'].sort((a, b) => a.localeCompare(b))"),
     "lossy_json": LOSSY,

@@ -245,8 +245,74 @@ def test_a_background_loop_may_import_its_sleep():
     assert ran(code, {"sleep.js": sleep}).output == 3
 
 
-def test_a_skipped_call_gets_a_warning():
-    assert "so JobD calls it" in ran("function main() {}\nif (false) main()").log
+@pytest.mark.parametrize(
+    "start",
+    [
+        "if (false) NAME()",
+        "if (false) NAME.call(null)",
+        "(async () => { if ([].length < 5) return; await NAME() })()",
+        "function start() { if (false) NAME() }\nsetTimeout(start, 9000)",
+        "Promise.resolve([]).then((items) => items.forEach(() => NAME()))",
+    ],
+)
+@pytest.mark.parametrize("name", ["run", "main"])
+def test_jobd_does_not_make_a_call_that_the_script_has_skipped(start, name):
+    code = f"async function NAME() {{ console.log('ran') }}\n{start}".replace("NAME", name)
+    result = ran(code, clock=SkippingClock())
+    (line,) = result.log.splitlines()
+    assert result.end.how == "done"
+    assert line.startswith(f"warning: {name}() didn't run")
+    assert line.endswith("[entry_skipped]")
+
+
+def test_a_skipped_call_is_reported_although_a_timer_keeps_the_script_running():
+    code = """const limit = setTimeout(() => console.log("late"), 9000);
+        function main() { clearTimeout(limit) }
+        if (false) main()"""
+    warning, printed = ran(code, clock=SkippingClock()).log.splitlines()
+    assert (warning.endswith("[entry_skipped]"), printed) == (True, "late")
+
+
+def test_a_guard_that_exits_gets_no_warning():
+    result = ran("function main() {}\n(async () => { await 0; process.exit(); main() })()")
+    assert (result.end.how, result.log) == ("done", "")
+
+
+@pytest.mark.parametrize(
+    "retry", ["if (false) main()", "if (false) again()", "if (false) setTimeout(() => main())"]
+)
+def test_a_call_that_only_the_entry_leads_to_is_not_a_skipped_call(retry):
+    code = f"""function main() {{ {retry}; return 3 }}
+        function again() {{ main() }}
+        new Set().add(main)"""
+    assert ran(code).output == 3
+
+
+@pytest.mark.parametrize("use", ["for (const row of []) await run(row)", "[].map(run)"])
+def test_a_helper_named_run_never_gets_the_context_without_a_warning(use):
+    code = f"""async function run(sql) {{ console.log(sql.input) }}
+        async function main() {{ {use} }}
+        main()"""
+    warning, printed = ran(code, input=3).log.splitlines()
+    assert "JobD calls it with the job's context" in warning
+    assert (warning.endswith("[entry_guessed]"), printed) == (True, "3")
+
+
+POLLS = """let tries = 0; const up = () => tries > 6;
+    async function main() { console.log("up:", up()) }
+    const poll = (next) => {
+        const timer = setInterval(() => { tries++; if (up()) clearInterval(timer), next() }, 1000);
+    };"""
+
+
+def test_a_script_may_poll_for_a_long_time_before_its_direct_call():
+    assert ran(POLLS + "poll(() => main())", clock=SkippingClock()).log == "up: true\n"
+
+
+def test_the_warnings_about_an_early_call_say_what_has_happened():
+    log = ran(POLLS + "poll(main)", clock=SkippingClock()).log
+    assert "script ended" not in log
+    assert "up: false\nwarning: main() runs a second time" in log
 
 
 def test_a_module_without_exports_is_the_main_module():

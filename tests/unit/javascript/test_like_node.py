@@ -69,6 +69,7 @@ CALLS = [
     "if (require.main === module) main()",
     "module.exports = { main }; if (!module.parent) main()",
     "if (typeof require !== 'undefined' && require.main === module) main()",
+    "const isMain = typeof module == 'object' && !module.parent; if (isMain) { main() }",
     "export { main }; pause().then(() => main())",
     "export { main }; if (import.meta.url === `file://${process.argv[1]}`) await main()",
     "const options = {}, started = pause().then(() => main())",
@@ -131,6 +132,8 @@ SCRIPTS = [
         0,
         "a",
     ),
+    (WORKS + "if (false) main()", 0, ""),
+    (WORKS + "(async () => { await pause(); if (!calls) return; await main() })()", 0, ""),
     ("function main() { log(++calls); if (calls < 3) setTimeout(main, 1) }\nmain()", 0, "1 2 3"),
     (
         "const beat = setInterval(() => {}, 1); pause().then(() => log('a')).then(main);"
@@ -155,7 +158,12 @@ SCRIPTS = [
 ]
 DIFFERENCES = {  # by the example in the reference: the script, and its ends in Node.js and in JobD
     "function main() {…}": (WORKS, (0, ""), (0, "1")),
-    "if (false) main()": (WORKS + "if (false) main()", (0, ""), (0, "1")),
+    "if (false) withRetry(main)": (WORKS + "if (false) withRetry(main)", (0, ""), (0, "1")),
+    "function run(sql) {…}": (
+        "function run(sql) { log(++calls) }\nfor (const row of []) run(row)",
+        (0, ""),
+        (0, "1"),
+    ),
     "export function main() {…}": (
         f"export {WORKS} refuse().then(main).catch(() => {{}})",
         (0, ""),

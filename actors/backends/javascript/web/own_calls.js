@@ -2,6 +2,7 @@
 //
 // The rule: if the script may still call the function, it first runs until it has nothing left to
 // do. JobD then calls the function only if the script hasn't, and hasn't given up either.
+// A plain script with a direct call, such as `main()`, decides for itself.
 (host) => {
   "use strict";
   const { Promise, Proxy } = globalThis;
@@ -58,7 +59,7 @@
         if (calledByJobd !== run) return callOwn(entry, call);
         host.notice(
           "entry_runs_twice",
-          `${run.name}() runs a second time, because JobD calls it once the top-level code has ended`,
+          `${run.name}() runs a second time, because JobD had already called it`,
           "If that isn't intended, use `await` at the top level.",
         );
         return call();
@@ -99,7 +100,7 @@
 
   // Return whether JobD has to call the function. If not, `onResult` gets the script's own result.
   const isLeftToJobd = async (name, run, onResult) => {
-    const { used, usedLater, hasExports } = host.code;
+    const { used, usedLater, called, hasExports, timersOfEntry } = host.code;
     const takesContext = run.length > 0;
     const isAlias = entries.get(run)?.proxy === run; // as in `export const run = main`
     const isHandedOn = entries.has(run) && used.includes(name) && !isAlias;
@@ -109,7 +110,12 @@
     onResult(entry.result);
     // Such a function is written for JobD, and may have to clear a timer of the top-level code.
     const isForJobd = takesContext && (hasExports || NAMES_CONTEXT.test(run));
-    if (entry.calls === 0 && mayCallLater && !isForJobd) await waitForScript(name, entry);
+    const isPlainScript = !hasExports && !takesContext;
+    // JobD doesn't wait for a timer that the function clears, so it can't see such a script end.
+    const mayNeedEntry = mayCallLater && timersOfEntry?.some(Boolean);
+    const decidesItself = isPlainScript && called.includes(name) && !mayNeedEntry;
+    if (entry.calls === 0 && mayCallLater && !isForJobd)
+      await (decidesItself ? host.idle() : waitForScript(name, entry));
     round = "past";
     if (entry.calls > 0) {
       await entry.first?.catch(() => {});
@@ -117,7 +123,6 @@
     }
     entry.onResult = undefined;
     if (!used.includes(name)) return true;
-    const isPlainScript = !hasExports && !takesContext;
     const hasFailed = (host.node?.process.exitCode & 255) !== 0;
     const hasGivenUp = hasCaught || hasFailed || (hasHandledRejection && mayCallLater);
     if (isPlainScript && hasGivenUp) {
@@ -128,13 +133,21 @@
       );
       return false;
     }
-    if (isPlainScript)
+    if (decidesItself) {
+      host.notice(
+        "entry_skipped",
+        `${name}() didn't run, because the script skipped its call`,
+        `If that is intended, add entry_skipped to \`ignore\` in the job's spec. To have JobD always call it, set \`function: ${name}\`.`,
+      );
+      return false;
+    }
+    if (!hasExports && !isForJobd)
       host.notice(
         "entry_guessed",
-        `the script ended without calling ${name}(), so JobD calls it`,
+        `the script hasn't called ${name}(), so JobD calls it with the job's context`,
         `To prevent that, rename the function. To confirm it, set \`function: ${name}\` in the job's spec.`,
       );
-    if (mayCallLater && isForJobd) calledByJobd = run;
+    if (mayCallLater) calledByJobd = run;
     return true;
   };
 
