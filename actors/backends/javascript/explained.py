@@ -6,6 +6,7 @@ import re
 from typing import Final
 
 from actors.backends.javascript.engine import ScriptError
+from actors.backends.javascript.module_set import ModuleSet
 
 _EVALUATED: Final = "(<input>:"  # how the engine names the code of `eval` in a stack
 _IMPORTS: Final = "use `import` instead: `import { x } from './x.js'`"
@@ -33,7 +34,7 @@ _TYPE: Final = "if it is a type, write `export type { … } from`"
 _NOT_DEFINED: Final = re.compile(r"'?(\w+)'? is not defined")
 
 
-def explained(error: ScriptError) -> ScriptError:
+def explained(error: ScriptError, modules: ModuleSet) -> ScriptError:
     """Return an error with the script's own places, and with what to do about a missing name."""
     if (error.name, error.message) == ("", "null"):  # no memory was left for an error
         return ScriptError(
@@ -44,6 +45,8 @@ def explained(error: ScriptError) -> ScriptError:
     places = "\n".join(line for line in error.stack.splitlines() if _EVALUATED not in line)
     missing = _NOT_DEFINED.fullmatch(error.message)
     remedy = _ABSENT.get(missing[1]) if missing else None
+    if missing and missing[1] == "process" and (hider := modules.hider_of_process()):
+        remedy = f"{hider} tests for `process`, so JobD hides it from the whole job: use `ctx.env`"
     if _NO_EXPORT.fullmatch(error.message):
         remedy = _TYPE
     if _FROM_NPM.fullmatch(error.message):

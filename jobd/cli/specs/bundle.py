@@ -11,16 +11,14 @@ from pathlib import Path
 from typing import Final
 
 from actors.core.supervisor.module_names import names_of
-from actors.core.text.script_files import WAYS_TO_A_FILE
+from actors.core.text.script_files import COMMENT_OR_LITERAL, WAYS_TO_A_FILE
 from actors.model.notice import Notice
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.notices import report_once
 
-# Comments and strings are matched too, so that an import inside them is skipped.
 _IMPORTS: Final = re.compile(
-    r"""//[^\n]*|/\*.*?\*/|`(?:\\.|[^`\\])*`|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
-    r"""|(?<![\w$.])(?:from|import(?P<call>\s*\()?)[ \t]*["'](?P<specifier>[\w@#:./~-]+)["']""",
-    re.DOTALL,
+    COMMENT_OR_LITERAL
+    + r"""|(?<![\w$.])(?:from|import(?P<call>\s*\()?)[ \t]*["'](?P<specifier>[\w@#:./~-]+)["']"""
 )
 _OPTIONS: Final = (
     "--bundle",

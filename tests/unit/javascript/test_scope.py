@@ -163,3 +163,36 @@ def test_a_script_for_node_reads_its_variables_and_exits(status, how):
 def test_code_that_tests_for_node_does_not_find_it():
     code = "const run = () => typeof process === 'undefined' ? 'web' : process.env.HOME"
     assert ran(code).output == "web"
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        "class Importer { process(row) {} go() { this.process(1) } }",
+        "const step = { process: 1 }.process",
+        "const topic = 'orders.process', text = `typeof process`",
+        "// typeof process",
+        "/* globalThis.process */",
+        "typeof processed; typeof process.env.A; globalThis.process.env.A",
+    ],
+)
+def test_only_a_test_for_process_hides_it(other):
+    assert ran(f"{other}\nconsole.log(process.env.A)", env={"A": "a"}).log == "a\n"
+
+
+def test_a_script_can_destructure_process():
+    assert ran("const { env } = process; console.log(env.A)", env={"A": "a"}).log == "a\n"
+
+
+@pytest.mark.parametrize(
+    "test",
+    [
+        "typeof process",
+        "globalThis.process?.env",
+        "!!(globalThis as any).process",
+        "const quote = /[/']/, isNode = typeof process === 'object'",
+    ],
+)
+def test_the_error_names_the_module_that_hides_process(test):
+    error = ran("import './host.ts'; process.env.A", {"host.ts": test}).end.error
+    assert "process is not defined; host.ts tests for `process`" in error

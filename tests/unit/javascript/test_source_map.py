@@ -11,10 +11,10 @@ from tests.unit.javascript.scripts import ran
 CODE = "const f = () => {\nthrow new Error('a') }; try { f() } catch (e) { console.log(e) }\nf()"
 
 
-def bundle(mappings, sources=("a.ts", "lib/b.ts")):
+def bundle(mappings, sources=("a.ts", "lib/b.ts"), code=CODE):
     document = json.dumps({"version": 3, "sources": sources, "mappings": mappings})
     encoded = base64.b64encode(document.encode()).decode()
-    return f"{CODE}\n//# sourceMappingURL=data:application/json;base64,{encoded}\n"
+    return f"{code}\n//# sourceMappingURL=data:application/json;base64,{encoded}\n"
 
 
 def test_errors_and_logged_stacks_name_the_original_places():
@@ -36,3 +36,9 @@ def test_a_damaged_map_never_hides_the_error():
         mappings = "".join(rng.choices("AAACDg/+,;;!", k=rng.randrange(30)))
         sources = rng.choice([[], ["a"], [None], ["\ud800"], 5])
         assert ran(bundle(mappings, sources)).end.error.startswith("Error: a\n    at f (")
+
+
+@pytest.mark.parametrize(("origin", "how"), [("a.js", "done"), ("node_modules/a/a.js", "failed")])
+def test_in_a_bundle_only_a_package_hides_process_by_any_property_of_that_name(origin, how):
+    code = "process.env.A;\nconst root = {}; root.process"
+    assert ran(bundle("AAAA;ACAA", ("main.js", origin), code), env={}).end.how == how
