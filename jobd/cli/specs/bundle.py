@@ -34,6 +34,9 @@ _OPTIONS: Final = (
     "--color=false",
 )
 _PROBLEM: Final = re.compile(r"\[(?:ERROR|WARNING)\] (.+)(?:\s+(.+:\d+):\d+:$)?", re.MULTILINE)
+_NOT_NODE: Final = (
+    f"The modules of Node.js, such as `fs`, are not available to jobs of type js; {WAYS_TO_A_FILE}."
+)
 _TIMEOUT_S: Final = 300
 
 
@@ -62,6 +65,8 @@ def bundled(file: Path, package: str) -> str:
     """Return a module with all of its imports and a source map. Raises Failure."""
     programs = (shutil.which("esbuild", path=each / ".bin") for each in _node_modules(file))
     if (esbuild := next(filter(None, programs), None)) is None:
+        if package.startswith("node:"):
+            raise Failure(f"{file.name} imports {package}", remedy=_NOT_NODE, exit_code=USAGE)
         raise Failure(
             f"{file.name} imports the package {package}, and bundling it needs esbuild",
             remedy="In your project, run `npm install --save-dev esbuild`, and install the "
@@ -85,8 +90,7 @@ def bundled(file: Path, package: str) -> str:
     if done.returncode != 0:
         raise Failure(
             "\n".join([f"{file.name} can't be bundled:", *(problems or [said.strip()])]),
-            remedy="Install missing packages with `npm install`. The modules of Node.js, such as "
-            f"`fs`, are not available to jobs of type js; {WAYS_TO_A_FILE}."
+            remedy=f"Install missing packages with `npm install`. {_NOT_NODE}"
             if "Could not resolve" in said
             else "",
             exit_code=USAGE,

@@ -59,3 +59,9 @@ def test_an_installed_package_is_preferred_to_a_file_of_its_name(tmp_path, packa
 def test_a_module_that_was_not_bundled_does_not_import_itself_as_a_package():
     error = ran("import Stripe from 'stripe'", name="stripe.js").end.error
     assert "to use an npm package, submit or store the module's file with jobctl" in error
+
+
+def test_a_module_of_node_is_refused_without_asking_for_esbuild(tmp_path):
+    with pytest.raises(Failure, match="imports node:url") as raised:
+        sent(tmp_path, {"a.js": "import { fileURLToPath } from 'node:url'"})
+    assert raised.value.remedy.startswith("The modules of Node.js")
