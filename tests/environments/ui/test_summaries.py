@@ -114,6 +114,8 @@ def test_damage_and_lagging_replicas_are_shown(tab_with_topics, monkeypatch):
     describe = served.node.gateway.topics.describe
 
     async def describe_with_faults(requests):
+        if not requests:  # the attention list asks about the topics of consumers too
+            return []
         first, second, third = await describe(requests)
         damaged = first and replace(first, damaged=(("n1", 5, 9),))
         return [damaged, second and replace(second, in_sync=()), third]
