@@ -50,6 +50,10 @@ CODES: Final[dict[str, str]] = {
     "invalid_json_line": (
         "A line that you produced looks like JSON but isn't valid, so it was stored as text."
     ),
+    "left_by_clone": (
+        "Another clone has applied definitions that your files don't contain. `--prune` keeps "
+        "them, because your clone may be outdated."
+    ),
     "left_records": (
         "You have deleted a stream trigger whose group still has waiting records or dead letters."
     ),

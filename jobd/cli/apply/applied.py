@@ -64,7 +64,7 @@ class Applied:
     ) -> None:
         self._session, self._name, self.adopts = session, name, adopts
         folders = [path for path in tree.paths if path != "-" and Path(path).is_dir()]
-        self._read = {_path(file) for path in tree.paths for file in files_of(path)} - {""}
+        self._read = {absolute_path(file) for path in tree.paths for file in files_of(path)} - {""}
         self._folders = {Path(file).parent for file in self._read}
         self._other_files = tree.other_files
         self._recursed = {Path(folder).resolve() for folder in folders if tree.is_recursive}
@@ -87,22 +87,22 @@ class Applied:
 
     def set_for(self, document: Document) -> str:
         """Return the set from which a document is applied: the named set, or its folder's."""
-        file = _path(document.file)
+        file = absolute_path(document.file)
         if self._name or not file:
             return self._name
         return set_of([str(Path(file).parent)])
 
     def owner_query(self, document: Document) -> dict[str, Any]:
         """Return the parameters that tell the node where a document comes from."""
-        file = _path(document.file).encode(errors="replace").decode()
+        file = absolute_path(document.file).encode(errors="replace").decode()
         return {"set": self.set_for(document) or None, "file": file or "-", "adopt": self.adopts}
 
     def mark(self, id_: str) -> Mark:
         """Return the mark of an object, which is empty if there is none."""
-        if id_ not in self._marks and id_ in self._sets:
+        if id_ not in self._marks and id_ in self.owners:
             with suppress(NotFound):
-                read = Ops.get_value(MARKS, f"{id_}@{self._sets[id_]}").reading(body_of)
-                self._marks[id_] = Mark.read(self._sets[id_], self._session.client.call(read))
+                read = Ops.get_value(MARKS, f"{id_}@{self.owners[id_]}").reading(body_of)
+                self._marks[id_] = Mark.read(self.owners[id_], self._session.client.call(read))
         return self._marks.get(id_, Mark())
 
     def is_from(self, document: Document, mark: Mark) -> bool:
@@ -132,23 +132,25 @@ class Applied:
     def put(self, id_: str, made: str, document: Document) -> None:
         """Store a mark, unless the document has no set."""
         old, set_name = self.mark(id_), self.set_for(document)
-        mark = old.taken_by(set_name, _path(document.file), adopts=self.adopts)._replace(made=made)
+        mark = old.taken_by(set_name, absolute_path(document.file), adopts=self.adopts)._replace(
+            made=made
+        )
         if not set_name or mark == old:
             return
         if old.set != mark.set:
             self.forget(id_)  # first: two marks would be two owners
         self._session.client.call(Ops.put_value(MARKS, f"{id_}@{mark.set}", body=mark.value))
-        self._sets[id_], self._marks[id_] = mark.set, mark
+        self.owners[id_], self._marks[id_] = mark.set, mark
 
     def note_deletion(self, id_: str) -> None:
         """Record that the node has deleted a definition together with its mark."""
         self._marks.pop(id_, None)
-        self._sets.pop(id_, None)
+        self.owners.pop(id_, None)
 
     def forget(self, id_: str) -> None:
         """Delete a mark, if there is one and the caller may."""
         self._marks.pop(id_, None)
-        if (owner := self._sets.pop(id_, None)) and not self._session.is_dry_run:
+        if (owner := self.owners.pop(id_, None)) and not self._session.is_dry_run:
             with suppress(NotFound, Forbidden):
                 self._session.client.call(Ops.delete_value(MARKS, f"{id_}@{owner}"))
 
@@ -186,9 +188,28 @@ class Applied:
 
     def dropped_ids(self, name: str = "") -> list[str]:
         """Return the marked ids, of one name or of all, that the files no longer contain."""
-        ids = [id_ for id_ in self._sets if name in ("", name_of(id_))]
+        ids = [id_ for id_ in self.owners if name in ("", name_of(id_))]
         missing = [id_ for id_ in ids if id_ not in self.contained and not self._has_moved(id_)]
         return [id_ for id_ in missing if self._is_own(id_)]
+
+    def is_of_another_folder(self, document: Document) -> bool:
+        """Return whether a document's definition was last applied from another folder."""
+        owner = self.owners.get(id_of(document), "")
+        return bool(owner) and not is_named(owner) and owner != self.set_for(document)
+
+    def absent_ids(self) -> list[str]:
+        """Return the definitions of other folders whose names these files don't have."""
+        names = {*self.names, *map(name_of, self._left_out)}
+        return [
+            id_
+            for id_, owner in self.owners.items()
+            if not (is_named(owner) or owner in self._own_sets or id_.startswith("job/"))
+            and name_of(id_) not in names
+        ]
+
+    def would_contain(self, file: str) -> bool:
+        """Return whether the command would include a spec in this file, had nobody removed it."""
+        return self._covers(Mark(self._name or set_of([str(Path(file).parent)]), "", file))
 
     def _has_moved(self, id_: str) -> bool:
         """Return whether a subfolder that isn't applied defines an object, or its successor."""
@@ -197,7 +218,7 @@ class Applied:
         return name_of(id_) in map(name_of, self._left_out)
 
     def _is_own(self, id_: str) -> bool:
-        owner = self._sets[id_]
+        owner = self.owners[id_]
         if is_named(owner) and not self._name:
             # Without the set's name, a file may replace its definition, but it prunes nothing.
             return bool(self.names[name_of(id_)]) and self.mark(id_).file in self._read
@@ -234,7 +255,7 @@ class Applied:
         return next(filter(os.path.lexists, folder.parents), None) in self._recursed
 
     @cached_property
-    def _sets(self) -> dict[str, str]:
+    def owners(self) -> dict[str, str]:
         """The set of each marked object. A token that can only run jobs sees no marks."""
         try:
             marks = self._session.current.run(all_items(Ops.list_values(MARKS, limit=_PAGE)))
@@ -244,14 +265,14 @@ class Applied:
         return {id_: owner for id_, _, owner in (mark["key"].rpartition("@") for mark in marks)}
 
 
-def _path(file: str) -> str:
+def absolute_path(file: str) -> str:
     """Return a file's absolute path. A link stays in the folder in which it was found."""
     return "" if file == "-" else str(Path(file).parent.resolve() / Path(file).name)
 
 
 def _is_same_or_clone(marked: str, file: str) -> bool:
     """Compare the folder's name too, because data may share its file's name with a spec."""
-    return Path(marked).parts[-2:] == Path(_path(file)).parts[-2:]
+    return Path(marked).parts[-2:] == Path(absolute_path(file)).parts[-2:]
 
 
 def _may_be_same(marked: str, file: str) -> bool:

@@ -27,6 +27,7 @@ from jobd.cli.apply.leftovers import (
     prune,
     without_running,
 )
+from jobd.cli.apply.other_clones import clone_notice
 from jobd.cli.apply.plain_job import apply_job, mark_id
 from jobd.cli.apply.spec_tree import read_tree, recursive_option
 from jobd.cli.base.client import Client
@@ -43,6 +44,7 @@ from jobd.cli.base.output import (
     print_items,
     print_lines,
     print_prose,
+    warn,
 )
 from jobd.cli.base.remarks import remark, say_outcome
 from jobd.cli.base.session import Session, pass_session
@@ -150,6 +152,8 @@ def apply(
     marks = Applied(session, tree, set_name, adopts=adopts)
     may_prune = partial(is_agreed, tree, prunes=prunes, yes=yes)
     applied: list[dict[str, Any]] = []  # it is printed even if the rest fails
+    if notice := clone_notice(session, tree, marks):
+        warn(notice)
     try:
         list(each_of(documents, partial(_apply, session, marks, may_prune, applied)))
         if may_prune(gone := leftovers(session.client, marks)):
@@ -224,6 +228,8 @@ def diff(session: Session, files: tuple[str, ...], recursive: bool, set_name: st
     session.is_dry_run, differ = True, False
     tree = read_tree(files, recursive=recursive)
     marks = Applied(session, tree, set_name)
+    if notice := clone_notice(session, tree, marks):
+        warn(notice)
     for lines in each_of(tree.documents, partial(_diff, session, marks)):
         print_lines(lines)
         differ = differ or bool(lines)

@@ -35,10 +35,12 @@ export const SHORTCUTS = {
 const RARELY_NEEDED = ["/sql", "/actors", "/audit"];
 const ONE = { limit: 1 };
 
-/** `jobctl apply` keeps its own records in the namespace `applied`. */
+/** `jobctl apply` keeps its own records in these namespaces. */
+const OF_APPLY = ["applied", "applied-missing"];
+
 async function readUsersNamespaces() {
-  const { items } = await get("/kv", { limit: 2 });
-  return { items: items.filter(({ name }) => name !== "applied") };
+  const { items } = await get("/kv", { limit: OF_APPLY.length + 1 });
+  return { items: items.filter(({ name }) => !OF_APPLY.includes(name)) };
 }
 
 /** The lists that tell whether a cluster uses a screen. */
