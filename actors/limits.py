@@ -1284,6 +1284,9 @@ TAIL_EVENTS: Final = 256
 LIST_ITEMS: Final = 500
 # Jobs that a list takes from an index. If more may match, it reads all jobs in order instead.
 SORTED_JOBS: Final = 10_000
+# Successful jobs that a screen of jobs reads, and likewise running, waiting and unsuccessful jobs.
+# Older jobs only count towards its last line.
+OVERVIEW_JOBS: Final = 5_000
 # Rows in a comparison of jobs. Further rows are left out, with a warning.
 COMPARED_ROWS: Final = LIST_ITEMS
 # Parameters in a comparison, and likewise results. Further columns are left out, with a warning.

@@ -130,6 +130,7 @@ class Ops:
     read_logs = Endpoint("GET /jobs/{id}/logs", "read")
     stream_logs = Endpoint("GET /jobs/{id}/logs/stream", "safe")
     summarize_jobs = Endpoint("GET /jobs/summary", "read")
+    get_job_overview = Endpoint("GET /jobs/overview", "read")
     get_job_metrics = Endpoint("GET /jobs/{id}/metrics", "read")
     get_usage = Endpoint("GET /jobs/{id}/usage", "read")
     forward_port = Endpoint("GET /jobs/{id}/ports/{port}", "safe")

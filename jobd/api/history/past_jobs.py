@@ -103,8 +103,11 @@ def job_rank(order: Order, job_id: str, job: Job) -> Rank:
 
 
 def _shown(gateway: Gateway, ended: EndedJob) -> JobView | None:
-    if gateway.view.get(keys.job(ended.id)) is not None:
-        return None
+    return None if gateway.view.get(keys.job(ended.id)) else past_job_view(ended)
+
+
+def past_job_view(ended: EndedJob) -> JobView:
+    """Return a job of the history as it is listed."""
     past: View = PastJob(ended)
     entry = past.get(keys.job(ended.id))
     assert entry is not None, "a past job has itself"

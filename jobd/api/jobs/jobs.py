@@ -285,9 +285,14 @@ async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
         present = partial(matching_jobs, call.gateway, query, now_ms)
         page = await merged_jobs(call.gateway, present, asked, start)
     next_cursor = make_cursor(page.place, query) if page.place is not None else None
-    jobs = await with_progress(call.gateway, await with_pool_waits(call.gateway, page.items))
-    items = [shown_to(call.principal, _with_local_end(call, job)) for job in jobs]
+    items = await as_listed(call, page.items)
     return Reply(JobPage(items, next_cursor, page.is_partial), revision=as_of)
+
+
+async def as_listed(call: Call[Any, None], jobs: list[JobView]) -> list[JobView]:
+    """Add the facts that aren't in the store to a list's jobs, and hide those of other tokens."""
+    jobs = await with_progress(call.gateway, await with_pool_waits(call.gateway, jobs))
+    return [shown_to(call.principal, _with_local_end(call, job)) for job in jobs]
 
 
 @ROUTES.add(

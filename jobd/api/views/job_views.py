@@ -359,6 +359,26 @@ class JobPage(Page[JobView], frozen=True, omit_defaults=True):
     partial: bool = False
 
 
+class JobRow(JobView, frozen=True, kw_only=True):
+    """A job that stands for some `jobs`: itself, a map's jobs, or a `definition`'s successes."""
+
+    definition: str | None
+    jobs: int
+
+
+class JobOverview(msgspec.Struct, frozen=True, kw_only=True):
+    """The rows of a screen, and how many `more` jobs match. Unless `is_counted`, that is a minimum.
+
+    `partial` is true if the history didn't respond in time.
+    """
+
+    items: list[JobRow]
+    more: int
+    more_unfinished: int
+    is_counted: bool
+    partial: bool
+
+
 class AttemptPage(Page[AttemptView], frozen=True):
     """A page of attempts, sorted by task and attempt number."""
 

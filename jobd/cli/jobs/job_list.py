@@ -4,22 +4,38 @@ from __future__ import annotations
 
 import time
 from datetime import datetime
+from functools import partial
 from typing import Any, Final
 
 import click
+from click.core import ParameterSource
 
+from actors.errors import InvalidInput, NotFound
 from jobd.cli.base.complete import RUN
-from jobd.cli.base.drawing.layout import Column
+from jobd.cli.base.drawing.display import is_screen
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.job_text import beyond_state, display_name
 from jobd.cli.base.options import cursor_option, limit_option
-from jobd.cli.base.output import age, duration, item_lines, note, output_option, print_items, state
+from jobd.cli.base.output import (
+    age,
+    duration,
+    item_lines,
+    note,
+    output_option,
+    print_items,
+    print_lines,
+    state,
+    warn,
+)
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.since import SINCE
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.jobs.job_metrics import progress_text
-from jobd.cli.jobs.list_screen import jobs_layout
+from jobd.cli.jobs.list_screen import jobs_layout, overview_lines, rows_that_fit
 from jobd.cli.specs.job_options import TYPES
 from jobd.client.endpoints import Ops
+from jobd.client.lost_data import missing_history
+from jobd.client.operation import Operation
 
 STATES: Final = click.Choice(
     ["scheduled", "waiting", "pending", "running", "succeeded", "failed", "cancelled", "expired"]
@@ -97,21 +113,28 @@ def list_(
     watching: bool,
     form: str,
 ) -> None:
-    """List jobs, newest first."""
-    run_id = session.run_id(run) if run is not None else None
-    listed = Ops.list_jobs(
-        state=states,
-        type=types,
-        label=labels,
-        name=name,
-        q=query,
-        run=run_id,
-        since=since,
-        limit=limit,
-        cursor=cursor,
-    )
-    is_filtered = any((states, types, labels, name, query, run, since, cursor))
-    layout = jobs_layout(session, is_filtered=is_filtered)
+    """List jobs, newest first.
+
+    On a terminal, unfinished jobs come first, and a definition's successes share a row. To list
+    those singly, use --name, --query, --run or --state.
+    """
+    filters: dict[str, Any] = {
+        "state": states,
+        "type": types,
+        "label": labels,
+        "name": name,
+        "q": query,
+        "run": session.run_id(run) if run is not None else None,
+        "since": since,
+    }
+    layout = jobs_layout(session, is_filtered=any((*filters.values(), cursor)))
+    if is_screen(form) and not cursor:
+        source = click.get_current_context().get_parameter_source("limit")
+        rows = rows_that_fit(limit) if source is ParameterSource.DEFAULT else limit
+        overview = Ops.get_job_overview(**filters, limit=rows)
+        if _show_overview(session, overview, layout, watching=watching):
+            return
+    listed = Ops.list_jobs(**filters, limit=limit, cursor=cursor)
     if watching:
         columns = [*_columns(session), *_WIDE] if form == "wide" else _columns(session)
         watch(
@@ -134,3 +157,20 @@ def list_(
     )
     if body["next_cursor"] and form in ("table", "wide"):
         note(f"jobctl: there are more jobs; continue with --cursor {body['next_cursor']}")
+
+
+def _show_overview(
+    session: Session, read: Operation[Any], layout: Layout, *, watching: bool
+) -> bool:
+    """Draw the screen, or return False if the node is too old to have it."""
+    try:
+        overview = session.client.call(read)
+    except (NotFound, InvalidInput):  # before 0.8.0, the route's name is taken for a job's id
+        return False
+    if watching:
+        watch(session.client, "table", read, lines=partial(overview_lines, layout))
+    else:
+        print_lines(overview_lines(layout, overview))
+        if overview["partial"]:
+            warn(missing_history("job"))
+    return True

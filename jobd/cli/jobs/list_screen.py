@@ -2,25 +2,29 @@
 
 from __future__ import annotations
 
-from typing import Any
+import shutil
+from typing import Any, Final
 
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Layout
-from jobd.cli.base.drawing.words import joined, relative, took
+from jobd.cli.base.drawing.words import dim, joined, relative, state_label, took
 from jobd.cli.base.job_text import cause_text, priority_text
-from jobd.cli.base.output import age
+from jobd.cli.base.output import age, item_lines
 from jobd.cli.base.screen_reads import JobTitles
 from jobd.cli.base.session import Session
 from jobd.cli.jobs.job_metrics import progress_text
 
+_FEWEST_ROWS: Final = 10
+
 
 def jobs_layout(session: Session, *, is_filtered: bool) -> Layout:
     """Return the layout of `jobctl ps`."""
+    titles = JobTitles(session.client)
     layout = Layout(
         columns=(
             ("ID", cells.short_id()),
-            ("NAME", JobTitles(session.client).of),
-            ("STATE", cells.state()),
+            ("NAME", lambda job: _folded(job).partition("/")[2] or titles.of(job)),
+            ("STATE", _state),
             ("NODE", session.place_of),
             ("AGE", lambda job: age(job["submitted_at"])),
             ("TOOK", took),
@@ -32,6 +36,24 @@ def jobs_layout(session: Session, *, is_filtered: bool) -> Layout:
     if is_filtered:
         return layout._replace(empty="No jobs match.")
     return layout._replace(empty="There are no jobs.", create="jobctl run -- echo hello")
+
+
+def overview_lines(layout: Layout, overview: dict[str, Any]) -> list[str]:
+    """Return the screen of `jobctl ps`, which ends with the number of jobs that it leaves out."""
+    lines = item_lines("table", (), overview["items"], layout)
+    more, unfinished = overview["more"], overview["more_unfinished"]
+    if more:
+        text = f"{more:,} more" if overview["is_counted"] else f"At least {more:,} more"
+        return [
+            *lines,
+            dim(joined(text, f"{unfinished:,} of them unfinished" if unfinished else "")),
+        ]
+    return lines if overview["is_counted"] else [*lines, dim("The history may have more")]
+
+
+def rows_that_fit(most: int) -> int:
+    """Return how many rows fit into the window with their titles, a last line and the prompt."""
+    return min(most, max(shutil.get_terminal_size().lines - 3, _FEWEST_ROWS))
 
 
 def queue_layout(session: Session) -> Layout:
@@ -49,7 +71,19 @@ def queue_layout(session: Session) -> Layout:
     )
 
 
+def _folded(job: dict[str, Any]) -> str:
+    """Return the definition for whose successes a row stands, or "" for a single job."""
+    return (job["definition"] or "") if job.get("jobs", 1) > 1 else ""
+
+
+def _state(job: dict[str, Any]) -> str:
+    times = f" ×{job['jobs']:,}" if _folded(job) else ""
+    return state_label(job["state"]) + times
+
+
 def _detail(job: dict[str, Any]) -> str:
+    if _folded(job).startswith("pipeline/"):
+        return f"steps, most recently {job['step']}"
     if job["state"] == "scheduled" and job["due_at"]:
         return joined(cause_text(job), f"due {relative(job['due_at'])}")
     if job["state"] == "succeeded":

@@ -10,6 +10,7 @@ from tests.environments.ui.tab import Tab
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.wasm.conftest import run
 from tests.integration.wasm.guests import program
+from tests.unit.cli.saved_jobs import beat, failed, named_job
 from tests.unit.http.jobs import forget
 from tests.unit.pipelines.over_http import advance
 
@@ -162,3 +163,26 @@ def test_a_list_says_when_it_lacks_the_history(memory_tab) -> None:
     tab.main.get_by_role("status").get_by_role("button", name="Try again").click()
     expect(tab.row("gone")).to_be_visible()
     expect(tab.main).not_to_contain_text("did not respond in time")
+
+
+def test_unfinished_jobs_come_first_and_a_definition_has_one_row_of_successes(memory_tab) -> None:
+    tab, served = memory_tab, memory_tab.node
+    served.do(served.node.start, named_job(served, "train"))
+    failed(served, named_job(served, "import"))
+    beat(served, 3)
+    tab.log_in("/jobs")
+    rows = tab.main.locator("tbody tr[aria-rowindex]")
+    expect(rows).to_contain_text(["train", "×3", "import"])
+    beat(served, 1)
+    expect(rows).to_contain_text(["train", "×4", "import"])
+    expect(tab.row("heartbeat").get_by_role("checkbox")).to_have_count(0)
+    tab.button("List every job").click()
+    expect(rows).to_contain_text([*["heartbeat"] * 4, "import", "train"])
+
+    tab.page.go_back()
+    tab.link("heartbeat").click()
+    expect(tab.main).to_contain_text("saved job")
+    expect(tab.row("heartbeat")).to_have_count(4)
+    served.call("POST", "/jobs/batch", {"jobs": [{"name": "later", **LATER}] * 200})
+    tab.go("Jobs")
+    tab.sees("3 more, 3 of them unfinished")

@@ -46,4 +46,4 @@ def test_a_schedule_shows_only_its_own_results(memory_tab):
     tab.sees("No jobs match")
     tab.main.get_by_label("To", exact=True).fill(day)
     tab.main.get_by_label("From", exact=True).fill(day)
-    expect(tab.row("nightly")).to_have_count(4)
+    expect(tab.row("nightly")).to_have_count(3)  # the schedule's two successes share a row

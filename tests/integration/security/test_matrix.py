@@ -127,7 +127,7 @@ SCOPE_OF: Final = {
         "stream_broadcast",
         "stream_events",
         "stream_logs",
-        "summarize_jobs",
+        *("summarize_jobs", "get_job_overview"),
         "tail_topic",
         "validate_pipeline",
         "why_job",

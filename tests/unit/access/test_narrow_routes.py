@@ -35,6 +35,7 @@ OPEN = {
     "draw_run": "run",
     "cancel_run": "run",
     "list_jobs": "steps",
+    "get_job_overview": "steps",
     "get_job": "job",
     "cancel_job": "call",
     "call_function": "app",

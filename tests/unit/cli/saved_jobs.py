@@ -4,6 +4,7 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
+from tests.unit.http.jobs import submit
 
 JOB = {"name": "ship", "type": "command", "cmd": "echo", "args": ["old"], "trigger": "manual"}
 OPEN = {"path": "in", "auth": {"scheme": "none"}}
@@ -46,3 +47,20 @@ def succeed(served, job_id):
 
 def is_listed(served, job_id):
     return job_id in str(served.api("GET", "/attention").json["items"])
+
+
+def named_job(served, name):
+    served.node.clock.time_ms += 1000
+    return submit(served, name=name)
+
+
+def beat(served, times):
+    """Let a saved job succeed several times, and return the ids of its jobs."""
+    save(served, name="heartbeat", labels={"team": "ops"})
+    ids = []
+    for _ in range(times):
+        served.node.clock.time_ms += 1000
+        assert served.api("POST", "/triggers/heartbeat/fire", {}).status < 300
+        ids.append(served.api("GET", "/jobs?limit=1").json["items"][0]["id"])
+        succeed(served, ids[-1])
+    return ids

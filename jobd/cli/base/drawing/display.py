@@ -10,7 +10,7 @@ from typing import Final
 from jobd.cli.base.shown import marked, one_line
 
 _USUAL_WIDTH: Final = 80
-_ASCII: Final = str.maketrans("✓✗●○◔■▷·—│─━├┤┼╰╯└", "+x*o?#>.-|-=++++++") | {ord("…"): "..."}
+_ASCII: Final = str.maketrans("✓✗●○◔■▷·—│─━├┤┼╰╯└×", "+x*o?#>.-|-=++++++x") | {ord("…"): "..."}
 
 
 def is_screen(form: str = "table") -> bool:

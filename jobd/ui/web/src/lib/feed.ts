@@ -20,14 +20,17 @@ export function useFeed<P extends Path>(
   path: P,
   params: Params,
   keyOf: (row: Item<P>) => string | number,
-  /** A filter that the API lacks. */
-  select = (rows: Item<P>[]) => rows,
+  {
+    /** A filter that the API lacks. */
+    select = (rows: Item<P>[]) => rows,
+    enabled = true,
+  } = {},
 ): List<Item<P>> {
   const isSorted = Boolean(params.sort);
-  const whole = useList(path, params, { live: isSorted });
+  const whole = useList(path, params, { live: isSorted, enabled });
   const list = { ...whole, data: whole.data && select(whole.data) };
-  const head = useApi(path, { ...params, limit: HEAD_ROWS }, { enabled: !isSorted }).data as
-    ListPage<Item<P>> | undefined;
+  const head = useApi(path, { ...params, limit: HEAD_ROWS }, { enabled: enabled && !isSorted })
+    .data as ListPage<Item<P>> | undefined;
   const headRows = select(head?.items ?? []);
   const address = url(path, params);
   const [top, setTop] = useState<{ address: string; key: string | number }>();

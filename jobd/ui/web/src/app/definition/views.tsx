@@ -43,12 +43,9 @@ const INPUT: Column<JobView> = {
 };
 
 function Jobs(definition: DefinitionView) {
-  const list = useFeed(
-    "/jobs",
-    { name: definition.name },
-    (job) => job.id,
-    (jobs) => ownJobs(definition, jobs),
-  );
+  const list = useFeed("/jobs", { name: definition.name }, (job) => job.id, {
+    select: (jobs) => ownJobs(definition, jobs),
+  });
   // None of these jobs is a step, and their inputs tell them apart better than their commands.
   const columns = useJobColumns()
     .filter(({ title }) => title !== "Command")

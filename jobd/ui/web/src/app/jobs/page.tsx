@@ -3,21 +3,21 @@
 import { useState } from "react";
 import { Action, ButtonTo, IRREVERSIBLE } from "@/components/action";
 import { Choice, NoMatch, Period, Search, usePeriod } from "@/components/filters";
-import { NoJobs, useJobColumns } from "@/components/job/columns";
+import { definitionOf, foldedSuccesses, NoJobs, useJobColumns } from "@/components/job/columns";
 import { MapState } from "@/components/job/map";
 import { JobTally } from "@/components/job/tally";
 import { Link } from "@/components/link";
 import { Page, Section } from "@/components/page";
 import { useApiSort } from "@/components/sorting";
 import { linkColumn, ListTable, timeColumn, type Column } from "@/components/table";
-import { pageOf, pageOfComparison, useParams } from "@/lib/address";
+import { pageOf, pageOfComparison, pushParams, useParams } from "@/lib/address";
 import type { Params } from "@/lib/api";
 import { remove, verb } from "@/lib/command";
 import { useFeed } from "@/lib/feed";
-import { count, displayName, shortId } from "@/lib/format";
+import { count, displayName, number, shortId } from "@/lib/format";
 import { IDLE_MS, mapOf, mapsWithFailures } from "@/lib/maps";
-import { useApi, useRead } from "@/lib/queries";
-import type { JobView, MapView } from "@/lib/schema";
+import { rowsOf, useApi, useRead, type List } from "@/lib/queries";
+import type { JobOverview, JobView, MapView } from "@/lib/schema";
 
 const STATES: JobView["state"][] = [
   "running",
@@ -32,6 +32,7 @@ const STATES: JobView["state"][] = [
 
 /** The ids must fit into a URL. A label can choose more jobs. */
 const COMPARED_IDS = 50;
+const ROWS = 200;
 
 function BulkActions({ jobs, onDone }: { jobs: JobView[]; onDone: () => void }) {
   const ended = jobs.filter((job) => job.finished_at);
@@ -103,8 +104,22 @@ function MapsWithFailures({ filters }: { filters: Params }) {
   );
 }
 
+/** The number of jobs without a row, and the way to a list of single jobs. */
+function MoreJobs({ items, more, more_unfinished, is_counted }: JobOverview) {
+  if (!more && is_counted && !items.some(foldedSuccesses)) return null;
+  const unfinished = more_unfinished ? `, ${number(more_unfinished)} of them unfinished` : "";
+  return (
+    <p className="mute">
+      {more > 0 && `${is_counted ? "" : "At least "}${number(more)} more${unfinished} · `}
+      <button type="button" className="link" onClick={() => pushParams({ all: 1 })}>
+        List every job
+      </button>
+    </p>
+  );
+}
+
 export default function Jobs() {
-  const { q, state, type, label, from, to, sort: order } = useParams();
+  const { q, state, type, label, from, to, sort: order, all: listsAll } = useParams();
   const { since, until } = usePeriod();
   const filters = { q, state, type, label, since, until };
   const isRecent = !since && !until;
@@ -113,14 +128,20 @@ export default function Jobs() {
     !state && order !== "Duration" && !/^map[=:.]/.test(label ?? "") && !/^0/.test(q ?? "");
   const foldedMap = (job: JobView) => (foldsMaps && shortId(job.id) !== q ? mapOf(job) : undefined);
   const { sort, columns } = useApiSort(useJobColumns(foldedMap));
-  const list = useFeed("/jobs", { ...filters, sort, fold_maps: foldsMaps }, (job) => job.id);
+  const query = { ...filters, fold_maps: foldsMaps };
+  // A search, a state or an order asks for every matching job.
+  const isFlat = Boolean(q || state || order || listsAll);
+  const feed = useFeed("/jobs", { ...query, sort }, (job) => job.id, { enabled: isFlat });
+  const overview = useApi("/jobs/overview", { ...query, limit: ROWS }, { enabled: !isFlat });
+  const list: List<JobView> = isFlat ? feed : rowsOf(overview, (page) => page.items);
+  const isSingle = (job: JobView) => !foldedMap(job) && !foldedSuccesses(job);
   const counts = useApi("/jobs/summary", {
     ...filters,
     since: isRecent ? "24h" : since,
     by: "state",
   }).data;
   const [ids, setIds] = useState(new Set<string>());
-  const jobs = list.data?.filter((job) => !foldedMap(job)) ?? [];
+  const jobs = list.data?.filter(isSingle) ?? [];
   const selected = jobs.filter((job) => ids.has(job.id));
   const all = jobs.length > 0 && selected.length === jobs.length;
 
@@ -141,7 +162,7 @@ export default function Jobs() {
       />
     ),
     cell: (job) =>
-      !foldedMap(job) && (
+      isSingle(job) && (
         <input
           type="checkbox"
           aria-label={`Select ${displayName(job)}`}
@@ -185,13 +206,14 @@ export default function Jobs() {
         label="Jobs"
         list={list}
         columns={[checkboxes, ...columns]}
-        keyOf={(job) => job.id}
+        keyOf={(job) => (isFlat ? job.id : (foldedMap(job) ?? definitionOf(job) ?? job.id))}
         empty={
           <NoMatch noun="job" filters={{ ...filters, from, to }}>
             <NoJobs />
           </NoMatch>
         }
       />
+      {!isFlat && overview.data && <MoreJobs {...overview.data} />}
     </Page>
   );
 }

@@ -1,10 +1,11 @@
 import type { ReactNode } from "react";
-import { pageOf } from "@/lib/address";
-import { displayName, UNKNOWN } from "@/lib/format";
+import { pageOf, type Kind } from "@/lib/address";
+import { displayName, number, UNKNOWN } from "@/lib/format";
 import { useApi } from "@/lib/queries";
-import type { JobView } from "@/lib/schema";
+import type { JobRow, JobView } from "@/lib/schema";
 import { Empty } from "../feedback";
 import { Link } from "../link";
+import { State } from "../state";
 import { jobCount, MapDuration, MapState, OfMap } from "./map";
 import { StateWithProgress } from "./progress";
 import { durationColumn, linkColumn, timeColumn, type Column } from "../table";
@@ -35,6 +36,40 @@ const MAP_CELLS: Record<string, (id: string, job: JobView) => ReactNode> = {
   Id: (id) => <Id id={id} />,
   Duration: (id) => <OfMap id={id} show={(map) => <MapDuration map={map} />} />,
 };
+
+/** The definition for whose successes a row of `/jobs/overview` stands, such as `schedule/etl`. */
+export const definitionOf = (job: Partial<JobRow>) => job.definition ?? undefined;
+
+/** Return a row's definition if the row stands for several of its successes. */
+export const foldedSuccesses = (job: Partial<JobRow>) =>
+  (job.jobs ?? 1) > 1 ? definitionOf(job) : undefined;
+
+/** The cells that differ in such a row. The others describe the newest success. */
+const SUCCESS_CELLS: Record<string, (kind: Kind, name: string, jobs: number) => ReactNode> = {
+  Name: (kind, name) => (
+    <Link href={pageOf(kind, name)} aria-label={name}>
+      <Cut text={name} />
+    </Link>
+  ),
+  State: (kind, _, jobs) => (
+    <>
+      <State state="succeeded" />{" "}
+      <span className="mute">
+        ×{number(jobs)}
+        {kind === "pipeline" && " steps"}
+      </span>
+    </>
+  ),
+};
+
+function withSuccessCell(column: Column<JobView>): Column<JobView> {
+  const ofSuccesses = SUCCESS_CELLS[column.title];
+  function cell(job: JobView & Partial<JobRow>) {
+    const [kind, name] = foldedSuccesses(job)?.split("/") ?? [];
+    return name && ofSuccesses ? ofSuccesses(kind as Kind, name, job.jobs!) : column.cell(job);
+  }
+  return { ...column, cell };
+}
 
 type MapOf = (job: JobView) => string | undefined;
 
@@ -73,7 +108,7 @@ export function useJobColumns(mapOf?: MapOf): Column<JobView>[] {
     durationColumn(),
     { ...timeColumn<JobView>("Submitted", (job) => job.submitted_at), apiSort: "time" },
   ];
-  return mapOf ? columns.map((column) => withMapCell(column, mapOf)) : columns;
+  return mapOf ? columns.map((column) => withMapCell(withSuccessCell(column), mapOf)) : columns;
 }
 
 export const NoJobs = () => (

@@ -1,0 +1,160 @@
+"""The handler for /jobs/overview: the screen of jobs that `jobctl ps` and the admin UI share.
+
+It reads each group of states by itself, so that thousands of jobs in one can't hide another's.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from contextlib import aclosing
+from typing import Final, get_args
+
+from msgspec.structs import asdict, replace
+
+from actors import limits
+from actors.core.history.history import EndedJob
+from actors.core.job.overview import Rows
+from actors.errors import Unavailable
+from actors.model import keys
+from actors.model.job import TERMINAL, JobState
+from jobd.api.history.callers import own_steps
+from jobd.api.history.merged_pages import promptly
+from jobd.api.history.past_jobs import past_job_view
+from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
+from jobd.api.jobs.jobs import as_listed
+from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.declaration import Routes
+from jobd.api.view_builders.jobs import job_view
+from jobd.api.views.job_views import JobOverview, JobRow
+
+_STATES: Final[frozenset[JobState]] = frozenset(get_args(JobState))
+_GROUPS: Final = (
+    {"running"},
+    _STATES - TERMINAL - {"running"},
+    TERMINAL - {"succeeded"},
+    {"succeeded"},
+)
+
+ROUTES: Final = Routes()
+
+
+class OverviewQuery(JobList, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """The filters of a list of jobs. `limit` counts rows, and there is no second page.
+
+    With `fold_maps`, one job stands for each Python `map`.
+    """
+
+    fold_maps: bool = False
+
+
+@ROUTES.add(
+    "GET",
+    "/jobs/overview",
+    "read",
+    "List jobs for a screen",
+    returns=JobOverview,
+    subject=own_steps,
+)
+async def get_job_overview(call: Call[OverviewQuery, None]) -> Reply:
+    """List the running jobs, the other unfinished jobs and the finished jobs, each newest first.
+
+    The successes of a definition share a row, unless you filter by state, name, id, run or step.
+    The choice of rows is for people, so it may change. A narrow token must set `run`.
+    """
+    query, view, as_of = call.query, call.gateway.view, call.gateway.view.revision
+    singles = (query.state, query.name, query.q, query.id_prefix, query.run, query.step)
+    reading = _Reading(call, folds_successes=not any(singles))
+    wanted = set(query.state) or _STATES
+    groups = [states for group in _GROUPS if (states := sorted(wanted.intersection(group)))]
+    for states in groups:
+        await reading.read_store(states)
+    await reading.read_history([states for states in groups if states[0] in TERMINAL])
+
+    rows, jobs = [], []
+    for row in reading.rows.first(query.limit):
+        if entry := view.get(keys.job(row.id)):
+            jobs.append(job_view(view, row.id, entry))
+        elif row.id in reading.past:
+            jobs.append(past_job_view(reading.past[row.id]))
+        else:
+            continue  # it has left the store meanwhile
+        rows.append(row)
+    items = [
+        JobRow(**asdict(job), definition=row.definition or None, jobs=row.jobs.total())
+        for row, job in zip(rows, await as_listed(call, jobs), strict=True)
+    ]
+    more = reading.total - sum((row.jobs for row in rows), Counter[str]())
+    overview = JobOverview(
+        items=items,
+        more=more.total(),
+        more_unfinished=sum(n for state, n in more.items() if state not in TERMINAL),
+        is_counted=reading.is_counted,
+        partial=reading.is_partial,
+    )
+    return Reply(overview, revision=as_of)
+
+
+class _Reading:
+    """The rows of one request, and the number of matching jobs in each state."""
+
+    def __init__(self, call: Call[OverviewQuery, None], *, folds_successes: bool) -> None:
+        self._gateway, self._query, self._now_ms = call.gateway, call.query, call.clock()
+        self.rows = Rows(
+            call.gateway.view, folds_successes=folds_successes, folds_maps=call.query.fold_maps
+        )
+        self.total = Counter[str]()
+        self.past: dict[str, EndedJob] = {}
+        self.is_counted = True
+        self.is_partial = False
+
+    async def read_store(self, states: list[JobState]) -> None:
+        """Add the newest jobs in some states."""
+        query, most = self._query, limits.OVERVIEW_JOBS
+        narrowing = (query.type, query.label, query.name, query.q, query.id_prefix, query.run)
+        is_indexed = not any((*narrowing, query.step, query.since, query.until))
+        if is_indexed and not query.fold_maps and states != ["succeeded"]:
+            most = query.limit
+        found, is_cut = Counter[str](), False
+        matching = matching_jobs(self._gateway, replace(query, state=states), self._now_ms)
+        async with aclosing(matching) as jobs:
+            async for job_id, entry in jobs:
+                found[entry.record.state] += job_id not in self.rows.ids
+                if is_cut := not most:
+                    break
+                self.rows.add(job_id, entry.record)
+                most -= not self.rows.map_of(entry.record)  # a large map must hide nothing
+        if is_cut and is_indexed:
+            counts = self._gateway.job_index.counts()
+            found = Counter({state: counts.get(state, 0) for state in states})
+        elif is_cut:
+            self.is_counted = False
+        self.total += found
+
+    async def read_history(self, groups: list[list[JobState]]) -> None:
+        """Add a page of evicted jobs for each group of states, if they could get a row."""
+        query, horizon = self._query, self._gateway.cluster.evicted_below()
+        if not groups or (not horizon and self.total.total() >= query.limit):
+            return
+        rows = self.rows.first(query.limit)
+        if len(rows) == query.limit and rows[-1].state in TERMINAL and rows[-1].id >= horizon:
+            self.is_counted = False
+            return
+        for states in groups:
+            asked = past_filter(replace(query, state=states), self._now_ms, query.limit)
+            before = min(filter(None, (asked.before, horizon)), default="")
+            asking = self._gateway.past.list(
+                replace(asked, before=before, folds_maps=query.fold_maps)
+            )
+            try:
+                page = await (promptly(asking) if rows or not horizon else asking)
+            except Unavailable:
+                if horizon and not rows:
+                    raise
+                self.is_partial = bool(horizon)
+                return
+            self.is_counted &= not page.more
+            for ended in page.jobs:
+                if ended.id not in self.past and not self._gateway.view.get(keys.job(ended.id)):
+                    self.past[ended.id] = ended
+                    self.total[ended.job.state] += ended.id not in self.rows.ids
+                    self.rows.add(ended.id, ended.job)

@@ -1,0 +1,147 @@
+"""On a terminal, `ps` begins with the unfinished jobs, and folds a definition's successes."""
+
+from __future__ import annotations
+
+import json
+from unittest.mock import patch
+
+import click
+import pytest
+
+from actors import limits
+from actors.errors import InvalidInput, NotFound
+from jobd.api.jobs import job_overview
+from tests.unit.cli.saved_jobs import beat, failed, named_job, succeed
+from tests.unit.http.jobs import forget
+from tests.unit.pipelines.over_http import advance
+
+pytestmark = pytest.mark.slow
+
+
+def on_terminal():
+    return patch("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
+
+
+@pytest.fixture
+def ps(jobctl, monkeypatch):
+    """Return the rows below the titles, with single spaces and without their ids."""
+    monkeypatch.setattr(limits, "CLOSED_HOURS_KEEP_S", 10**10)  # as if the cluster were new
+    monkeypatch.setenv("NO_COLOR", "1")
+    monkeypatch.setenv("LANG", "C.UTF-8")
+    monkeypatch.setenv("COLUMNS", "120")
+    monkeypatch.setenv("LINES", "60")
+
+    def rows(*flags):
+        with on_terminal():
+            ran = jobctl("ps", *flags, code=0)
+        lines = [line.split() for line in ran.both.splitlines()[1:]]
+        return [" ".join(words if {"more", "more,"} & set(words) else words[1:]) for words in lines]
+
+    return rows
+
+
+def begin(rows, *starts):
+    assert len(rows) == len(starts) and all(map(str.startswith, rows, starts)), rows
+
+
+@pytest.fixture
+def flooded(served):
+    served.do(served.node.start, named_job(served, "train"))
+    failed(served, named_job(served, "import"))
+    for _ in range(2):
+        succeed(served, named_job(served, "by-hand"))
+    return beat(served, 6)
+
+
+def test_a_heartbeat_hides_no_other_job(flooded, ps):
+    others = ("by-hand ✓ succeeded n1", "by-hand ✓ succeeded n1", "import ✗ failed")
+    begin(ps("--limit", 5), "train ● running", "heartbeat ✓ succeeded ×6", *others)
+    begin(ps("--limit", 2), "train ● running", "heartbeat ✓ succeeded ×6", "3 more")
+
+
+def test_pipes_and_formats_keep_every_job_and_the_cursor(flooded, jobctl):
+    newest = flooded[:-3:-1]
+    piped = jobctl("ps", "--limit", 2)
+    with on_terminal():
+        wide, data = (jobctl("ps", "--limit", 2, "-o", form) for form in ("wide", "json"))
+    for ran in (piped, wide):
+        assert [row.split()[0] for row in ran.text.splitlines()[1:]] == newest
+        assert "continue with --cursor" in ran.err
+    assert [each["id"] for each in json.loads(data.out)["items"]] == newest
+
+
+def test_a_name_or_a_state_lists_single_jobs_and_other_filters_fold(flooded, ps):
+    single = "heartbeat ✓ succeeded n1"
+    for flags in (("--name", "heartbeat"), ("-q", "heart")):
+        begin(ps(*flags, "--limit", 2), single, single, "4 more")
+    begin(ps("--state", "succeeded", "--limit", 1), single, "7 more")
+    begin(ps("--state", "failed"), "import ✗ failed")
+    begin(ps("--label", "team=ops"), "heartbeat ✓ succeeded ×6")
+
+
+@pytest.mark.limits(OVERVIEW_JOBS=3)
+def test_more_successes_than_are_read_hide_no_failure(flooded, ps):
+    rows = ("train ● running", "heartbeat ✓ succeeded ×3", "import ✗ failed")
+    begin(ps(), *rows, "5 more")
+    begin(ps("--type", "command"), *rows, "At least 1 more")
+
+
+def test_a_long_queue_hides_neither_a_running_job_nor_a_failure(served, ps):
+    served.do(served.node.start, named_job(served, "train"))
+    failed(served, named_job(served, "import"))
+    for _ in range(9):
+        named_job(served, "queued")
+    queued = ["queued ○ pending"] * 3
+    begin(ps("--limit", 5), "train", *queued, "import", "6 more, 6 of them unfinished")
+
+
+def test_the_list_fits_the_window(served, ps, monkeypatch):
+    for _ in range(14):
+        named_job(served, "queued")
+    monkeypatch.setenv("LINES", "15")
+    assert len(ps()) == 13 and len(ps("--limit", 50)) == 14
+
+
+def test_the_successful_steps_of_a_pipeline_share_a_row(served, ps):
+    steps = {name: {"type": "command", "cmd": "true"} for name in ("extract", "load")}
+    served.api("PUT", "/pipelines/etl", {"name": "etl", "jobs": steps})
+    for end in (succeed, failed):
+        run = served.api("POST", "/pipelines/etl/trigger", {}).json["run_id"]
+        served.do(advance, served, run)
+        jobs = {
+            each["step"]: each["id"] for each in served.api("GET", f"/jobs?run={run}").json["items"]
+        }
+        succeed(served, jobs["extract"])
+        end(served, jobs["load"])
+    begin(sorted(ps()), "etl ✓ succeeded ×3", "etl/load ✗ failed")
+    begin(sorted(ps("--run", run)), "etl/extract ✓ succeeded", "etl/load ✗ failed")
+
+
+def test_jobs_in_the_history_are_listed_or_missed_aloud(served, ps):
+    old = failed(served, named_job(served, "import"))
+    beat(served, 3)
+    forget(served, old, kept=True)
+    begin(ps("--limit", 2), "heartbeat ✓ succeeded ×3", "import ✗ failed")
+    begin(ps("--limit", 1), "heartbeat ✓ succeeded ×3", "1 more")
+    served.node.past.is_down = True
+    assert "[history_unavailable]" in " ".join(ps())
+
+
+def test_a_watch_shows_the_same_rows(flooded, ps, monkeypatch):
+    def draw_once(screen, lines):
+        click.echo("\n".join(lines))
+        raise SystemExit(0)
+
+    monkeypatch.setattr("jobd.cli.base.watch.Screen.draw", draw_once)
+    begin(ps("-w", "--limit", 2)[:3], "train", "heartbeat ✓ succeeded ×6", "3 more")
+
+
+@pytest.mark.parametrize("error", [NotFound, InvalidInput])
+def test_an_older_node_lists_the_newest_jobs(flooded, ps, monkeypatch, error):
+    """Such a node takes `overview` for a job's id, and knows none of the parameters."""
+
+    def refuse(*_, **__):
+        raise error("there is no job 'overview'")
+
+    monkeypatch.setattr(job_overview, "Rows", refuse)
+    begin(ps("--limit", 1), "heartbeat ✓ succeeded n1", "jobctl: there are more")
