@@ -59,6 +59,11 @@ def verbs_of(kind: str) -> tuple[str, ...]:
 
 def doer(verb: str, kind: str) -> Callable[..., Any]:
     """Return the function that performs a verb. Its docstring is the help of `jobctl KIND VERB`."""
-    module, _, name = KINDS[kind][verb].partition(":")
+    return load(KINDS[kind][verb])
+
+
+def load(path: str) -> Callable[..., Any]:
+    """Import MODULE:NAME from a kind's own commands, which depend on the verbs."""
+    module, _, name = path.partition(":")
     found: Callable[..., Any] = getattr(import_module(module), name)
     return found

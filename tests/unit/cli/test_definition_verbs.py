@@ -235,8 +235,15 @@ def test_a_job_gets_the_right_command(jobctl, named, verb, meant):
 def test_a_hook_gets_its_own_command(served, jobctl, named):
     served.api("PUT", "/hooks/deploy", {"on": "x", "job": STEP | {"name": "deploy"}})
     named.job()
-    for text in ("deploy", "hook/deploy"):
-        assert "`jobctl hook delete deploy`" in jobctl("delete", text, code=66).err
+    assert "`jobctl hook delete deploy`" in jobctl("delete", "deploy", code=66).err
+    jobctl("delete", "hook/deploy", "missing", code=66)
+    assert jobctl("delete", "hook/deploy", code=0).err == "hook/deploy deleted\n"
+
+
+def test_definitions_that_are_deleted_together_do_not_miss_each_other(served, jobctl):
+    served.api("PUT", "/pipelines/a", {"name": "a", "jobs": {"x": STEP}})
+    served.api("PUT", "/pipelines/b", {"name": "b", "jobs": {"x": {"pipeline": "a"}}})
+    assert "warning" not in jobctl("delete", "a", "b", code=0).err
 
 
 @pytest.mark.parametrize("which", [which for which in ALL if which != "pipeline"])
