@@ -48,7 +48,7 @@ def _noun(definition: dict[str, Any]) -> str:
         return str(definition["kind"])
     if definition["trigger"]["serve"]:
         return "server"
-    return "saved job" if definition["starts"] == f"job/{definition['name']}" else "trigger"
+    return "saved job" if definition["trigger"]["manual"] else "trigger"
 
 
 def _last_run(definition: dict[str, Any]) -> str:

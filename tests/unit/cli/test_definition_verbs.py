@@ -9,6 +9,7 @@ from actors.model.codec import SCHEMA
 from jobd.cli.base.client import Client
 from tests.unit.cli.jobs import newest
 from tests.unit.http.members import set_level
+from tests.unit.memory.topics import topics_of
 from tests.unit.pipelines.over_http import advance, end
 
 pytestmark = pytest.mark.slow
@@ -244,6 +245,15 @@ def test_definitions_that_are_deleted_together_do_not_miss_each_other(served, jo
     served.api("PUT", "/pipelines/a", {"name": "a", "jobs": {"x": STEP}})
     served.api("PUT", "/pipelines/b", {"name": "b", "jobs": {"x": {"pipeline": "a"}}})
     assert "warning" not in jobctl("delete", "a", "b", code=0).err
+
+
+def test_only_a_job_that_you_start_by_hand_is_a_saved_job(served, jobctl, tmp_path):
+    with topics_of(served, tmp_path):
+        served.api("PUT", "/streams/orders", {})
+        for name, trigger in {"a": "manual", "b": "{stream: {topic: orders}}"}.items():
+            jobctl("job", "create", name, "--set", f"trigger={trigger}", "true", code=0)
+        rows = jobctl("definitions").text.splitlines()[1:]
+    assert [row.split()[1] for row in rows] == ["saved", "trigger"]
 
 
 @pytest.mark.parametrize("which", [which for which in ALL if which != "pipeline"])
