@@ -13,6 +13,7 @@ from jobd.cli.base.drawing.display import coloured, is_screen, screen_width
 from jobd.cli.base.drawing.fitting import shortened, wrapped
 from jobd.cli.base.drawing.words import short, when
 from jobd.cli.base.failure import NOT_FOUND, of_error
+from jobd.cli.base.job_lookup import look_up
 from jobd.cli.base.job_text import starter_text
 from jobd.cli.base.output import note, output_option, print_lines, print_one, print_prose
 from jobd.cli.base.progress import why_lines
@@ -43,7 +44,7 @@ def why() -> None:
 def why_job(session: Session, reference: str, form: str) -> None:
     """Show what caused a job, the last log line of each attempt, and why the job waits."""
     try:
-        job_id = session.job_id(reference)
+        job_id = look_up(session, reference)
     except JobdError as error:
         if of_error(error) != NOT_FOUND or not session.has_run(reference):
             raise

@@ -1,19 +1,129 @@
-"""Decide which jobs a name means, if steps share it with a schedule or a trigger."""
+"""Decide which jobs a name means: those of your folder, without steps, and whole sweeps."""
 
 from __future__ import annotations
 
-from typing import Any, Final
+import os
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, Final, NamedTuple
 
+from actors import limits
 from jobd.client.definition_names import visible_definitions
 from jobd.client.endpoints import Ops
-from jobd.client.flow import Flow
+from jobd.client.flow import Flow, all_items
 
+SCRIPT_SUFFIXES: Final = ("py", "sh", "js", "cjs", "mjs", "ts", "cts", "mts", "rb", "pl", "jl", "R")
+SWEEP: Final = "sweep"
+SWEEP_ID: Final = "jobd.sweep"  # identifies a sweep whose label `sweep` is the user's own
 _PAGE: Final = 200
+_DEFINED_CAUSES: Final = ("schedule", "backfill", "event", "webhook", "stream", "hook", "request")
+
+Job = dict[str, Any]
+
+
+class Named(NamedTuple):
+    """The jobs that a name means, and the `others` of that name. Both begin with the newest."""
+
+    jobs: list[Job]
+    others: list[Job]
+    has_more: bool  # whether older jobs may have the name too
+    is_partial: bool  # whether the history's jobs are missing
+
+    @property
+    def names(self) -> list[str]:
+        """The jobs' own names, which for `train` may be `train.py` and `train.sh`."""
+        return sorted({job["name"] for job in self.jobs})
+
+
+def filters_for(name: str) -> dict[str, Any]:
+    """Return the filters that find the jobs with a name, or with a display name."""
+    plain, *values = re.split(r"(?<=.) (?=[\w.-]+=)", name)
+    return {"name": plain, "label": [f"{SWEEP}.{each}" for each in values] or None}
+
+
+def folder_of(job: Job) -> str:
+    """Return the folder from which a job's files come, or an empty text."""
+    return str((job.get("origin") or {}).get("folder", ""))
+
+
+def sent_from(job: Job) -> str:
+    """Return the folder from which you have sent a job. A definition's jobs have none."""
+    cause = job.get("cause")
+    return "" if cause and cause["id"] and cause["kind"] in _DEFINED_CAUSES else folder_of(job)
+
+
+def jobs_named(
+    name: str, places: Sequence[str | Path] = (".",), *, whole: bool = False, scripts: bool = True
+) -> Flow[Named]:
+    """Return the jobs that a name means in some folders.
+
+    With `scripts`, `train` may mean `train.py`. Unless you ask for the `whole` list, it may end
+    after the newest job, because a longer page has to wait for the history.
+    """
+    filters, folders = filters_for(name), real_paths(places)
+    plain = filters["name"]
+    names = [plain, *(f"{plain}.{each.lower()}" for each in SCRIPT_SUFFIXES if scripts)]
+    listed = Ops.list_jobs(**filters | {"name": names})
+    page = yield listed.with_query(limit=limits.LIST_ITEMS if whole else 1)
+    if not whole and any(
+        job["name"] != plain or sent_from(job) not in ("", *folders) for job in page["items"]
+    ):
+        page = yield listed.with_query(limit=limits.LIST_ITEMS)
+    found = page["items"]
+    exact = [job for job in found if job["name"] == plain]
+    own = yield from without_namesake_steps(exact, name)
+    found = own if own and own != exact else found
+    nearest = _nearest(found, folders)
+    jobs = [job for job in found if not nearest or sent_from(job) in ("", *nearest)]
+    jobs = [job for job in jobs if job["name"] == plain] or jobs
+    ids = {job["id"] for job in jobs}
+    others = [job for job in found if job["id"] not in ids]
+    return Named(jobs, others, bool(page["next_cursor"]), bool(page.get("partial")))
+
+
+def real_paths(places: Sequence[str | Path]) -> list[str]:
+    """Return folders as a job's origin names them. A deleted current folder has no path."""
+    try:
+        return [os.path.realpath(place) for place in places]
+    except FileNotFoundError:
+        return []
+
+
+def _nearest(jobs: list[Job], folders: list[str]) -> set[str]:
+    """Return the folders that have jobs, or else the nearest such folder above them."""
+    senders = set(map(sent_from, jobs))
+    above = (str(parent) for folder in folders for parent in Path(folder).parents)
+    parent = next((each for each in above if each in senders), None)
+    return senders.intersection(folders) or ({parent} if parent else set())
+
+
+def sweep_label(job: Job) -> str:
+    """Return the label that all jobs of a job's sweep have, as NAME=VALUE, or "" for no sweep."""
+    labels = job.get("labels", {})
+    if not any(label.startswith(f"{SWEEP}.") for label in labels):
+        return ""
+    return next((f"{key}={labels[key]}" for key in (SWEEP_ID, SWEEP) if key in labels), "")
+
+
+def sweep_filter(job: Job, name: str) -> list[str]:
+    """Return the labels that select the jobs of a job's sweep that fit a name."""
+    return [sweep_label(job), *(filters_for(name)["label"] or ())]
+
+
+def jobs_of_sweep(job: Job, name: str) -> Flow[list[Job]]:
+    """Return the jobs of a job's sweep that fit a name, oldest first. A retry replaces its job."""
+    label = sweep_label(job)
+    listed = Ops.list_jobs(name=job["name"], label=sweep_filter(job, name), limit=limits.LIST_ITEMS)
+    jobs = [each for each in (yield from all_items(listed)) if sweep_label(each) == label]
+    repeated = {each["retry_of"] for each in jobs}
+    repeated |= {each["cause"]["id"] for each in jobs if each["cause"]}
+    return [each for each in reversed(jobs) if each["id"] not in repeated]
 
 
 def without_namesake_steps(
-    found: list[dict[str, Any]], name: str, states: tuple[str, ...] | None = None
-) -> Flow[list[dict[str, Any]]]:
+    found: list[Job], name: str, states: tuple[str, ...] | None = None
+) -> Flow[list[Job]]:
     """Return the newest jobs of a name, given the first jobs that a search for it has found.
 
     Steps are left out if a schedule or a trigger starts jobs of that name.
@@ -24,7 +134,7 @@ def without_namesake_steps(
     starter = next((saved.view for saved in definitions if saved.starts == "job"), None)
     if starter is None:
         return found
-    own: list[dict[str, Any]] = []
+    own: list[Job] = []
     cursor, since = None, starter["created_at"]
     while True:
         page = yield Ops.list_jobs(name=name, state=states, since=since, limit=_PAGE, cursor=cursor)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Any, Final
 
@@ -12,7 +12,7 @@ from actors.model.ids import is_id
 from jobd.api.views.job_views import AttemptView, JobDetail, JobView
 from jobd.api.views.log_views import LogLine
 from jobd.client import Client
-from jobd.client.job_names import without_namesake_steps
+from jobd.client.job_names import jobs_named
 from jobd.client.operation import Spec
 from jobd.client.short_ids import id_with_part
 from jobd.repl.table import Table, fields
@@ -28,10 +28,13 @@ class JobHandle:
     One that was asked for by `name` is the newest of it, and changed only while it is the only one.
     """
 
-    def __init__(self, client: Client, job_id: str, name: str = "") -> None:
+    def __init__(
+        self, client: Client, job_id: str, name: str = "", job_names: Sequence[str] = ()
+    ) -> None:
         self.id = job_id
         self._client = client
         self._name = name
+        self._job_names = list(job_names)
 
     def __repr__(self) -> str:
         return fields(self.get())
@@ -84,7 +87,9 @@ class JobHandle:
         """Raise InvalidInput when another job of the name may be meant, one in these states."""
         if not self._name:
             return
-        found = self._client.list_jobs(name=self._name, state=states, consistency="linearizable")
+        found = self._client.list_jobs(
+            name=self._job_names, state=states, consistency="linearizable"
+        )
         if others := [job.id for job in islice(found, _SHOWN) if job.id != self.id]:
             raise InvalidInput(
                 f"{self._name!r} may also mean {', '.join(others)}; nothing was done",
@@ -109,13 +114,12 @@ class Jobs:
         return self._client.list_jobs()
 
     def __getitem__(self, reference: str) -> JobHandle:
-        """Return the job of an id, its beginning or end, or a name: then the newest."""
+        """Return the job of an id, its beginning or end, or a name, as in jobctl."""
         if is_id(reference):
             return JobHandle(self._client, self._client.get_job(reference).id)
-        for job in self._client.list_jobs(limit=1, name=reference):
-            newest = [{"id": job.id, "run": job.run}]
-            meant = self._client.run(without_namesake_steps(newest, reference)) or newest
-            return JobHandle(self._client, str(meant[0]["id"]), reference)
+        named = self._client.run(jobs_named(reference))
+        if named.jobs:
+            return JobHandle(self._client, named.jobs[0]["id"], reference, named.names)
         if found := self._client.run(id_with_part("job", reference)):
             return JobHandle(self._client, found)
         raise NotFound(f"no job has the id or the name {reference!r}")

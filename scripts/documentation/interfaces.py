@@ -214,8 +214,8 @@ commands and runs nothing. In scripts, use the spellings on this page.
 ## Job names
 
 You can [refer to a job](../guides/jobctl.md#refer-to-a-job) by its id, a part of its id or its
-name. In commands that only read, a name selects the newest job with that name. In commands that
-change a job, the name must be unambiguous.
+[name](names.md). In commands that only read, a name selects its newest job, preferably from your
+folder. In commands that change a job, the name must be unambiguous.
 
 ## Exit codes
 

@@ -26,7 +26,7 @@ CODES: Final[dict[str, str]] = {
         "keys."
     ),
     "foreign_checkpoint": (
-        "You resumed by name, and the only jobs of that name come from another folder."
+        "You resumed by name, and the job of that name comes from another folder."
     ),
     "fragile_cluster": (
         "After a change of its voters, the cluster tolerates fewer failures than you may expect."
@@ -77,6 +77,7 @@ CODES: Final[dict[str, str]] = {
         "The node that responds can't reach a majority of the voters, so its responses may be out "
         "of date."
     ),
+    "one_job_of_sweep": "You used a sweep's name for the results of a single job.",
     "other_secret_key": (
         "A Django task runs with another `SECRET_KEY` than the site that enqueued it."
     ),
@@ -90,6 +91,7 @@ CODES: Final[dict[str, str]] = {
     "server_unavailable": (
         "A call to a warm class waits, because its server is busy or unavailable."
     ),
+    "several_folders": "A name belongs to the jobs of several folders, and none is yours.",
     "still_needed": ("Other definitions still name the object that you have deleted."),
     "unencrypted_token": ("Your token travels over the network without TLS."),
     "unsearched_folders": (

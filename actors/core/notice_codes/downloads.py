@@ -25,7 +25,7 @@ CODES: Final[dict[str, str]] = {
         "may miss them."
     ),
     "newest_job_unsuccessful": (
-        "You downloaded by name, and the newest job of that name didn't succeed, although an "
+        "You downloaded or kept a job by its name, and that job didn't succeed, although an "
         "earlier job did."
     ),
     "mixed_downloads": (

@@ -48,6 +48,7 @@ def parameters_of(spec: dict[str, Any]) -> dict[str, str]:
         text = value if isinstance(value, str) else msgspec.json.encode(value).decode()
         found.setdefault(name, []).append(text)
     found.pop(f"environment.{FROM_PROJECT}", None)  # its hashes only mark the project's packages
+    found.pop("labels.jobd.sweep", None)  # it only tells apart the sweeps that share a label
     return {name: " ".join(texts) for name, texts in found.items()}
 
 

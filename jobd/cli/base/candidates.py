@@ -11,8 +11,8 @@ from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.output import age
 from jobd.cli.base.remarks import is_watched
-from jobd.cli.base.resumed_job import folder_of
 from jobd.cli.base.screen_reads import accepts_short_ids
+from jobd.client.job_names import folder_of
 
 _COLUMNS: Final[dict[str, tuple[Column, ...]]] = {
     "job": (

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any, Final
 
 from jobd.cli.base.drawing.words import short, when
@@ -14,12 +13,6 @@ _DEFAULT_PRIORITY: Final = 50
 def display_name(job: dict[str, Any]) -> str:
     """Return the name under which lists show a job."""
     return str(job.get("display_name") or job["name"])
-
-
-def filters_for(name: str) -> dict[str, Any]:
-    """Return the filters that find the jobs with a name, or with a display name."""
-    plain, *values = re.split(r"(?<=.) (?=[\w.-]+=)", name)
-    return {"name": plain, "label": [f"sweep.{each}" for each in values] or None}
 
 
 def sentence(job: dict[str, Any]) -> str:

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
 import click
 
@@ -13,64 +11,67 @@ from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.output import is_attended, note, warn
+from jobd.cli.base.screen_reads import hinted_id
+from jobd.cli.base.session import STATES
 from jobd.client.endpoints import Ops
-
-_Job = dict[str, Any]
-
-
-def folder_of(job: _Job) -> str:
-    """Return the folder from which a job was sent, or an empty text."""
-    return str((job.get("origin") or {}).get("folder", ""))
+from jobd.client.job_names import Job, folder_of, real_paths
 
 
-def jobs_to_resume(client: Client, jobs: list[_Job], places: Sequence[str | Path]) -> list[_Job]:
+def jobs_to_resume(client: Client, jobs: list[Job], places: Sequence[str | Path]) -> list[Job]:
     """Return the job to resume among the finished `jobs` of a name, which begin with the newest.
 
     If none was sent from `places`, the result also has the rivals from further folders.
     """
-    folders = [os.path.realpath(place) for place in places]
-    if own := [job for job in jobs if folder_of(job) in folders]:
-        return [_newest_with_save(client, own)]
+    folders = real_paths(places)
     if not jobs:
         return []
+    has_own = any(folder_of(job) in folders for job in jobs)
     other = folder_of(jobs[0])
-    if other:
+    chosen = _newest_with_save(client, [job for job in jobs if has_own or folder_of(job) == other])
+    if folder_of(chosen) not in ("", *folders):
         text = (
-            f"no finished job of that name comes from {folders[0]}; the newest was sent from "
-            f"{other}, so its checkpoint may be another project's"
+            f"the newest job of that name was sent from {folder_of(chosen)}, so its checkpoint "
+            "may be another project's"
         )
-        remedy = "If you mean that job, give its id"
-        warn(Notice("foreign_checkpoint", text, remedy))
+        warn(Notice("foreign_checkpoint", text, "If you mean that job, give its id"))
         if is_attended():  # a resume takes the checkpoint from that project
             click.confirm("Resume it anyway?", abort=True, err=True)
-    chosen = _newest_with_save(client, [job for job in jobs if folder_of(job) == other])
+    if has_own:
+        return [chosen]
     rivals = (job for job in jobs if folder_of(job) != other and job["state"] != "succeeded")
     return [chosen, *(job for job in rivals if has_checkpoint(_detail(client, job)))]
 
 
-def has_checkpoint(detail: _Job) -> bool:
+def warn_of_unfinished(client: Client, jobs: list[Job], resumed: Job) -> None:
+    """Warn of a newer job. After a closed terminal, the job to continue may still be running."""
+    newer = next((job for job in jobs if job["state"] in STATES["job", False]), None)
+    if newer and newer["id"] > resumed["id"]:  # ids sort by time
+        text = f"this resumes an older run, because job {shown_id(newer['id'])} has not finished"
+        remedy = f"to follow that job, run `jobctl logs -f {hinted_id(client, newer['id'])}`"
+        warn(Notice("newer_job_unfinished", text, remedy))
+
+
+def has_checkpoint(detail: Job) -> bool:
     """Return whether a job has saved something that a resume would get."""
     return bool(detail.get("checkpoints")) and _has_saved(detail)
 
 
-def _has_saved(detail: _Job) -> bool:
+def _has_saved(detail: Job) -> bool:
     if "has_saved" not in detail:  # the node is older than 0.7.0
         return "checkpoint" in detail["spec"]
     return bool(detail["has_saved"])
 
 
-def _detail(client: Client, job: _Job) -> _Job:
-    detail: _Job = client.call(Ops.get_job(job["id"]))
+def _detail(client: Client, job: Job) -> Job:
+    detail: Job = client.call(Ops.get_job(job["id"]))
     return detail
 
 
-def _newest_with_save(client: Client, jobs: list[_Job]) -> _Job:
+def _newest_with_save(client: Client, jobs: list[Job]) -> Job:
     with_logs = []
     for index, job in enumerate(jobs):
         detail = _detail(client, job)
         if _has_saved(detail):
-            if job is not jobs[0]:
-                note("jobctl: skipping the newer jobs of that name, which have saved nothing")
             _name_earlier_save(client, detail, jobs[index + 1 :])
             return job
         if detail.get("checkpoints") and detail.get("left_files"):
@@ -80,7 +81,7 @@ def _newest_with_save(client: Client, jobs: list[_Job]) -> _Job:
     return jobs[0]
 
 
-def _name_earlier_save(client: Client, chosen: _Job, earlier: list[_Job]) -> None:
+def _name_earlier_save(client: Client, chosen: Job, earlier: list[Job]) -> None:
     """No list of file names tells a checkpoint from a file of settings, so let the user compare."""
     if not (files := _saved_files(chosen)):
         return
@@ -92,5 +93,5 @@ def _name_earlier_save(client: Client, chosen: _Job, earlier: list[_Job]) -> Non
         )
 
 
-def _saved_files(detail: _Job) -> str:
+def _saved_files(detail: Job) -> str:
     return ", ".join(path for left in detail.get("left_files", ()) for path in left["paths"])

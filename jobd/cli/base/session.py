@@ -1,15 +1,14 @@
-"""The state that commands share: the API client, and the resolution of job and run names.
+"""The state that commands share: the API client, and the resolution of run names.
 
-Several jobs can have the same name, and all runs of a pipeline share its name. Commands that read
-take the newest match (`job_id`, `run_id`). Commands that change or stop something require a unique
-match (`one_job`, `one_run`), but a run is repeated by its pipeline's name.
+All runs of a pipeline share its name. Commands that read take the newest run (`run_id`). Commands
+that change or stop a run require a unique match (`one_run`). `job_lookup` resolves a job's name.
 """
 
 from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property, partial
 from pathlib import Path
@@ -18,19 +17,12 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import click
 from click.core import ParameterSource
 
-from actors import limits
 from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, is_short_id
-from actors.model.notice import Notice
 from jobd.cli.base.client import Client
-from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
-from jobd.cli.base.job_text import display_name, filters_for
-from jobd.cli.base.namesakes import missing_job_remedy, other_kind_remedy, peek
-from jobd.cli.base.output import items_of, note, warn
-from jobd.cli.base.remarks import is_watched
-from jobd.cli.base.resumed_job import folder_of, jobs_to_resume
-from jobd.cli.base.screen_reads import hinted_id
+from jobd.cli.base.namesakes import other_kind_remedy, peek
+from jobd.cli.base.output import items_of, note
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.job_names import without_namesake_steps
 from jobd.client.short_ids import id_with_end, id_with_part
@@ -49,11 +41,15 @@ STATES: Final[dict[tuple[str, bool | None], tuple[str, ...]]] = {  # (noun, whet
 
 
 class Target(NamedTuple):
-    """What an argument means. `name` is an id if the kind has ids, and `typed` a job's argument."""
+    """What an argument means. `name` is an id if the kind has ids, and `typed` a job's argument.
+
+    If the argument is the name of a definition, `definition` is its KIND/NAME.
+    """
 
     kind: str
     name: str
     typed: str = ""
+    definition: str = ""
 
 
 class Session:
@@ -101,123 +97,14 @@ class Session:
         """Return a node's name for a table, or its id if it has left the cluster."""
         return (self._node_names.get(node) or node) if node else ""
 
-    def job_id(self, reference: str) -> str:
-        """Resolve an id, a part of an id or a name to a job's id. A name means the newest job.
-
-        A path is the job of a step, as in `step_at`.
-        """
-        if "/" in reference:
-            return self._id_at("job", reference, self.run_id)
-        if is_id(reference):
-            return reference
-        if not reference:  # an unset variable of a script; as a filter it would be any job
-            raise Failure("the job's id or name is empty", exit_code=USAGE)
-        if found := self._newest_job(reference) or self.client.run(id_with_part("job", reference)):
-            return found
-        if self._means_script(reference) and (found := self._newest_job(f"{reference}.py")):
-            return found
-        raise Failure(
-            f"no job has the id or the name {reference!r}",
-            remedy=missing_job_remedy(self.client, reference),
-            exit_code=NOT_FOUND,
-        )
-
-    def _newest_job(self, name: str) -> str | None:
-        named = items_of(self.client.call(Ops.list_jobs(limit=1, **filters_for(name))), "job")
-        if not named:
-            return None
-        named = self.client.run(without_namesake_steps(named, name)) or named
-        return self._remember(named[0])
-
-    def _means_script(self, name: str, *, is_resume: bool = False) -> bool:
-        """Return whether `train` stands for the jobs that are named after `train.py`."""
-        if not self._has_job_named(f"{name}.py") or self._has_job_named(name):
-            return False
-        return is_resume or not self.has_run(name)  # `cancel train` may mean a pipeline
-
-    def one_job(
-        self, reference: str, *, ended: bool | None = None, resume_in: Sequence[str | Path] = ()
-    ) -> str:
-        """Resolve a reference to exactly one job, for a command that changes the job.
-
-        `ended` restricts a name to finished or to unfinished jobs. If several jobs match, they are
-        listed and Failure is raised. If none matches, the result is the newest job of that name, so
-        that the node can report its state. A resume takes the newest job that has saved
-        something, and prefers the jobs that were sent from the folders `resume_in`.
-        """
-        if "/" in reference:
-            find_run = self.run_id if ended else self.one_run
-            return self._id_at("job", reference, partial(find_run, ended=ended))
-        if is_id(reference) or not reference:
-            return self.job_id(reference)
-        if resume_in:
-            reference = self._name_in(resume_in, reference)
-        found = self._only("job", reference, ended, resume_in)
-        if not found and self._means_script(reference, is_resume=bool(resume_in)):
-            found = self._only("job", f"{reference}.py", ended, resume_in)
-        job_id = found or self.job_id(reference)
-        if resume_in:
-            if not is_watched():  # a terminal gets this in the new job's first line
-                note(f"jobctl: resuming job {job_id}")
-            self._warn_of_unfinished(job_id, resume_in)
-        return job_id
-
-    def _jobs_from(
-        self, places: Sequence[str | Path], name: str, states: Sequence[str] | None = None
-    ) -> list[dict[str, Any]]:
-        """Return the jobs of a name that were sent from some folders, newest first."""
-        folders = [os.path.realpath(place) for place in places]
-        named = Ops.list_jobs(limit=limits.LIST_ITEMS, state=states, **filters_for(name))
-        return [job for job in self.client.call(named)["items"] if folder_of(job) in folders]
-
-    def _name_in(self, places: Sequence[str | Path], name: str) -> str:
-        """Return `train.py` for `train`, if the jobs of these folders have only that name."""
-        script = f"{name}.py"
-        if self._jobs_from(places, script) and not self._jobs_from(places, name):
-            return script
-        return name
-
-    def _warn_of_unfinished(self, resumed_id: str, places: Sequence[str | Path]) -> None:
-        """After a closed terminal, the job that the user wants to continue is still running."""
-        if (resumed := self.listed.get(resumed_id)) is None:
-            return
-        unfinished = self._jobs_from(places, display_name(resumed), STATES["job", False])
-        if unfinished and unfinished[0]["id"] > resumed_id:  # ids sort by time
-            newer_id = unfinished[0]["id"]
-            text = f"this resumes an older run, because job {shown_id(newer_id)} has not finished"
-            remedy = f"to follow that job, run `jobctl logs -f {hinted_id(self.client, newer_id)}`"
-            warn(Notice("newer_job_unfinished", text, remedy))
-
-    def source_job(self, reference: str, places: Sequence[str | Path]) -> str:
-        """Resolve the job whose artifacts another gets. A name prefers the jobs from `places`."""
-        is_name = bool(reference) and "/" not in reference and not is_id(reference)
-        job_id = self.job_id(self._name_in(places, reference) if is_name else reference)
-        if newest := self.listed.get(job_id):
-            folders, job = list(map(os.path.realpath, places)), newest
-            if folder_of(newest) not in folders:
-                filters = filters_for(reference) | {"name": newest["name"]}
-                named = Ops.list_jobs(limit=limits.LIST_ITEMS, **filters)
-                own = (e for e in self.client.call(named)["items"] if folder_of(e) in folders)
-                job = next(own, newest)
-            job_id, folder = job["id"], folder_of(job)
-            origin = f", sent from {folder}" if folder and folder not in folders else ""
-            note(f"jobctl: using the artifacts of job {shown_id(job_id)} ({job['state']}{origin})")
-            if job["state"] != "succeeded":
-                self._mention_success(display_name(job), places)
-        return job_id
-
-    def _mention_success(self, name: str, places: Sequence[str | Path]) -> None:
-        if succeeded := self._jobs_from(places, name, ["succeeded"]):
-            job_id = hinted_id(self.client, succeeded[0]["id"])
-            note(f"  To use the last successful job instead: --from-job {job_id}")
-
     def one_run(self, reference: str, *, ended: bool | None = None) -> str:
-        """Resolve a reference to exactly one run, as `one_job` does for jobs."""
+        """Resolve a reference to exactly one run. If several fit, list them and raise Failure."""
         if "/" in reference:
-            return self._id_at("run", reference, partial(self.one_run, ended=ended))
+            return self.id_at("run", reference, partial(self.one_run, ended=ended))
         if is_id(reference) or not reference:
             return self.run_id(reference)
-        return self._only("run", reference, ended) or self.run_id(reference)
+        only = self.only("run", reference, ended, {"pipeline": reference})
+        return str(only["id"]) if only else self.run_id(reference)
 
     def run_id(self, reference: str, *, ended: bool | None = None) -> str:
         """Resolve an id, a part of an id, a pipeline's name or the path of a sub-run to an id.
@@ -225,7 +112,7 @@ class Session:
         A name means the newest run, or with `ended` the newest finished run if there is one.
         """
         if "/" in reference:
-            return self._id_at("run", reference, partial(self.run_id, ended=ended))
+            return self.id_at("run", reference, partial(self.run_id, ended=ended))
         if is_id(reference):
             return reference
         if not reference:
@@ -265,19 +152,17 @@ class Session:
         if job and job["tasks"] > 1:
             note(f"jobctl: using task 0 of the job's {job['tasks']} tasks; --task chooses another")
 
-    def _remember(self, item: dict[str, Any]) -> str:
+    def remember(self, item: dict[str, Any]) -> str:
+        """Keep a job or a run that was found by its name, and return its id."""
         self.listed[item["id"]] = item
         return str(item["id"])
 
-    def _has_job_named(self, name: str) -> bool:
-        return bool(self.client.call(Ops.list_jobs(**filters_for(name), limit=1))["items"])
-
-    def _only(
-        self, noun: str, name: str, ended: bool | None, resume_in: Sequence[str | Path] = ()
-    ) -> str | None:
+    def only(
+        self, noun: str, name: str, ended: bool | None, filters: dict[str, Any]
+    ) -> dict[str, Any] | None:
+        """Return the only job or run of a name in some states. List several, and raise Failure."""
         states = STATES.get((noun, ended))
-        named = filters_for(name) if noun == "job" else {"pipeline": name}
-        listed = endpoint_named(f"list_{noun}s")(state=states, limit=LISTED, **named)
+        listed = endpoint_named(f"list_{noun}s")(state=states, limit=LISTED, **filters)
         page = self.current.call(listed)
         found = page["items"]
         # The page after a partial one waits for the history, which may have a second match.
@@ -286,15 +171,10 @@ class Session:
             found += page["items"]
         if noun == "job":
             found = self.client.run(without_namesake_steps(found, name, states))
-        if resume_in:
-            if page["next_cursor"]:  # another project may have run often since
-                many = self.current.call(listed.with_query(limit=limits.LIST_ITEMS))["items"]
-                found = self.client.run(without_namesake_steps(many, name, states))
-            found = jobs_to_resume(self.current, found, resume_in)[:LISTED]
-        item = only_of(self.client, noun, found, ended, f"are named {name!r}")
-        return self._remember(item) if item else None
+        return only_of(self.client, noun, found, ended, f"are named {name!r}")
 
-    def _id_at(self, kind: str, path: str, find_run: Callable[[str], str]) -> str:
+    def id_at(self, kind: str, path: str, find_run: Callable[[str], str]) -> str:
+        """Return the id of the job or the run at a path. Raises Failure for the other kind."""
         found = self.step_at(path.removeprefix("run/"), find_run)
         if found.kind == kind:
             return found.name

@@ -13,6 +13,7 @@ from jobd.cli.base.complete import DATASET, JOB, NODE
 from jobd.cli.base.deletion import note_deleted
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
+from jobd.cli.base.job_lookup import FOR_DATASET, look_up
 from jobd.cli.base.output import age
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.resource_commands import ResourceCommands
@@ -105,7 +106,7 @@ def create(session: Session, name: str, job: str, task: int | None) -> None:
     """
     from jobd.client.datasets import create_dataset
 
-    job_id = session.job_id(job)
+    job_id = look_up(session, job, FOR_DATASET)
     try:
         made = session.client.run(create_dataset(name, job_id, task))
     except Busy:  # the files of a large fan-out are still on their way

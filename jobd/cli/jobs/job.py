@@ -14,6 +14,7 @@ from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.gpu_text import use_text
+from jobd.cli.base.job_lookup import ONLY, look_up
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.namesakes import mention_starter
 from jobd.cli.base.output import (
@@ -150,7 +151,7 @@ def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:
     """Show a job and its output.
 
     JOB is a name, an id, or the start or the last six characters of an id. For a pipeline step,
-    write RUN/STEP. A name selects the newest job with that name.
+    write RUN/STEP. A name selects its newest job, preferably from the current folder.
 
     With `-o wide`, an unfinished job also shows its owner node (`home`), which handles its retries
     and timeouts.
@@ -188,7 +189,7 @@ def wait(
     """Wait for a job to finish and exit with its exit code.
 
     If you give several jobs, the command waits for all of them. It exits with the code of the first
-    job in your list that did not succeed.
+    job in your list that did not succeed. A sweep's name means all of its jobs.
     """
     reached = wait_for(session.client, job_id, until=until, deadline=deadline)
     if until != "terminal":
@@ -243,7 +244,7 @@ def why(session: Session, reference: str, form: str) -> None:
 
     To see what caused the job to be created, use `jobctl why job`.
     """
-    job_id = session.job_id(reference)
+    job_id = look_up(session, reference)
     body = session.client.call(Ops.explain_job(job_id))
     if form == "table":
         print_lines(why_screen(session, body) if is_screen() else why_lines(body))
@@ -260,7 +261,7 @@ def delete(session: Session, references: tuple[str, ...]) -> None:
     You can give a name if exactly one job has that name. If there are several, they are listed and
     nothing is deleted.
     """
-    for reference, job_id in [(each, session.one_job(each)) for each in references]:
+    for reference, job_id in [(each, look_up(session, each, ONLY)) for each in references]:
         session.client.call(Ops.delete_job(job_id))
         say_changed(f"job/{shown_id(job_id)}", "deleted")
         mention_starter(session.client, session.listed.get(job_id), reference)

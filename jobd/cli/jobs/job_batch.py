@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NoReturn
 
 import click
 
@@ -62,8 +62,13 @@ def batch(
     reply = session.client.call(Ops.submit_batch(body={"jobs": jobs}).with_key(idempotency_key))
     _report(form, reply["items"], [document.place for document in documents])
     if wait or follow:
-        codes = [stay_with_job(session.client, job["id"], follow=follow) for job in reply["items"]]
-        raise SystemExit(next(filter(None, codes), 0))
+        stay_with_all(session, reply["items"], follow=follow)
+
+
+def stay_with_all(session: Session, jobs: list[dict[str, Any]], *, follow: bool) -> NoReturn:
+    """Wait for new jobs, and exit with the code of the first that doesn't succeed."""
+    codes = [stay_with_job(session.client, job["id"], follow=follow) for job in jobs]
+    raise SystemExit(next(filter(None, codes), 0))
 
 
 def submit_sweep(
@@ -72,8 +77,8 @@ def submit_sweep(
     sweeps: Sequence[str],
     key: str | None,
     form: str,
-) -> None:
-    """Send a spec's files once, and submit a job for each combination. Raises Failure."""
+) -> list[dict[str, Any]]:
+    """Send a spec's files once, and return a new job for each combination. Raises Failure."""
     from jobd.cli.specs.sweep import check_placeholders, expand, read_grid
 
     grid, key = read_grid(sweeps), mint_key(key)
@@ -91,6 +96,7 @@ def submit_sweep(
     _report(form, items, places, ("VALUES", lambda item: by_id[item["id"]]))
     label = shlex.quote(f"sweep={jobs[0]['labels']['sweep']}")
     note(f"jobctl: to see the results, run `jobctl job compare --label {label}`")
+    return list(items)
 
 
 def _report(form: str, items: list[dict[str, Any]], places: list[str], *more: Column) -> None:

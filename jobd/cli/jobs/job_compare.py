@@ -7,7 +7,7 @@ import sys
 from functools import partial
 from operator import itemgetter
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import click
 
@@ -19,6 +19,7 @@ from jobd.cli.base.drawing.layout import Cell, Column, Layout
 from jobd.cli.base.drawing.values import json_text
 from jobd.cli.base.drawing.words import span
 from jobd.cli.base.failure import too_old
+from jobd.cli.base.job_lookup import WHOLE_SWEEP, look_up, with_sweep
 from jobd.cli.base.output import (
     duration,
     note,
@@ -30,8 +31,11 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
+from jobd.client.job_names import sweep_filter
 from jobd.client.lost_data import incomplete_comparison
 from jobd.files.sizes import some_of
+
+_IDS_IN_URL: Final = 200
 
 
 @click.command()
@@ -63,11 +67,16 @@ def compare(
     names the files that differ from the first version.
 
     A fan-out has a row for each task. For the items of a Python map, use `--label map=ID`. A name
-    means the newest job with that name.
+    means its newest job, or that job's whole sweep.
     """
     if not (references or labels):
         raise click.UsageError("Name some jobs, or give --label.")
-    ids = [session.job_id(each) for each in references]
+    newest = [look_up(session, each, WHOLE_SWEEP) for each in references]
+    ids = [
+        id_ for each in zip(references, newest, strict=True) for id_ in with_sweep(session, *each)
+    ]
+    if len(ids) > _IDS_IN_URL and len(references) == 1 and not labels:
+        ids, labels = [], tuple(sweep_filter(session.listed[newest[0]], references[0]))
     try:
         body = session.client.call(Ops.compare_jobs(job=ids, label=labels, sort=sort))
     except InvalidInput as error:

@@ -161,12 +161,7 @@ def _start(
         placement = {"node": options["node"], "pool": options["pool"]}
         warn_of_local_volumes(session, {"volumes": volumes, "placement": placement})
     if request.sweeps:
-        from jobd.cli.jobs.job_batch import submit_sweep
-
-        _check_sweep(spec)
-        spec = refreshing(spec) if request.no_cache else spec
-        submit_sweep(session, spec, request.sweeps, request.idempotency_key, request.form)
-        _warn_of_missing_files(typed)
+        _start_sweep(session, request, typed, has_get=bool(options["get"]))
         return
     session.resumed = request.resume or ""
     before = before_get(options["get"] if request.stays else ())
@@ -247,6 +242,21 @@ def _sending_flags(options: dict[str, Any]) -> list[str]:
     project = [flag, options["project"]] if options["project"] else []
     build = ["--build", options["build"]] if options["build"] else []
     return [*project, *build, *(word for path in options["send"] for word in ("--send", path))]
+
+
+def _start_sweep(session: Session, request: Request, typed: TypedLine, *, has_get: bool) -> None:
+    """Submit a job for each combination. With --wait, exit as the first failure does."""
+    from jobd.cli.jobs.job_batch import stay_with_all, submit_sweep
+
+    _check_sweep(typed.spec)
+    spec = refreshing(typed.spec) if request.no_cache else typed.spec
+    jobs = submit_sweep(session, spec, request.sweeps, request.idempotency_key, request.form)
+    _warn_of_missing_files(typed)
+    if request.wait:
+        if has_get:
+            note("jobctl: a sweep downloads nothing; use `jobctl job download` with an id")
+        outlive_output()
+        stay_with_all(session, jobs, follow=False)
 
 
 def _check_sweep(spec: Spec) -> None:

@@ -16,6 +16,7 @@ from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import words
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.job_lookup import look_up
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import age, note, output_option, print_items, write_bytes
 from jobd.cli.base.remarks import is_watched
@@ -145,7 +146,7 @@ def logs_among(
 @pass_session
 def output(session: Session, reference: str, task: int, raw: bool) -> None:
     """Print a job's JSON output."""
-    job_id = session.job_id(reference)
+    job_id = look_up(session, reference)
     data = _read_output(session.client, Ops.get_output(job_id, task=task))
     if raw and data.lstrip().startswith(b'"'):
         data = json.loads(data).encode()
@@ -164,7 +165,7 @@ def output_files(session: Session, reference: str, name: str | None, task: int, 
 
     For a job's artifacts, use `jobctl job files` and `jobctl job download`.
     """
-    job_id = session.job_id(reference)
+    job_id = look_up(session, reference)
     body = session.client.call(Ops.list_artifacts(job_id))
     if name is None:
         empty = f"The job has no output files. `jobctl job files {reference}` lists its artifacts."
@@ -188,7 +189,7 @@ def output_files(session: Session, reference: str, name: str | None, task: int, 
 def attempts(session: Session, reference: str, limit: int, cursor: str | None, form: str) -> None:
     """List the attempts of a job and its tasks."""
     body = session.client.call(
-        Ops.list_attempts(session.job_id(reference), limit=limit, cursor=cursor)
+        Ops.list_attempts(look_up(session, reference), limit=limit, cursor=cursor)
     )
     print_items(
         form,
@@ -209,7 +210,7 @@ def attempts(session: Session, reference: str, limit: int, cursor: str | None, f
 def calls(session: Session, reference: str, limit: int, cursor: str | None, form: str) -> None:
     """List the children, steps and sleeps of a durable function."""
     body = session.client.call(
-        Ops.list_calls(session.job_id(reference), limit=limit, cursor=cursor)
+        Ops.list_calls(look_up(session, reference), limit=limit, cursor=cursor)
     )
     print_items(form, body, kind="call", columns=_CALLS, key="number", layout=_CALLS_LAYOUT)
 
@@ -227,7 +228,7 @@ def events(
     session: Session, reference: str, follow: bool, after: str | None, limit: int, form: str
 ) -> None:
     """List a job's events."""
-    job_id = session.job_id(reference)
+    job_id = look_up(session, reference)
     if follow:
         query: dict[str, Any] = {"subject": f"job/{job_id}", "after": after or "0-0"}
         tail_events(session.client, form, query)

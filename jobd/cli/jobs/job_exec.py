@@ -13,6 +13,7 @@ from actors.errors import Conflict, JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.job_lookup import UNFINISHED, look_up
 from jobd.cli.base.output import note
 from jobd.cli.base.progress import telling_why
 from jobd.cli.base.screen_reads import hinted_id
@@ -43,7 +44,7 @@ def exec_(session: Session, reference: str, words: tuple[str, ...], task: int | 
 
     argv = _argv(words, click.get_current_context().meta[ARGV])
     session.needs_quorum = False
-    client, job_id = session.client, session.one_job(reference, ended=False)
+    client, job_id = session.client, look_up(session, reference, UNFINISHED)
     if not argv and is_interactive(client, job_id):
         wait_for(client, job_id, until="running")
     ended = run_shell(client, job_id, argv, task=task)

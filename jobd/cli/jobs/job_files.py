@@ -15,17 +15,14 @@ from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.ending import Advice, shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
+from jobd.cli.base.job_lookup import DOWNLOAD, NEWEST, look_up
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import note, output_option, print_items
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.fetching import fetch
-from jobd.cli.jobs.left_files import (
-    mention_folder,
-    mention_last_success,
-    mention_tensorboard,
-)
+from jobd.cli.jobs.left_files import mention_folder, mention_tensorboard
 from jobd.cli.specs.job_options import with_slashes
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
@@ -125,7 +122,7 @@ def files(
     For a running job, this lists one folder of its working directory.
     """
     _check_source(is_kept, attempt, checkpoint)
-    client, job_id = session.client, session.job_id(reference)
+    client, job_id = session.client, look_up(session, reference)
     running = not (attempt or cursor) and _while_running(
         client, job_id, task, checkpoint, lambda live, _: live.listing(path or "")
     )
@@ -219,8 +216,7 @@ def download(
     is kept, even with --force.
     """
     _check_source(is_kept, attempt, checkpoint)
-    job_id = session.job_id(reference)
-    mention_last_success(session, reference, job_id)
+    job_id = look_up(session, reference, NEWEST if is_kept or checkpoint else DOWNLOAD)
 
     def matches(live: LiveFiles, spec: dict[str, Any]) -> list[str]:
         from jobd.files.local_paths import artifact_paths

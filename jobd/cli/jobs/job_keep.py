@@ -14,6 +14,7 @@ from jobd.cli.base.drawing.details import Facts, facts
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.words import day
 from jobd.cli.base.ending import shown_id
+from jobd.cli.base.job_lookup import KEEP, look_up
 from jobd.cli.base.output import field_lines, note, print_lines
 from jobd.cli.base.remarks import say_changed, say_outcome
 from jobd.cli.base.session import Session, pass_session
@@ -30,8 +31,8 @@ def keep(session: Session, reference: str, duration: str | None, undo: bool) -> 
     """Keep a job with its artifacts, output, folders, checkpoints and logs.
 
     They stay for DURATION from now, or else until you delete the job, even if a disk runs short.
-    A cache of them on another node can still go. A name selects the newest job with that name. You
-    need the write scope.
+    A cache of them on another node can still go. A name skips finished jobs that have no results.
+    You need the write scope.
 
     \b
     Example:
@@ -39,7 +40,7 @@ def keep(session: Session, reference: str, duration: str | None, undo: bool) -> 
     """
     if undo and duration is not None:
         raise click.UsageError("Give either DURATION or --undo.")
-    job_id = session.job_id(reference)
+    job_id = look_up(session, reference, KEEP)
     if undo:
         session.client.call(Ops.unkeep_job(job_id))
     else:

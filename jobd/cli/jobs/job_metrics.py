@@ -10,6 +10,7 @@ import click
 
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing.layout import Column, Layout
+from jobd.cli.base.job_lookup import look_up
 from jobd.cli.base.options import task_option
 from jobd.cli.base.output import item_lines, note, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
@@ -40,7 +41,7 @@ _LAYOUT: Final = Layout(drop=("POINTS", "MAX", "MIN"), shorten=("NAME",))
 @pass_session
 def metrics(session: Session, reference: str, task: int, form: str) -> None:
     """Show the numbers that a job has printed, such as its loss."""
-    job_id = session.job_id(reference)
+    job_id = look_up(session, reference)
     body = session.client.call(Ops.get_job_metrics(job_id, task=task))
     if form == "csv":
         fields = ("name", "time", "attempt", "step", "value", "job")

@@ -9,16 +9,13 @@ from typing import Any
 
 from actors.core.text.tensorboard_names import EVENT_FILES, is_event_file
 from actors.errors import JobdError
-from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import when
 from jobd.cli.base.ending import Advice, jobctl_line
-from jobd.cli.base.job_text import filters_for
-from jobd.cli.base.output import note, warn
+from jobd.cli.base.output import note
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.screen_reads import hinted_id, needing_run_scope
-from jobd.cli.base.session import Session
 from jobd.client.endpoints import Ops
 from jobd.client.work_notices import shown_notices
 from jobd.files.sizes import files_text
@@ -101,20 +98,6 @@ def mention_tensorboard(job_id: str, flags: str, paths: Sequence[str]) -> None:
         pattern = shlex.quote(top + EVENT_FILES)
         download = f"jobctl job download {job_id}{flags} {pattern} --to tb/{job_id} --force"
         note("jobctl: to open TensorBoard:", f"  {download} && tensorboard --logdir tb")
-
-
-def mention_last_success(session: Session, name: str, job_id: str) -> None:
-    """Warn if the newest job of a name has not succeeded, but an earlier job has."""
-    state = session.listed.get(job_id, {}).get("state")
-    if state in (None, "running", "succeeded"):
-        return
-    filters = filters_for(name) | {"name": session.listed[job_id]["name"]}
-    named = Ops.list_jobs(limit=1, state=["succeeded"], **filters)
-    for good in session.client.call(named)["items"]:
-        text = f"{name} means the newest job of that name, whose state is {state}"
-        good_id = hinted_id(session.client, good["id"])
-        remedy = f"to fetch the last successful job instead, run `jobctl job download {good_id}`"
-        warn(Notice("newest_job_unsuccessful", text, remedy))
 
 
 def folder_advice(client: Client, job_id: str) -> Advice | None:

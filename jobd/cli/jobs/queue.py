@@ -12,6 +12,7 @@ from actors.errors import Conflict, Forbidden
 from jobd.cli.base.complete import JOB, NODE, POOL
 from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.ending import shown_id
+from jobd.cli.base.job_lookup import UNFINISHED, look_up
 from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.options import limit_option
 from jobd.cli.base.output import age, because, note, output_option, print_items, warn
@@ -78,7 +79,7 @@ def next_(session: Session, reference: str) -> None:
 
     No running job is interrupted. To undo the move, set a priority with `jobctl job update`.
     """
-    job_id = session.one_job(reference, ended=False)
+    job_id = look_up(session, reference, UNFINISHED)
     session.client.call(Ops.start_job_next(job_id))
     say_changed(f"job/{shown_id(job_id)}", "moved", " to the front")
     with suppress(Forbidden):  # the token may lack the scope `read`
@@ -177,4 +178,4 @@ def _has_attempts(job: dict[str, Any]) -> bool:
 
 def _unfinished(session: Session, references: tuple[str, ...]) -> list[str]:
     """Resolve all references first, so that an ambiguous name changes nothing."""
-    return [session.one_job(each, ended=False) for each in references]
+    return [look_up(session, each, UNFINISHED) for each in references]

@@ -12,6 +12,7 @@ from click.core import ParameterSource
 
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.job_lookup import FROM_JOB, RESUME, look_up
 from jobd.cli.base.options import follow_option, wait_option
 from jobd.cli.base.output import (
     output_option,
@@ -123,10 +124,10 @@ def take_request(ctx: click.Context, options: dict[str, Any]) -> Request:
             remedy="Return to the job later, with `jobctl job wait`, `logs`, `exec` or `forward`.",
             exit_code=USAGE,
         )
-    if request.sweeps and (request.stays or request.resume):
+    if request.sweeps and (request._replace(wait=False).stays or request.resume):
         raise Failure(
-            "--sweep can't be combined with --wait, --follow, --interactive, --forward or --resume",
-            remedy="Those flags are for a single job. Check on a sweep with `jobctl job compare`.",
+            "--sweep can't be combined with --follow, --interactive, --forward or --resume",
+            remedy="Those flags are for a single job. --wait waits for the whole sweep.",
             exit_code=USAGE,
         )
     if options["workspace"] is not None:
@@ -146,10 +147,12 @@ def take_request(ctx: click.Context, options: dict[str, Any]) -> Request:
     beside_file = [Path(request.file).parent] if request.file else []
     sent_folder = options["project"] or options["build"]
     places = [sent_folder] if sent_folder else [Path(), *beside_file]
-    options["from_jobs"] = [session.source_job(each, places) for each in options["from_jobs"]]
+    options["from_jobs"] = [
+        look_up(session, each, FROM_JOB, places) for each in options["from_jobs"]
+    ]
     if request.resume is None:
         return request
-    job_id = session.one_job(request.resume, ended=True, resume_in=places)
+    job_id = look_up(session, request.resume, RESUME, places)
     return request._replace(resume=job_id)
 
 

@@ -11,6 +11,7 @@ from actors.core.spec.form import AS_WRITTEN
 from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id
 from jobd.cli.base.failure import Failure
+from jobd.cli.base.job_lookup import look_up
 from jobd.cli.mcp.call import Call
 from jobd.cli.mcp.responses import brief
 from jobd.client.endpoints import Ops
@@ -57,7 +58,7 @@ def find(call: Call, reference: str) -> Target:
     graph = call.client.call(Ops.get_run(id_))["graph"]
     step = next((each for each in graph if each["name"] == name), None)
     if step is None or step["job"]:
-        job_id = step["job"] if step else call.job_id(f"{id_}/{name}")
+        job_id = step["job"] if step else look_up(call, f"{id_}/{name}")
         return Target("job", job_id, call.client.call(Ops.get_job(job_id)))
     return find(call, step["run"]) if step["run"] else Target("step", id_, step)
 

@@ -7,10 +7,12 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import Final
 
+from jobd.client.job_names import SCRIPT_SUFFIXES
+
 _INTERPRETER: Final = (
     r"python[\d.]*|(ba|z)?sh|node|deno|bun|ruby|perl|julia|Rscript|uv|torchrun|accelerate"
 )
-_SCRIPT: Final = r"(?:[^=]*/)?([\w.-]+\.(?:py|sh|[cm]?[jt]s|rb|pl|jl|R))"
+_SCRIPT: Final = rf"(?:[^=]*/)?([\w.-]+\.(?:{'|'.join(SCRIPT_SUFFIXES)}))"
 _TAKES_VALUE: Final = r"-[A-Za-z]*[CfIoW]|--(directory|(make|just)?file|include-dir)"
 
 

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from actors.limits import LIST_ITEMS
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.client.job_names import SWEEP, SWEEP_ID
 
 Grid = dict[str, list[str]]
 
@@ -70,8 +71,11 @@ def expand(spec: dict[str, Any], grid: Grid, idempotency_key: str) -> list[dict[
     for combination in product(*grid.values()):
         values = dict(zip(grid, combination, strict=True))
         own = {k: _filled(spec[k], values, is_typed=k == "input") for k in _FILLED if k in spec}
-        labels = {"sweep": sweep_id} | {f"sweep.{name}": each for name, each in values.items()}
-        specs.append(spec | own | {"labels": labels | (own.get("labels") or {})})
+        labels = {SWEEP: sweep_id} | {f"{SWEEP}.{name}": each for name, each in values.items()}
+        labels |= own.get("labels") or {}
+        if labels[SWEEP] != sweep_id:
+            labels[SWEEP_ID] = sweep_id
+        specs.append(spec | own | {"labels": labels})
     return specs
 
 

@@ -6,6 +6,7 @@ the name. Whenever the name also fits other work, a note says which work was cho
 
 from __future__ import annotations
 
+from functools import cached_property
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
@@ -14,12 +15,13 @@ from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, Failure
 from jobd.cli.base.namesakes import how_to_stop, mention_definition
 from jobd.cli.base.output import note
-from jobd.cli.base.remarks import is_watched
+from jobd.cli.base.remarks import is_watched, remark
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import LISTED, STATES, Session, Target, only_of
 from jobd.cli.verbs.definitions import ambiguous
 from jobd.cli.verbs.started import Started, created_at, listed_work
 from jobd.client.definition_names import Definition, joined_with_trigger
+from jobd.client.job_names import Named, jobs_named
 
 # Whether a verb acts on finished work. The other verbs only read, and take work in any state.
 ENDED: Final = {"cancel": False, "retry": True}
@@ -46,6 +48,7 @@ class NamedWork:
     """The meaning of a name in one of the verbs `get`, `logs`, `wait`, `retry` and `cancel`."""
 
     def __init__(self, session: Session, verb: str, definitions: list[Definition]) -> None:
+        self._session = session
         self._verb = verb
         self._ended = ENDED.get(verb)
         self._client = session.client if self._ended is None else session.current
@@ -65,7 +68,7 @@ class NamedWork:
         if self._ended is not None:
             # If no work is in the right state, the node reports the state of the newest.
             newest = started.chosen(ended=self._ended, resume=resume) or newest
-        target = Target(started.kind, newest["id"])
+        target = Target(started.kind, newest["id"], definition=definition.id)
         self._note_choice(target, candidate)
         return target
 
@@ -89,8 +92,9 @@ class NamedWork:
         definition = self._definitions[0]
         # `get` can show the definition itself, so only a job that is newer keeps the name.
         since = definition.view.get("created_at") if self._verb == "get" else None
-        if jobs := self._separate_jobs(after=(since or "", "")):
-            return self._separate_job(self._only(jobs) or jobs[0], definition)
+        jobs = self._separate_jobs(after=(since or "", ""))
+        if job := self._only(jobs) or self._newest(jobs):
+            return self._separate_job(job, definition)
         if self._verb != "get":
             raise self._has_not_run(definition)
         if len(self._definitions) > 1:
@@ -119,7 +123,7 @@ class NamedWork:
         if job and self._ended is False and started.kind == "job":
             return self._only([job, *islice(started.newest_first(ended=False), LISTED)])
         if jobs and not job and not started.newest(ended=self._ended):
-            return jobs[0]  # nothing is in the right state, which the node will report
+            return self._newest(jobs)  # nothing is in the right state, which the node will report
         return job
 
     def _separate_jobs(self, after: tuple[str, str]) -> list[dict[str, Any]]:
@@ -132,18 +136,27 @@ class NamedWork:
                 jobs.append(job)
         return jobs
 
+    def _newest(self, jobs: list[dict[str, Any]]) -> dict[str, Any] | None:
+        """Return the newest of these jobs that the name can mean in the current folder."""
+        others = {job["id"] for job in self._named.others} if jobs else set()
+        return next((job for job in jobs if job["id"] not in others), None)
+
+    @cached_property
+    def _named(self) -> Named:
+        return self._client.run(jobs_named(self._name, whole=True, scripts=False))
+
     def _only(self, jobs: list[dict[str, Any]]) -> dict[str, Any] | None:
         """Return the newest job to read, or the only job to change. Raises Failure."""
         if self._ended is None:
-            return next(iter(jobs), None)
+            return self._newest(jobs)
         fitting = [job for job in jobs if job["state"] in STATES["job", self._ended]]
-        return only_of(
-            self._client, "job", fitting[:LISTED], self._ended, f"are named {self._name!r}"
-        )
+        what = f"are named {self._name!r}"
+        only = only_of(self._client, "job", fitting[:LISTED], self._ended, what)
+        return only and self._newest([only])
 
     def _separate_job(self, job: dict[str, Any], definition: Definition) -> Target:
         self._note(f"job/{job['id']}", definition.id)
-        return Target("job", job["id"])
+        return Target("job", self._session.remember(job), definition=definition.id)
 
     def _note_choice(self, target: Target, candidate: _Candidate) -> None:
         chosen = f"{target.kind}/{target.name}"
@@ -151,6 +164,8 @@ class NamedWork:
             self._note(chosen, other)
         elif self._ended:
             note_repeated(self._name, chosen)
+        elif self._verb == "logs":  # the other verbs show their work's id
+            remark(f"{self._name} means {target.kind} {shown_id(target.name)}.")
 
     def _other_meaning(self, candidate: _Candidate) -> str:
         """Return another definition or a job that the name fits too, or ""."""

@@ -16,6 +16,7 @@ from typing import Final
 from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, short_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, UnknownName, of_error
+from jobd.cli.base.job_lookup import FINISHED, NEWEST, RESUME, UNFINISHED, WHOLE_SWEEP, look_up
 from jobd.cli.base.namesakes import mention_definition, peek
 from jobd.cli.base.session import Session, Target
 from jobd.cli.verbs.kinds import DEFINITIONS, KINDS, WORK, verbs_of
@@ -93,6 +94,8 @@ class _Finder:
             with suppress(Forbidden):
                 if group_id := self._session.client.run(id_with_end("broadcast", text)):
                     return self.of_kind("broadcast", group_id)
+            if self._ended is None and peek(self._session.client, "app", text):
+                return self.of_kind("app", text)
             raise UnknownName(text, no_job.message, remedy=no_job.remedy) from no_job
 
     def _step(self, path: str) -> Target:
@@ -100,11 +103,12 @@ class _Finder:
 
     def _job(self, text: str) -> str:
         if self._ended is None:
-            return self._session.job_id(text)
+            return look_up(self._session, text, WHOLE_SWEEP if self._verb == "wait" else NEWEST)
         if self._ended and not self._resume and (scheduled := self._scheduled_job(text)):
             return scheduled
-        resume_in = ["."] if self._resume else []
-        return self._session.one_job(text, ended=self._ended, resume_in=resume_in)
+        if self._resume:
+            return look_up(self._session, text, RESUME)
+        return look_up(self._session, text, FINISHED if self._ended else UNFINISHED)
 
     def _scheduled_job(self, text: str) -> str:
         """Return the newest finished job of the schedule or the saved job of this name, or ""."""

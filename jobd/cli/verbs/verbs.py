@@ -15,6 +15,7 @@ from click.core import ParameterSource
 from jobd.cli.base.complete import BY_KIND, TARGET
 from jobd.cli.base.ending import naming_in_warnings
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.job_lookup import with_sweep
 from jobd.cli.base.options import follow_option, input_option, no_cache_option, wait_option
 from jobd.cli.base.output import UNIT_MS, output_option, print_one
 from jobd.cli.base.session import Session, Target
@@ -162,7 +163,7 @@ _FOR_ANY_KIND: Final = {
     "get": "Show a job, a run or a definition.",
     "logs": "Print the logs of a job, a run, an app or a node.",
     "wait": "Wait for jobs or runs to finish.\n\nThe command waits for all of them, and exits with "
-    "the code of the first in your list that did not succeed.",
+    "the code of the first in your list that did not succeed. A sweep's name means all its jobs.",
     "retry": "Repeat a finished job or run, or the failed calls of an app.\n\nFor the details, "
     "see `jobctl job retry --help` and `jobctl runs rerun --help`.",
     "cancel": "Cancel jobs or runs.\n\nIf a name matches several unfinished jobs or runs, they "
@@ -199,7 +200,7 @@ def _for_any_kind(verb: str) -> click.Command:
     if verb != "get":
         text += " A definition, such as a schedule, stands for the job or run that it has started."
     else:
-        text += " A definition's name means its newest job or run, if it has run."
+        text += " A definition's name means its newest work, which a terminal shows below it."
     return _command(verb, "", text)
 
 
@@ -220,7 +221,7 @@ def _command(verb: str, kind: str, text: str | None) -> click.Command:
         ]
         fitting = {each.kind: _options_for(ctx, each.kind, applies) for each in targets}
         if verb == "wait":
-            _wait(session, targets, fitting)
+            _wait(session, given, targets, fitting)
         elif verb == "cancel":
             for of, same in groupby(targets, lambda each: each.kind):
                 doer(verb, of)(session, list(same), **fitting[of])
@@ -277,21 +278,32 @@ def _options_for(
     return {name: ctx.params[name] for name, kinds in applies.items() if kind in kinds}
 
 
-def _wait(session: Session, targets: list[Target], fitting: dict[str, dict[str, Any]]) -> None:
+def _wait(
+    session: Session,
+    given: Sequence[str],
+    targets: list[Target],
+    fitting: dict[str, dict[str, Any]],
+) -> None:
     outlive_output()
     for options in fitting.values():
         form, timeout = options.pop("form"), options.pop("timeout")
     deadline = None if timeout is None else time.monotonic() + timeout
     ends = []
-    for each in targets:
-        with naming_in_warnings(f"{each.kind}/{each.name}" if len(targets) > 1 else ""):
-            ends.append(doer("wait", each.kind)(session, each.name, deadline, **fitting[each.kind]))
+    for text, (kind, id_, typed, _) in zip(given, targets, strict=True):
+        ids = with_sweep(session, typed or text, id_)
+        own = []
+        for each in ids:
+            with naming_in_warnings(f"{kind}/{each}" if len(targets) * len(ids) > 1 else ""):
+                body, code = doer("wait", kind)(session, each, deadline, **fitting[kind])
+            own.append((f"{kind}/{each}", body, code))
+        # A name prints one object, which for a sweep is the job that decides the exit code.
+        ends.append(next((end for end in own if end[2]), own[-1]))
     if form in ("json", "yaml") and len(ends) > 1:
-        print_one(form, {"items": [body for body, _ in ends]}, name="")
+        print_one(form, {"items": [body for _, body, _ in ends]}, name="")
     elif form != "table":
-        for target, (body, _) in zip(targets, ends, strict=True):
-            print_one(form, body, name=f"{target.kind}/{target.name}")
-    raise SystemExit(next((code for _, code in ends if code), 0))
+        for name, body, _ in ends:
+            print_one(form, body, name=name)
+    raise SystemExit(next((code for _, _, code in ends if code), 0))
 
 
 get: Final = _for_any_kind("get")

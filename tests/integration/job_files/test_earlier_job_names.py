@@ -5,15 +5,6 @@ from __future__ import annotations
 from tests.integration.job_files.project import Project
 
 
-def test_another_folders_job_does_not_hide_my_script(node, tmp_path):
-    mine, other = Project(node, tmp_path / "mine"), Project(node, tmp_path / "other")
-    mine.jobctl("run --send . --name tune.py --resumable --get w 'echo mine > w'")
-    other.jobctl("run --send . --name tune --resumable --get w 'echo other > w'")
-    for flag in ("--from-job", "--resume"):
-        assert mine.jobctl(f"run {flag} tune 'cat w'").text == "mine\n"
-        assert other.jobctl(f"run {flag} tune 'cat w'").text == "other\n"
-
-
 def test_a_resume_names_the_newer_job_that_has_not_finished(node, tmp_path):
     project = Project(node, tmp_path)
     project.jobctl("run --send . --name night --resumable 'touch w'")

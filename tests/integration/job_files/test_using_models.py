@@ -156,14 +156,13 @@ def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp
     ran = jobctl("job", "download", "nightly", code=NOT_FOUND)
     assert "has left no artifacts (failed: exit code 3" in ran.err
     assert f"jobctl job download {good}" in ran.err
-    assert "[newest_job_unsuccessful]" in ran.err
-    night("echo half > backup; exit 3")
+    half = night("echo half > backup; exit 3")
     assert f"jobctl job download {good}" in jobctl("job", "download", "nightly", code=0).err
     night("true")
-    ran = jobctl("job", "download", "nightly", code=0)
-    assert "has left no artifacts" in ran.err and good not in ran.err
-    night("true", tasks=2)
-    assert "has left no artifacts" in jobctl("job", "download", "nightly", code=0).err
+    ran = jobctl("job", "download", "nightly", code=NOT_FOUND)
+    assert "has left no artifacts" in ran.err and f"jobctl job download {half}" in ran.err
+    empty = night("true", tasks=2)
+    assert "has left no artifacts" in jobctl("job", "download", empty, code=0).err
     night('[ "$JOBD_TASK_INDEX" = 0 ] || echo one > backup', tasks=2)
     for _ in range(2):  # the second download finds its files in place
         assert "no artifacts" not in jobctl("job", "download", "nightly", code=0).err

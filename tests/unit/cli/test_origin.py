@@ -85,22 +85,10 @@ def test_get_and_compare_show_the_folder_the_commit_and_edits(jobctl, run, cats)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("what", ["--send . make", "-t python t.py"])
-def test_a_resume_prefers_the_job_of_its_folder(served, run, cats, monkeypatch, what):
-    monkeypatch.setattr("jobd.cli.base.session.LISTED", 2)
-    own, _ = run("cats", f"--name train --resumable {what}")
-    for _ in range(3):
-        run("dogs", f"--name train --resumable {what}")
-    resumed, said = run("cats", "--resume train")
-    assert f"resuming job {own}" in said and "warning" not in said
-    assert origin(served, resumed)["folder"] == str(cats)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("what", ["--send . make", "-t python t.py"])
 def test_a_resume_warns_before_it_takes_the_job_of_another_folder(served, run, cats, what):
     run("cats", f"--name train --resumable {what}")
     unchanged, said = run("dogs", "--resume train")
-    assert f"the newest was sent from {cats}" in said
+    assert f"that name was sent from {cats}" in said
     assert "[foreign_checkpoint]" in said
     assert origin(served, unchanged)["folder"] == str(cats)
     sent, said = run("dogs", f"--resume {unchanged} --send .")

@@ -55,7 +55,8 @@ def test_a_file_s_input_gets_numbers_and_its_code_is_unchanged(sweep):
     first, second = sweep("--sweep lr=1e-5,auto -f j.yaml")
     assert (first["input"], second["input"]) == ({"lr": 1e-5}, {"lr": "auto"})
     assert (first["environment"], first["backend"]["code"]) == ({"LR": "1e-5"}, code)
-    assert first["labels"] == {"sweep": "mine", "sweep.lr": "1e-5"}
+    sweep_id = second["labels"]["jobd.sweep"]
+    assert first["labels"] == {"sweep": "mine", "sweep.lr": "1e-5", "jobd.sweep": sweep_id}
 
 
 def test_a_mistake_submits_nothing(served, jobctl):

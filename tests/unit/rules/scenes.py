@@ -272,6 +272,19 @@ def newer_job_unfinished(desk):
     return "run -d --resume j", None
 
 
+def one_job_of_sweep(desk):
+    desk.jobctl("run", "--name", "j", "--sweep", "n=1,2", "echo", "{n}", code=0)
+    return "job keep j", None
+
+
+def several_folders(desk):
+    for folder in ("a", "b"):
+        Path(folder).mkdir()
+        Path(folder, "file").touch()
+        desk.fail(files=[{"source": folder, "target": "."}])
+    return "get j", None
+
+
 def incomplete_audit(desk):
     made = desk.served.api("POST", "/tokens", {"name": "t", "scopes": ["admin"]}).json
     desk.add_worker("lost")

@@ -203,6 +203,8 @@ ROWS = {
     "mistaken_program": Command("run -d redis:7", takes_ignore=True),
     "mixed_time_zone_data": Scene(JOBCTL),
     "newer_job_unfinished": Scene(JOBCTL),
+    "one_job_of_sweep": Scene(JOBCTL),
+    "several_folders": Scene(JOBCTL),
     "newer_than_backup": Elsewhere(JOBCTL, "integration/access/test_adoption.py"),
     "newline_in_secret": Scene(JOBCTL),
     "no_majority": Elsewhere(BOTH, "unit/cluster/test_streams_without_quorum.py"),

@@ -1,0 +1,185 @@
+"""Look up the job that a reference means, for every command, and say which job that is.
+
+`jobd.client.job_names` decides which jobs a name means. A command's `Need` chooses among them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from actors.model.ids import is_id
+from actors.model.notice import Notice
+from jobd.cli.base.ending import shown_id
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
+from jobd.cli.base.job_results import check_artifacts, has_results, warn_of_failure
+from jobd.cli.base.job_text import display_name
+from jobd.cli.base.namesakes import missing_job_remedy
+from jobd.cli.base.output import note, warn
+from jobd.cli.base.remarks import is_watched, remark
+from jobd.cli.base.resumed_job import jobs_to_resume, warn_of_unfinished
+from jobd.cli.base.screen_reads import hinted_id
+from jobd.cli.base.session import LISTED, STATES, Session, only_of
+from jobd.client.job_names import (
+    Job,
+    Named,
+    filters_for,
+    folder_of,
+    jobs_named,
+    jobs_of_sweep,
+    real_paths,
+    sent_from,
+    sweep_label,
+)
+from jobd.client.lost_data import missing_history
+from jobd.client.short_ids import id_with_part
+
+
+class Need(NamedTuple):
+    """What a command needs of a name."""
+
+    refuses: bool = False  # if the name fits several jobs
+    ended: bool | None = None  # whether it acts only on finished or only on unfinished jobs
+    skips_empty: bool = False  # finished jobs without results
+    usage: str = ""  # how to give it a job whose artifacts it reads
+    takes_sweep: bool = False
+
+    @property
+    def uses_results(self) -> bool:
+        """Whether the wrong job would give you, or keep, the wrong files."""
+        return self.skips_empty or bool(self.usage)
+
+
+NEWEST: Final = Need()
+WHOLE_SWEEP: Final = Need(takes_sweep=True)
+UNFINISHED: Final = Need(refuses=True, ended=False)
+FINISHED: Final = Need(refuses=True, ended=True)
+ONLY: Final = Need(refuses=True)
+KEEP: Final = Need(skips_empty=True)
+RESUME: Final = Need(ended=True, skips_empty=True)
+DOWNLOAD: Final = Need(usage="jobctl job download")
+FROM_JOB: Final = Need(usage="--from-job")
+FOR_DATASET: Final = Need(usage="--job")
+
+
+def look_up(
+    session: Session, reference: str, need: Need = NEWEST, places: Sequence[str | Path] = (".",)
+) -> str:
+    """Return the id of the job that an id, a part of an id, a step's path or a name means.
+
+    A name prefers the jobs that were sent from `places`. If no job is in the state that the command
+    needs, the result is the newest, so that the node can report its state. Raises Failure.
+    """
+    if "/" in reference:
+        find_run = session.one_run if need.refuses and not need.ended else session.run_id
+        return session.id_at("job", reference, partial(find_run, ended=need.ended))
+    if is_id(reference):
+        return reference
+    if not reference:  # an unset variable of a script; as a filter it would be any job
+        raise Failure("the job's id or name is empty", exit_code=USAGE)
+    named = _named(session, reference, need, places)
+    if not named.jobs:
+        if found := session.client.run(id_with_part("job", reference)):
+            return found
+        raise Failure(
+            f"no job has the id or the name {reference!r}",
+            remedy=missing_job_remedy(session.client, reference),
+            exit_code=NOT_FOUND,
+        )
+    job = _chosen(session, reference, need, places, named)
+    _say_choice(session, reference, need, places, named, job)
+    if need.usage:
+        check_artifacts(session.client, named.jobs, need.usage, may_run=need != FROM_JOB)
+    if need == KEEP and job["state"] in STATES["job", True]:
+        warn_of_failure(session.client, job, named.jobs, "jobctl job keep")
+    if need == RESUME:
+        if not is_watched():  # a terminal gets this in the new job's first line
+            note(f"jobctl: resuming job {job['id']}")
+        warn_of_unfinished(session.client, named.jobs, job)
+    return session.remember(job)
+
+
+def with_sweep(session: Session, name: str, job_id: str) -> list[str]:
+    """Return the ids of a job's whole sweep, oldest first, if the job was found by a name."""
+    job = session.listed.get(job_id)
+    if job is None or name == job_id or not sweep_label(job):
+        return [job_id]
+    ids = [each["id"] for each in session.client.run(jobs_of_sweep(job, name))] or [job_id]
+    if len(ids) > 1:
+        remark(f"{name} means a sweep of {len(ids)} jobs.")
+    return ids
+
+
+def _is_passed_over(session: Session, name: str, job: Job, places: Sequence[str | Path]) -> bool:
+    """Return whether a job of this name comes from elsewhere, although your folder has its own."""
+    if sent_from(job) in ("", *real_paths(places)):
+        return False
+    named = session.client.run(jobs_named(name, places, whole=True))
+    return any(other["id"] == job["id"] for other in named.others)
+
+
+def _named(session: Session, name: str, need: Need, places: Sequence[str | Path]) -> Named:
+    client = session.current if need.refuses or need == RESUME else session.client
+    search = partial(jobs_named, name, places, whole=need.uses_results)
+    named = client.run(search())
+    is_script = any(not _has_name(job, name) for job in named.jobs)
+    if is_script and need not in (RESUME, FROM_JOB) and session.has_run(name):
+        named = client.run(search(scripts=False))  # `cancel train` may mean a pipeline
+    if named.is_partial and need.ended is not False:
+        warn(missing_history("job"))
+    return named
+
+
+def _has_name(job: Job, name: str) -> bool:
+    return bool(job["name"] == name or name.startswith(f"{job['name']} "))
+
+
+def _chosen(
+    session: Session, name: str, need: Need, places: Sequence[str | Path], named: Named
+) -> Job:
+    newest = named.jobs[0]
+    if need.refuses:
+        only = session.only("job", name, need.ended, filters_for(name) | {"name": named.names})
+        return newest if not only or _is_passed_over(session, name, only, places) else only
+    if need == RESUME:
+        finished = [job for job in named.jobs if job["state"] in STATES["job", True]]
+        rivals = jobs_to_resume(session.client, finished, places)[:LISTED]
+        return only_of(session.client, "job", rivals, True, f"are named {name!r}") or newest
+    if need == KEEP:
+        fitting = (job for job in named.jobs if has_results(session.client, job))
+        return next(fitting, newest)
+    return newest
+
+
+def _say_choice(
+    session: Session, name: str, need: Need, places: Sequence[str | Path], named: Named, job: Job
+) -> None:
+    """Name the chosen job. Only a terminal is told that a name simply means its newest job."""
+    folder, reasons = folder_of(job) if need == FROM_JOB else sent_from(job), []
+    is_foreign = folder not in ("", *real_paths(places))
+    is_of_sweep = sweep_label(job) and " " not in name and not (need.takes_sweep or need.refuses)
+    if is_of_sweep:
+        reasons.append("one job of a sweep")
+    if is_foreign:
+        reasons.append(f"sent from {folder}")
+    elif any(other["id"] > job["id"] for other in named.others):  # ids sort by time
+        reasons.append("from this folder")
+    if need.skips_empty and any(
+        each["id"] > job["id"] and each["state"] in STATES["job", True] for each in named.jobs
+    ):
+        reasons.append("because the newer jobs have saved nothing")
+    chosen = f"{name} means job {shown_id(job['id'])} ({display_name(job)}, {job['state']})"
+    text = ", ".join([chosen, *reasons])
+    rival = next((each for each in named.jobs if sent_from(each) not in ("", folder)), None)
+    if is_foreign and rival and not need.refuses and need != RESUME:  # they have their own checks
+        remedy = f"For the job from {sent_from(rival)}, give its id, "
+        warn(Notice("several_folders", text, remedy + hinted_id(session.client, rival["id"])))
+    elif is_of_sweep and need.uses_results:
+        remedy = f"To choose among them, run `jobctl job compare {name}`, and give an id"
+        warn(Notice("one_job_of_sweep", text, remedy))
+    elif reasons or need == FROM_JOB:
+        note(f"jobctl: {text}")
+    elif (named.has_more or len(named.jobs) > 1) and not (need.refuses or need.takes_sweep):
+        remark(f"{text}.")

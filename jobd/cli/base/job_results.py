@@ -1,0 +1,85 @@
+"""Find out whether the job that a name means has anything to keep or to download."""
+
+from __future__ import annotations
+
+from actors import limits
+from actors.model.notice import Notice
+from jobd.cli.base.client import Client
+from jobd.cli.base.ending import shown_id
+from jobd.cli.base.failure import NOT_FOUND, Failure
+from jobd.cli.base.job_text import sentence
+from jobd.cli.base.output import warn
+from jobd.cli.base.resumed_job import has_checkpoint
+from jobd.cli.base.screen_reads import hinted_id, if_available
+from jobd.cli.base.session import STATES
+from jobd.client.endpoints import Ops
+from jobd.client.flow import all_items, run_flow
+from jobd.client.job_names import Job
+
+
+def _is_finished(job: Job) -> bool:
+    return job["state"] in STATES["job", True]
+
+
+def has_results(client: Client, job: Job) -> bool:
+    """Return whether a job has left an output, a checkpoint or files, or may still do so."""
+    if not _is_finished(job):
+        return True
+    detail = client.call(Ops.get_job(job["id"]))
+    if job["state"] == "succeeded" and (detail.get("output_kept") or _has_output(client, job)):
+        return True
+    is_resumable = detail["spec"].get("checkpoint", {}).get("folder")
+    if is_resumable and job["state"] != "succeeded" and not detail.get("has_saved", True):
+        return False  # its artifacts are only logs, or files that you have sent
+    return bool(detail.get("left_files")) or has_checkpoint(detail) or _has_artifacts(client, job)
+
+
+def _has_output(client: Client, job: Job) -> bool:
+    text = if_available(client, Ops.get_job(job["id"], output=True)).get("output_json")
+    return text not in (None, "null")
+
+
+def _has_artifacts(client: Client, job: Job) -> bool:
+    results = all_items(Ops.list_results(job["id"], limit=limits.LIST_ITEMS))
+    if any(each["files"] for each in run_flow(results, client.persist)):
+        return True
+    uncollected = Ops.list_job_folders(job["id"], uncollected=True)
+    return job["state"] != "succeeded" and bool(if_available(client, uncollected).get("items"))
+
+
+def check_artifacts(client: Client, jobs: list[Job], usage: str, *, may_run: bool) -> None:
+    """Raise Failure if the first of a name's jobs has no artifacts, and warn if it has failed.
+
+    `usage` precedes a job's id in the remedy. With `may_run`, an unfinished job may have files.
+    """
+    job, *earlier = jobs
+    is_finished = _is_finished(job)
+    if (is_finished or not may_run) and not _has_artifacts(client, job):
+        good = next((each for each in earlier if _has_artifacts(client, each)), None)
+        if good or not (may_run or job["state"] == "succeeded"):
+            raise _without_artifacts(client, job, good, usage)
+    else:
+        warn_of_failure(client, job, jobs, usage)
+
+
+def warn_of_failure(client: Client, job: Job, jobs: list[Job], usage: str) -> None:
+    """Name the last success before a job that has failed. Its files may be only those you sent."""
+    earlier = (each for each in jobs if each["id"] < job["id"])  # ids sort by time
+    good = next((each for each in earlier if each["state"] == "succeeded"), None)
+    if good and job["state"] not in ("running", "succeeded"):
+        text = f"the name means job {shown_id(job['id'])}, whose state is "
+        remedy = f"For the last successful job, use `{usage} {hinted_id(client, good['id'])}`"
+        warn(Notice("newest_job_unsuccessful", text + job["state"], remedy))
+
+
+def _without_artifacts(client: Client, job: Job, good: Job | None, usage: str) -> Failure:
+    job_id = hinted_id(client, job["id"])
+    cause = f"job {shown_id(job['id'])} has left no artifacts ({sentence(job)})"
+    remedy = f"`jobctl get {job_id}` shows how it ended."
+    if not _is_finished(job):
+        cause = f"job {shown_id(job['id'])} hasn't finished, so it has no artifacts yet"
+        remedy = f"To wait for it, put `jobctl wait {job_id} &&` before your command."
+    if good:
+        good_id = hinted_id(client, good["id"])
+        remedy += f" For the newest job that has files, use `{usage} {good_id}`."
+    return Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
