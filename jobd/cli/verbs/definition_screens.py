@@ -144,11 +144,17 @@ def print_definition(
     elif definition is None:
         print_one(form, body, name=reference)
     elif is_screen(form):
-        print_lines(_screen(definition, own_facts, problems))
+        print_lines(sections(_header(definition, own_facts, problems), _next_step(definition)))
     else:
         shared = ("runs", "started_by", "paused", "next_at")
         added = {key: definition[key] for key in shared if key not in body}
         print_one(form, body | added, name=reference)
+
+
+def print_header(client: Client, reference: str) -> None:
+    """Print the header of `KIND/NAME` above the screen of its work, which has the next step."""
+    if definition := _read(client, reference):
+        print_lines([*_header(definition, {}, ()), ""])
 
 
 def _read(client: Client, reference: str) -> dict[str, Any] | None:
@@ -159,7 +165,7 @@ def _read(client: Client, reference: str) -> dict[str, Any] | None:
     return None
 
 
-def _screen(definition: dict[str, Any], own_facts: Facts, problems: Sequence[str]) -> list[str]:
+def _header(definition: dict[str, Any], own_facts: Facts, problems: Sequence[str]) -> list[str]:
     health = definition["health"] or {}
     failures = [health, *health.get("failed_work", ())]
     causes = [joined(short(item.get("work")), item.get("problem"), by=": ") for item in failures]
@@ -179,7 +185,6 @@ def _screen(definition: dict[str, Any], own_facts: Facts, problems: Sequence[str
         _summary(definition),
         [line for cause in distinct for line in paragraph(cause, "  ")],
         facts({**shared, **own_facts}),
-        _next_step(definition),
     )
 
 

@@ -13,6 +13,7 @@ import click
 from click.core import ParameterSource
 
 from jobd.cli.base.complete import BY_KIND, TARGET
+from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.ending import naming_in_warnings
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.job_lookup import with_sweep
@@ -226,6 +227,8 @@ def _command(verb: str, kind: str, text: str | None) -> click.Command:
             for of, same in groupby(targets, lambda each: each.kind):
                 doer(verb, of)(session, list(same), **fitting[of])
         else:
+            if verb == "get" and targets[0].definition and is_screen(options["form"]):
+                _print_header(session, targets[0].definition)
             doer(verb, targets[0].kind)(session, targets[0].name, **fitting[targets[0].kind])
 
     takes_several = verb in ("wait", "cancel")
@@ -255,6 +258,12 @@ def _print_spec(ctx: click.Context, session: Session, kind: str, text: str) -> N
         remedy = "Leave out --output and --watch."
         raise Failure("--spec prints the spec once, as YAML", remedy=remedy, exit_code=USAGE)
     print_spec(session, kind, text)
+
+
+def _print_header(session: Session, definition: str) -> None:
+    from jobd.cli.verbs.definition_screens import print_header  # a plain job needn't load it
+
+    print_header(session.client, definition)
 
 
 def _acted_on(verb: str, kind: str) -> set[str]:

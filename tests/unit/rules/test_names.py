@@ -534,3 +534,13 @@ def test_a_sweep_is_waited_for_as_it_is_submitted(desk_for, monkeypatch):
     flags = ("--sweep", "n=1,2", "--wait", "--get", "model", "-o", "json")
     ran = desk.jobctl("run", *flags, "echo", "{n}", code=3)
     assert len(json.loads(ran.text)["items"]) == 2 and "downloads nothing" in ran.err
+
+
+@pytest.mark.parametrize("scene", ["saved job", "pipeline"])
+def test_a_terminal_shows_a_definition_above_its_newest_work(desk_for, scene):
+    desk = desk_for(scene)
+    desk.jobctl("pause", "train", code=0)
+    work = desk.run or desk.jobs[-1].id
+    shown = on_terminal(desk.jobctl, "get", "train", code=0)
+    assert f"is a paused {scene}" in shown.partition(work)[0] != shown
+    assert desk.jobctl("get", "train").text == desk.jobctl("get", work).text
