@@ -12,9 +12,9 @@ from jobd.cli.base.failed_records import how_to_repeat_records
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.namesakes import peek
 from jobd.cli.base.output import age, items_of, note
-from jobd.cli.base.screen_reads import hinted_id
+from jobd.cli.base.screen_reads import hinted_id, if_available
 from jobd.cli.base.session import LISTED, STATES, only_of
-from jobd.client.endpoints import endpoint_named
+from jobd.client.endpoints import Ops, endpoint_named
 
 POLL_S: Final = 0.5
 _MARGIN_S: Final = 5  # for the time that a request takes
@@ -99,13 +99,9 @@ class Started:
 
     def _check_repeat(self, newest: dict[str, Any]) -> None:
         """Raise Failure if a retry would repeat a success although other work has failed."""
-        failures = (self.definition.get("health") or {}).get("failed_work", ())
-        failed = [failure for failure in failures if failure["work"] and failure["input"]]
-        if not failed or not newest["state"].startswith("succeeded"):
+        if not newest["state"].startswith("succeeded") or not (failures := self._failures()):
             return
-        for failure in failed:
-            work = hinted_id(self._client, failure["work"])
-            note(f"{work}  failed for {failure['input']}  {age(failure['at'])}")
+        note(*(f"{hinted_id(self._client, work)}  {text}" for work, text in failures.items()))
         remedy = f"Retry one of the failures above by its id, or {self.kind}/{newest['id']}."
         if self.definition.get("stream"):
             purpose, command = how_to_repeat_records(self.definition)
@@ -115,6 +111,20 @@ class Started:
             remedy=remedy,
             exit_code=USAGE,
         )
+
+    def _failures(self) -> dict[str, str]:
+        """Describe the failed work that `status` lists, and the inputs that are still undone."""
+        name, found = self.definition["name"], {}
+        subjects = (self._id, f"pipeline/{name}" if self.kind == "run" else "")
+        for item in if_available(self._client, Ops.list_attention()).get("items", ()):
+            if f"{item['kind']}/{item['id']}" in subjects and item["work"] and item["failures"]:
+                count = f"  (the latest of {item['failures']})" if item["failures"] > 1 else ""
+                found[item["work"]] = f"{item['problem']}  {age(item['since'])}{count}"
+        # `status` forgets a failure after a day, but an event or a backfill's day still waits.
+        for failure in (self.definition.get("health") or {}).get("failed_work", ()):
+            if failure["work"] and failure["input"]:
+                found[failure["work"]] = f"failed for {failure['input']}  {age(failure['at'])}"
+        return found
 
     def is_own(self, item: dict[str, Any]) -> bool:
         """Tell the definition's work from other work of the same name."""

@@ -544,3 +544,22 @@ def test_a_terminal_shows_a_definition_above_its_newest_work(desk_for, scene):
     shown = on_terminal(desk.jobctl, "get", "train", code=0)
     assert f"is a paused {scene}" in shown.partition(work)[0] != shown
     assert desk.jobctl("get", "train").text == desk.jobctl("get", work).text
+
+
+@pytest.mark.parametrize("spec", [COMMAND | {"trigger": "manual"}, {"jobs": {"a": COMMAND}}])
+@pytest.mark.parametrize("is_seen", [False, True])
+def test_a_retry_repeats_no_success_while_status_lists_a_failure(desk_for, spec, is_seen):
+    desk = desk_for()
+    more = {"inputs": {"type": "object", "properties": {"n": {}}}} if "jobs" in spec else {}
+    Path("saved.json").write_text(json.dumps({"name": "train"} | spec | more))
+    desk.jobctl("apply", "-f", "saved.json", code=0)
+    started = []
+    for code in (1, 0):
+        desk.node.clock.time_ms += 1000
+        started.append(desk.jobctl("start", "train", "--input", f"n={code}", code=0).text.strip())
+        desk.end(desk.served.do(open_tasks, desk.node)[0][0], code, False)
+    if is_seen:
+        desk.served.api("POST", f"/{'runs' if 'jobs' in spec else 'jobs'}/{started[0]}/seen")
+    assert bool(desk.served.api("GET", "/attention").json["items"]) != is_seen
+    ran = desk.jobctl("retry", "train", "--latest", *["--from", "start"] * ("jobs" in spec))
+    assert (ran.code, started[0] in ran.err) == ((0, False) if is_seen else (64, True))
