@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 
 from tests.environments.ui.tab import PHONE
 from tests.integration.hooks.receiver import receiving
+from tests.unit.cli.saved_jobs import failed
 
 JOB = {"type": "command", "cmd": "true"}
 THROWS = """
@@ -84,6 +85,15 @@ def test_further_failures_are_counted_and_automatic_ones_come_first(memory_tab):
     expect(failures.first).to_contain_text("nightly")
     tab.button("Show 3 more").click()
     expect(failures).to_have_count(11)
+
+
+def test_a_failed_saved_job_is_not_called_a_trigger(memory_tab):
+    tab, served = memory_tab, memory_tab.node
+    served.call("PUT", "/triggers/ship", JOB | {"name": "ship", "trigger": "manual"})
+    failed(served, served.call("POST", "/triggers/ship/fire", {})["id"])
+    tab.log_in()
+    tab.main.get_by_role("listitem", name="ship").get_by_role("link", name="saved job").click()
+    expect(tab.main.locator("header")).to_contain_text("saved job")
 
 
 def test_runs_at_the_same_gate_differ_in_their_rows(tab, new_tab):

@@ -8,6 +8,7 @@ import { RerunFailed } from "@/components/pipeline/run-actions";
 import { failsItsRun, State } from "@/components/state";
 import { prose, Time } from "@/components/text";
 import { hasPage, pageOf } from "@/lib/address";
+import { nounOf } from "@/lib/definitions";
 import { count } from "@/lib/format";
 import { linesOf, type Line } from "@/lib/log";
 import { useApi } from "@/lib/queries";
@@ -86,6 +87,12 @@ function FailedRun({ id }: { id: string }) {
   );
 }
 
+function NounOfTrigger({ name }: { name: string }) {
+  const namesakes = useApi("/definitions", { name }, STILL).data?.items;
+  const definition = namesakes?.find(({ kind }) => kind === "trigger");
+  return definition ? nounOf(definition) : namesakes && "trigger";
+}
+
 function Item({ kind, id, name, level, problem, detail, since, work, failures }: AttentionItem) {
   const [workKind = "", workId = ""] = work?.split("/") ?? [];
   const own = hasPage(kind) ? pageOf(kind, id) : `/${kind}s`;
@@ -97,7 +104,7 @@ function Item({ kind, id, name, level, problem, detail, since, work, failures }:
       <div>
         {href !== own && (
           <>
-            <Link href={own}>{kind}</Link>{" "}
+            <Link href={own}>{kind === "trigger" ? <NounOfTrigger name={id} /> : kind}</Link>{" "}
           </>
         )}
         <State state={STATES[level] ?? "degraded"}>{problem}</State> {since && <Time at={since} />}
