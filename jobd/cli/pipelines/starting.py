@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import Any
 
 from jobd.api.base.exchange import ApiReply
@@ -41,9 +42,10 @@ def after_start(
     """Like `start`, once the node has responded."""
     made = json_body(reply)
     if date := made.get("date"):  # older nodes don't send it
-        inputs = f", with {made['inputs_summary']}" if made.get("inputs_summary") else ""
-        occasion = f"for {date}{inputs}"
-        purpose = joined(purpose, occasion)
+        inputs = f"with {made['inputs_summary']}" if made.get("inputs_summary") else ""
+        occasion = joined(f"for {date}", inputs)
+        is_today = date == time.strftime("%Y-%m-%d", time.localtime(time.time()))
+        purpose = joined(purpose, inputs if is_today else occasion)
         may_be_silent = kind == "job" and (wait or follow)  # and then cron must get no mail
         if not (is_watched() or may_be_silent):
             note(f"jobctl: running {occasion}")

@@ -121,7 +121,7 @@ def test_a_followed_pipeline_ends_with_the_log_of_its_failed_step(terminal, node
     jobctl(*approval[1].split(), code=0)
     lines = terminal.until(lambda screen: screen.rstrip().endswith("\n$")).rstrip().splitlines()
     patterns = [
-        "Running etl (??????), for ????-??-??",
+        "Running etl (??????)*",  # with the date in UTC, unless that is today's here
         *("  ! check   needs approval:", "    jobctl runs approve *"),
         *("  ✓ check   approved by *", "  ✗ load    failed after *s", "  · notify  didn't run"),
         *("The last lines of etl/load (??????):", "  loading", "  no table"),
@@ -177,7 +177,7 @@ def test_a_narrow_token_gets_the_full_id_and_the_missing_scope(terminal, node, f
     token = jobctl("token", "create", "saver", "--only", "job/saver", code=0).text.strip()
     terminal.run(f"export JOBD_TOKEN={token}")
     _, lines = terminal.run("jobctl start saver --follow")
-    assert fnmatchcase(lines[0], "Running saver (??????), for ????-??-??"), lines
+    assert fnmatchcase(lines[0], "Running saver (??????)*"), lines
     assert lines[-2].endswith("with a token that has the scope run:"), lines
     assert re.fullmatch(r"  jobctl job download \w{26} --folder", lines[-1]), lines
 

@@ -1,6 +1,7 @@
 """A run records its changes, which its retries keep and the attention list compares."""
 
 import json
+from unittest.mock import patch
 
 import msgspec
 import pytest
@@ -18,6 +19,7 @@ from tests.unit.cli.saved_jobs import (
     started,
     succeed,
 )
+from tests.unit.rules.work import on_terminal
 
 pytestmark = pytest.mark.slow
 SAVED = {"environment": {"CUSTOMER": "acme", "DRY": "1", "URL": "a"}, "input": {"a": 1, "b": 1}}
@@ -106,6 +108,15 @@ def test_a_large_input_with_many_keys_survives_latest(jobctl, served):
     made = served.api("POST", "/triggers/ship/fire", {"input": given, "merge_input": True})
     new = started(jobctl, "retry", failed(served, made.json["id"]), "--latest")
     assert spec_of(served, new)["input"] == given
+
+
+def test_a_terminal_is_not_told_that_a_start_is_for_today(jobctl, served):
+    save(served, **SAVED)
+    now = served.node.clock.time_ms / 1000
+    with patch("time.time", lambda: now + 86_400):
+        assert "Submitted the job, for 20" in on_terminal(jobctl, "start", "ship")
+    with patch("time.time", lambda: now):
+        assert "Submitted the job, with a=1" in on_terminal(jobctl, "start", "ship")
 
 
 def test_a_start_prints_its_date_and_inputs_but_no_variable(jobctl, served):
