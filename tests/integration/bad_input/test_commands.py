@@ -100,6 +100,8 @@ def test_what_is_not_in_the_path(node: NodeProcess) -> None:
         "'no-such-program' was not found in PATH (/usr/bin:/bin);"
         " install it on this node or give its full path",
     )
+    _, detail = failed(node, cmd="no-such-program", environment={"PATH": ":".join(["/bin"] * 20)})
+    assert detail.startswith("'no-such-program' was not found in PATH; install it")
 
 
 @pytest.mark.parametrize("program", ["sh", "/bin/sh"])

@@ -33,6 +33,7 @@ from actors.backends.job_supervisor.process_tree import ATTEMPT_VARIABLE, SPOOL_
 from actors.core.supervisor.launch import Command
 from actors.folders.first_line import has_windows_line_ending
 
+_SHOWN_PATH: Final = 80  # characters; a service's short PATH explains why a program is missing
 _WORDS: Final = "give its arguments in `args`, or the whole line as `shell`"
 _SHARE: Final = "send it with the job, or share its folder with `jobd install --share`"
 
@@ -119,7 +120,8 @@ def find_program(argv0: str, path: str) -> str:
         if os.access(candidate, os.X_OK) and not os.path.isdir(candidate):  # noqa: PTH112
             return candidate
     remedy = _WORDS if " " in argv0 else "install it on this node or give its full path"
-    raise SpawnError(f"{argv0!r} was not found in PATH ({path}); {remedy}")
+    shown = f" ({path})" if len(path) <= _SHOWN_PATH else ""
+    raise SpawnError(f"{argv0!r} was not found in PATH{shown}; {remedy}")
 
 
 def spawn(plan: Plan) -> Child:
