@@ -52,6 +52,16 @@ def editor_has(tab, text):
     assert tab.editor.locator(".cm-line").all_text_contents() == text.split("\n")
 
 
+def test_the_arguments_of_an_earlier_job_have_a_field(memory_tab):
+    tab, spec = memory_tab, {"name": "fit", "type": "command", "cmd": "fit", "args": ["--lr", "1"]}
+    tab.log_in(f"/jobs/new?from={tab.node.call('POST', '/jobs', spec)['id']}")
+    expect(field(tab, "Arguments")).to_have_value("--lr\n1")
+    field(tab, "Arguments").fill("--lr\n2\n")
+    tab.button("Run job").click()
+    tab.page.wait_for_url("**/job?id=*")
+    assert tab.node.call("GET", "/jobs")["items"][0]["command"] == "fit --lr 2"
+
+
 def test_a_nightly_job_is_created_with_the_form(memory_tab):
     tab = memory_tab
     tab.tolerate("422")

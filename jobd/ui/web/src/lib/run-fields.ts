@@ -27,7 +27,7 @@ export interface SavedJob {
 
 const NO_PART = { fields: {}, read: () => undefined };
 
-const linesOf = (text = "") => text.split("\n").filter((line) => line.trim());
+export const linesOf = (text = "") => text.split("\n").filter((line) => line.trim());
 
 /** Return a part that reports nothing while all its fields have their first values. */
 function ifChanged<Change>({ fields, read }: Part<Change>): Part<Change> {
@@ -129,18 +129,22 @@ function argumentsOf({ type, argv = [], backend = {} }: SavedJob) {
   return backend.args ?? [];
 }
 
+const ARGUMENTS: Field = { label: "Arguments", type: "growing" };
+
+/** Return a field with one argument on each line, if each of them fits on a line. */
+export function argumentLines(words: unknown[]): Field | undefined {
+  const fits = (word: unknown) => typeof word === "string" && word.trim() && !/[\r\n]/.test(word);
+  if (words.every(fits))
+    return { ...ARGUMENTS, help: "One on each line.", initial: words.join("\n") };
+}
+
 export function argumentsPart(job?: SavedJob): Part<string[]> {
   const saved = job && argumentsOf(job);
   if (!saved) return NO_PART;
-  const field: Field = { label: "Arguments", type: "growing" };
-  const fitsLines = saved.every((word) => word.trim() && !/[\r\n]/.test(word));
-  if (fitsLines)
-    return ifChanged({
-      fields: { args: { ...field, help: "One on each line.", initial: saved.join("\n") } },
-      read: ({ args }) => linesOf(args),
-    });
+  const field = argumentLines(saved);
+  if (field) return ifChanged({ fields: { args: field }, read: ({ args }) => linesOf(args) });
   return ifChanged({
-    fields: { args: { ...field, help: "A JSON list.", initial: JSON.stringify(saved) } },
+    fields: { args: { ...ARGUMENTS, help: "A JSON list.", initial: JSON.stringify(saved) } },
     read({ args = "" }) {
       const words: unknown = parseUserData(typedJson(args));
       if (!Array.isArray(words)) throw new Error("The arguments must be a JSON list.");

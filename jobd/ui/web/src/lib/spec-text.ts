@@ -112,6 +112,9 @@ function changed(
   if (rest.length && isMap(pair.value)) return changed(text, pair.value, rest, json, mayUseBlock);
   if (!pair.value || (rest.length && valueOf(pair.value) !== null)) return text;
   if (json === undefined) return removed(text, map, pair);
+  // The dashes of a list may be level with its key, where no other value could start.
+  if (isSeq(pair.value) && !pair.value.flow)
+    return splice(text, pair.key.range[1], endOf(text, pair.value), `: ${json}`);
   const yaml = mayUseBlock && !rest.length ? asBlock(text, map, json) : json;
   return replaced(text, pair.value, nested(rest, yaml, Boolean(map.flow)));
 }

@@ -7,6 +7,7 @@ import { inputsOf, jsonOf, type Input } from "@/lib/inputs";
 import { isMapping } from "@/lib/json";
 import { kindOf } from "@/lib/pools";
 import { useApi } from "@/lib/queries";
+import { argumentLines, linesOf } from "@/lib/run-fields";
 import type { PoolView } from "@/lib/schema";
 import { readSpec, valueAt, withValue } from "@/lib/spec-text";
 import { Fields, type Field } from "../fields";
@@ -76,6 +77,11 @@ function commonEntries(spec: Spec, pools: PoolView[], nodes: string[], hasGpus: 
   });
 }
 
+function argumentEntries({ cmd, args = cmd && [] }: Spec): Entry[] {
+  const field = Array.isArray(args) && argumentLines(args);
+  return field ? [{ path: ["args"], field, toJson: (text) => JSON.stringify(linesOf(text)) }] : [];
+}
+
 function inputEntries({ input, input_schema }: Spec): Entry[] {
   if (!isMapping(input_schema) || !isMapping(input ?? {})) return [];
   const toJson = (each: Input) => (text: string) => {
@@ -130,6 +136,7 @@ export function SpecForm({ draft }: { draft: Draft }) {
   return (
     <fieldset className="stack" disabled={!isValid}>
       {commonEntries(spec, pools, nodes, hasGpus).map(show)}
+      {argumentEntries(spec).map(show)}
       {inputs.length > 0 && <Section title="Input">{inputs.map(show)}</Section>}
       {refused?.yaml === draft.text && (
         <p className="ask" role="alert">
