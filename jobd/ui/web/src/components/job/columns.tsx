@@ -97,7 +97,7 @@ export function useJobColumns(mapOf?: MapOf): Column<JobView>[] {
       width: 120,
       cell: ({ run, step }) => (run ? <Pipeline run={run} step={step} /> : UNKNOWN),
     },
-    { title: "Command", minor: true, width: 160, cell: (job) => <Value mono text={job.command} /> },
+    { title: "Command", minor: true, cell: (job) => <Value mono text={job.command} /> },
     {
       title: "Node",
       minor: true,
