@@ -14,7 +14,7 @@ from typing import Final
 from actors.errors import Busy, Forbidden, NotFound
 from actors.model.mark import Mark
 from actors.model.notice import Notice
-from jobd.cli.apply.applied import Applied, absolute_path, name_of, set_of
+from jobd.cli.apply.applied import Applied, absolute_path, set_of
 from jobd.cli.apply.spec_tree import SpecTree
 from jobd.cli.base.ending import jobctl_line
 from jobd.cli.base.session import Session
@@ -120,14 +120,10 @@ def _record(session: Session, id_: str, mark: Mark) -> None:
 
 
 def _notice(left: list[str], marks: Applied) -> Notice:
-    hooks = [id_ for id_ in left if id_.startswith("hook/")]
-    others = [id_ for id_ in left if id_ not in hooks]
-    lines = [jobctl_line("delete", *others)] if others else []
-    lines += [jobctl_line("hook", "delete", name_of(id_)) for id_ in hooks]
     them = "them" if len(left) > 1 else "it"
     return Notice(
         "left_by_clone",
         f"these files don't contain {some_of(left)}, which another clone has applied (see its "
         f"{marks.mark(left[0]).shown_file}), so --prune keeps {them}",
-        f"If your files are up to date, delete {them}: {', '.join(f'`{line}`' for line in lines)}",
+        f"If your files are up to date, delete {them}: `{jobctl_line('delete', *left)}`",
     )

@@ -32,7 +32,7 @@ def diff(folder):
     return folder.jobctl("diff", "-R", "-f", folder.path, code=0)
 
 
-def test_they_are_named_until_the_printed_lines_have_deleted_them(laptop):
+def test_they_are_named_until_the_printed_line_has_deleted_them(laptop):
     laptop.apply("-R", d=job("d", EVENT), tell=HOOK)
     assert clone_of(laptop, "server").apply("-R").err == ""
     everything = laptop.there()
@@ -45,8 +45,8 @@ def test_they_are_named_until_the_printed_lines_have_deleted_them(laptop):
     assert (runs[0].text, laptop.results(runs[1])) == ("", ["unchanged"])
     assert laptop.there() == everything
 
-    for line in re.findall("`jobctl (.*?)`", warning):
-        laptop.jobctl(*shlex.split(line), code=0)
+    (line,) = re.findall("`jobctl (.*?)`", warning)
+    laptop.jobctl(*shlex.split(line), code=0)
     assert laptop.there() == {"schedule/a"}
     assert diff(laptop).err == laptop.apply(*PRUNE).err == ""
     assert laptop.served.api("GET", "/kv/applied-missing").json["items"] == []
