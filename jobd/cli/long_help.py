@@ -12,22 +12,25 @@ import click
 class LongHelp(click.Command):
     """A command whose help shows examples after its summary, and its options under titles.
 
-    `examples` maps each task to its command line. `sections` maps each title to its long options,
-    separated by spaces. The remaining options come last.
+    `examples` maps each task to its command line. `everyday` maps the long options that complete
+    the first screen to a few words each. `sections` maps each title to its long options, separated
+    by spaces. The remaining options come last.
     """
 
     def __init__(
         self,
         *args: Any,
         examples: Mapping[str, str] | None = None,
+        everyday: Mapping[str, str] | None = None,
         sections: Mapping[str, str] | None = None,
         **settings: Any,
     ) -> None:
         super().__init__(*args, **settings)
         self.examples, self.sections = examples or {}, sections or {}
+        self.everyday = everyday or {}
 
     def format_help_text(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the summary, the examples, and then the rest of the description."""
+        """Write the summary, the examples, the everyday options, and then the description."""
         if not self.examples:
             super().format_help_text(ctx, formatter)
             return
@@ -38,6 +41,10 @@ class LongHelp(click.Command):
         with formatter.section("Examples"):
             for task, line in self.examples.items():
                 formatter.write(f"  # {task}\n  {line}\n")  # unwrapped, so that it can be pasted
+        if self.everyday:
+            rows = self._rows(ctx)
+            with formatter.section("Everyday options (all options follow)"):
+                formatter.write_dl([(rows[name][0], text) for name, text in self.everyday.items()])
         with formatter.section("Description"):
             formatter.write_text(details)
 
@@ -46,13 +53,17 @@ class LongHelp(click.Command):
         if not self.sections:
             super().format_options(ctx, formatter)
             return
-        rows = {
-            max(option.opts, key=len): row
-            for option in self.get_params(ctx)
-            if isinstance(option, click.Option) and (row := option.get_help_record(ctx))
-        }
+        rows = self._rows(ctx)
         for title, names in self.sections.items():
             with formatter.section(title):
                 formatter.write_dl([rows.pop(name) for name in names.split()])
         with formatter.section("Other options"):
             formatter.write_dl(list(rows.values()))
+
+    def _rows(self, ctx: click.Context) -> dict[str, tuple[str, str]]:
+        """Return the spelling and the description of each option, by its long name."""
+        return {
+            max(option.opts, key=len): row
+            for option in self.get_params(ctx)
+            if isinstance(option, click.Option) and (row := option.get_help_record(ctx))
+        }

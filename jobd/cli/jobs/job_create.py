@@ -25,7 +25,7 @@ from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.job_forward import forwarding_to, listening
 from jobd.cli.jobs.leaving import cancelling_on_interrupt, staying_with
 from jobd.cli.jobs.mistaken_verb import mistaken_verb_notice
-from jobd.cli.jobs.run_flags import SECTIONS, Request, run_options, take_request
+from jobd.cli.jobs.run_flags import EVERYDAY, SECTIONS, Request, run_options, take_request
 from jobd.cli.jobs.run_spec import (
     created_noun,
     inherits,
@@ -76,7 +76,7 @@ def _whole_command(
     return (first, *words) if is_named and isinstance(first, str) else words
 
 
-@click.command(cls=RunCommand, examples=_CREATE_EXAMPLES, sections=SECTIONS)
+@click.command(cls=RunCommand, examples=_CREATE_EXAMPLES, everyday=EVERYDAY, sections=SECTIONS)
 @click.argument("first", required=False, metavar="[NAME]")
 @click.argument("words", nargs=-1, callback=_whole_command, metavar="[COMMAND | -- ARGV… | IMAGE]")
 @run_options
@@ -113,6 +113,7 @@ def create(
 @click.command(
     cls=RunCommand,
     examples=_RUN_EXAMPLES,
+    everyday=EVERYDAY,
     sections=SECTIONS,
     context_settings={"allow_interspersed_args": False},
 )

@@ -22,23 +22,32 @@ from jobd.cli.jobs.job_forward import FORWARD, Forward
 from jobd.cli.specs.job_options import spec_options
 from jobd.cli.specs.spec_command import ARGV
 
+EVERYDAY: Final = {
+    "--name": "Name the job.",
+    "--detach": "Don't wait for the job.",
+    "--send": "Copy this file or folder to the job.",
+    "--get": "Bring this file or folder back from the job.",
+    "--workspace": "Run this project in a lasting folder, with its packages.",
+    "--gpu": "Reserve this many GPUs.",
+    "--image": "Run in a container from this image.",
+    "--env": "Set an environment variable.",
+    "--timeout": "Limit the time of each attempt, such as 5m.",
+    "--cron": "Run on a schedule, such as '0 2 * * *'.",
+}
 SECTIONS: Final = {
-    "Common options": (
-        "--name --detach --workspace --project --send --get --gpu --env --image --timeout"
-    ),
-    "What to run": (
-        "--file --build --type --module --extra --group --input --env-file --secret --set"
-    ),
-    "Files": "--dataset --from-job --cwd --volume",
+    "What to run": "--name --file --image --build --type --module --set",
+    "Input and variables": "--input --env --env-file --secret",
+    "Projects": "--workspace --project --extra --group",
+    "Files": "--send --get --dataset --from-job --cwd --volume",
     "Resources and placement": (
-        "--cpu --memory --gpu-memory --node --pool --priority --preempt --concurrency"
+        "--cpu --memory --gpu --gpu-memory --node --pool --priority --preempt --concurrency"
     ),
-    "Failures and interruptions": "--retry --resumable --checkpoint --resume",
+    "Failures and interruptions": "--retry --timeout --resumable --checkpoint --resume",
     "When to run": "--at --delay --cron --every --timezone --on-event",
     "Many runs and cached results": (
         "--sweep --tasks --parallelism --cache --cache-version --no-cache"
     ),
-    "While the job runs": "--wait --follow --notify --interactive --forward --port",
+    "While the job runs": "--detach --wait --follow --notify --interactive --forward --port",
 }
 _OPTIONS: Final = (
     click.option("--name", help="The job's name."),

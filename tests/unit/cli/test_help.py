@@ -60,13 +60,19 @@ def test_a_long_help_begins_with_examples_and_groups_its_options(
         assert flags <= {flag for group in groups for flag in group}, path
 
 
-def test_run_lists_the_ten_usual_options_first(jobctl: InProcess) -> None:
-    text = jobctl("run", "--help").out.decode()
-    first = text.partition("\nCommon options:\n")[2].partition("\n\n")[0]
-    assert re.findall(r"^  (?:-\w, )?--([\w-]+)", first, re.MULTILINE) == [
-        *("name", "detach", "workspace", "project", "send"),
-        *("get", "gpu", "env", "image", "timeout"),
+def test_the_first_24_lines_of_run_have_its_everyday_options(
+    jobctl: InProcess, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    screen, _, rest = jobctl("run", "--help").out.decode().partition("\nDescription:\n")
+    assert len(screen.splitlines()) <= 24
+    assert max(map(len, screen.splitlines())) <= 80
+    option = re.compile(r"^  (?:-\w, )?--([\w-]+)", re.MULTILINE)
+    assert option.findall(screen) == [
+        *("name", "detach", "send", "get", "workspace"),
+        *("gpu", "image", "env", "timeout", "cron"),
     ]
+    assert set(option.findall(screen)) < set(option.findall(rest))
 
 
 def test_the_help_fits_one_screen_and_names_every_command(
