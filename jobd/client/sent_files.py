@@ -20,7 +20,7 @@ from jobd.client.json_value import json_fields, json_of
 from jobd.client.operation import Operation, Spec
 from jobd.client.spec_warnings import log_spec_warnings
 from jobd.files.local_paths import has_local_paths
-from jobd.files.spec_values import default_warnings, read_spec_values, with_whole_steps
+from jobd.files.spec_values import default_warnings, read_spec_values, with_whole_jobs
 
 T = TypeVar("T")
 _BEFORE_RUN_FILES: Final = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.", "0.6.")
@@ -140,7 +140,7 @@ def _document(spec: Spec) -> bytes:
 
 def _values(spec: Spec) -> Any:
     if isinstance(spec, Mapping):
-        return with_whole_steps(dict(spec))
+        return with_whole_jobs(dict(spec))
     text = _document(spec)
     if (
         any(

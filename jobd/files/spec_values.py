@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from actors.model.spec_kind import with_implied_type
 from actors.model.spec_warning import SpecWarning
 
 _VARIABLES: Final = ("env_file", "environment")
@@ -16,22 +17,26 @@ def read_spec_values(text: bytes, filename: str = "") -> Any:
 
     values = read_document(text, filename, AS_WRITTEN).value
     if not isinstance(values, dict) or "jobs" not in values:
-        return values
+        return with_implied_type(values)
     from actors.core.pipeline_spec.reader import read_pipeline_document
 
-    return with_whole_steps(read_pipeline_document(text, filename).value)
+    return with_whole_jobs(read_pipeline_document(text, filename).value)
 
 
-def with_whole_steps(spec: dict[str, Any]) -> dict[str, Any]:
-    """Return a spec whose steps, if it has any, include the pipeline's `defaults`.
+def with_whole_jobs(spec: dict[str, Any]) -> dict[str, Any]:
+    """Return a spec whose jobs have their types, and whose steps include the pipeline's `defaults`.
 
     If there are env files, the variables stay in `defaults` until `with_env_files` has read those.
     """
-    if "defaults" not in spec or "jobs" not in spec:
-        return spec
-    from actors.core.pipeline_spec.defaults import with_valid_defaults
+    if "jobs" not in spec:
+        job: dict[str, Any] = with_implied_type(spec)
+        return job
+    from actors.core.pipeline_spec.defaults import with_step_types, with_valid_defaults
     from jobd.files.local_paths import has_env_files
 
+    spec = with_step_types(spec)
+    if "defaults" not in spec:
+        return spec
     if "defaults" in (whole := with_valid_defaults(spec)) or not has_env_files(spec):
         return whole
     others = dict(spec["defaults"])

@@ -97,6 +97,7 @@ def whole_alternatives(schema: dict[str, Any], key: str) -> tuple[dict[str, Any]
             **shared,
             "title": name,
             "properties": properties,
+            "required": [*shared.get("required", ()), *option.get("required", ())],
             "additionalProperties": closed,
         }
         mapping[properties[key]["const"]] = f"#/components/schemas/{name}"

@@ -28,7 +28,12 @@ from actors.core.dag.template import (
     refs_in,
 )
 from actors.core.dag.trigger import NotBegun, inputs_of
-from actors.core.pipeline_spec.defaults import ignored_defaults, with_defaults, written_at
+from actors.core.pipeline_spec.defaults import (
+    ignored_defaults,
+    with_defaults,
+    with_step_types,
+    written_at,
+)
 from actors.core.pipeline_spec.edges import edge_problems
 from actors.core.pipeline_spec.files import SharedFiles
 from actors.core.pipeline_spec.form import PIPELINE, STEP, STEP_NAME, only_waits
@@ -165,7 +170,7 @@ class _Reader:
     def read(self, shared: SharedFiles) -> PipelineSpec | None:
         """Return the spec, None when something is wrong."""
         problems = self._problems
-        obj = shared.added_to(with_defaults(self._obj, problems), problems)
+        obj = shared.added_to(with_defaults(with_step_types(self._obj), problems), problems)
         values = read_fields(PIPELINE, obj, (), problems, PIPELINE_HINTS)
         for key in ("name", "jobs"):
             if obj.get(key) is None:
@@ -345,7 +350,7 @@ class _Reader:
             self._warn(path, unknown_codes(job))
             return
         if "type" not in job:
-            problems.add((*path, "type"), "a step needs a type, a pipeline or a gate")
+            problems.add((*path, "type"), "a step needs shell, cmd, type, pipeline or gate")
             return
         self._check_job(step, path)
 

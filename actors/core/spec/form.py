@@ -53,7 +53,6 @@ UNREAD_ENV_FILE: Final = (
     "a node can't read files on your machine; submit the spec with jobctl or the client library, "
     "or list the variables in `environment`"
 )
-REQUIRED: Final = ("name", "type")
 
 _LABEL: Final = text(r"[A-Za-z0-9][A-Za-z0-9._/-]{0,62}", "a label of letters, digits, . _ / -")
 _ENV_NAME: Final = text(r"[A-Za-z_][A-Za-z0-9_]*", "the name of an environment variable")
@@ -194,7 +193,7 @@ COMMON: Final[dict[str, Field]] = {
     "type": Field(
         "type",
         choice(*JOB_TYPES, also=ALSO),
-        "the kind of job; `javascript` is an alias of `js`",
+        "the kind of job; `shell` and `cmd` imply `command`, and `javascript` is an alias of `js`",
     ),
     "description": Field(
         "description",

@@ -32,7 +32,7 @@ from actors.core.spec.entry_parameters import parameter_warnings
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.files import check_files
 from actors.core.spec.foreign_keys import JOB_HINTS
-from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, REQUIRED, UNREAD_ENV_FILE, SecretName
+from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, UNREAD_ENV_FILE, SecretName
 from actors.core.spec.gpu_warnings import gpu_variable_warnings
 from actors.core.spec.hidden_failures import hidden_failures
 from actors.core.spec.ignored_codes import unknown_codes
@@ -66,6 +66,7 @@ from actors.model.gpu import GpuRequest
 from actors.model.notice import Notice
 from actors.model.resources import Resources
 from actors.model.spec import SAVE_GRACE_MS, Concurrency, JobSpec, NodeLost, Trigger
+from actors.model.spec_kind import with_implied_type
 from actors.model.spec_warning import SpecWarning
 
 _KEYS: Final = {type_: COMMON | own.form for type_, own in JOB_TYPES.items()}
@@ -106,16 +107,16 @@ def parse_job(
     with all problems and their positions, or TooLarge. `shares_code` says that the code of a
     function will be stored outside its spec.
     """
-    document = read_document(source, filename, AS_WRITTEN)
-    reading = document.reading
-    spec = _accept(document.value, reading.problems, reading.place, now_ms)
+    written, reading = read_document(source, filename, AS_WRITTEN)
+    job = with_implied_type(written)
+    spec = _accept(job, reading.problems, reading.place, now_ms)
     check_size(_without_shared_code(spec) if shares_code and not spec.trigger.defines else spec)
     if warnings is not None:
-        holes = unfilled_in_job(document.value) if may_have_templates(source) else ()
-        events = trigger_warnings(document.value.get("trigger"), ("trigger",))
+        holes = unfilled_in_job(job) if may_have_templates(source) else ()
+        events = trigger_warnings(job.get("trigger"), ("trigger",))
         is_costly = spec.trigger.defines or spec.checkpoint  # its files go a day after a success
-        hidden = hidden_failures(document.value) if is_costly else ()
-        found = chain(job_warnings(document.value), events, holes, hidden)
+        hidden = hidden_failures(job) if is_costly else ()
+        found = chain(job_warnings(job), events, holes, hidden)
         warnings += placed_warnings(found, reading.place, spec.ignore)
     return spec
 
@@ -126,7 +127,7 @@ def job_from_mapping(obj: dict[str, Any], *, now_ms: int, is_stored: bool = Fals
     With `is_stored`, the spec has been accepted before, so checks that older versions lacked are
     skipped. Raises InvalidSpec with all problems (at line and column 0), or TooLarge.
     """
-    spec = _accept(obj, Problems(), nowhere, now_ms, is_stored=is_stored)
+    spec = _accept(with_implied_type(obj), Problems(), nowhere, now_ms, is_stored=is_stored)
     check_size(spec)
     return spec
 
@@ -281,7 +282,7 @@ def _read_values(
     values = read_fields(
         _KEYS.get(type_, _ALL), obj, (), problems, _ELSEWHERE.get(type_, JOB_HINTS)
     )
-    for key in REQUIRED:
+    for key in ("name", "type"):
         if obj.get(key) is None:
             problems.add((key,), f"{key} is missing")
     if type_:

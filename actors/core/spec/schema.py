@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from actors.core.spec.form import COMMON, REQUIRED
+from actors.core.spec.form import COMMON
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.kinds import Field, properties
+from actors.model.spec_kind import IMPLIED_TYPE
 
 
 def job_schema(common: dict[str, Field] = COMMON, noun: str = "job") -> dict[str, Any]:
@@ -21,12 +22,13 @@ def job_schema(common: dict[str, Field] = COMMON, noun: str = "job") -> dict[str
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "JobD job spec",
         "type": "object",
-        "required": list(REQUIRED),
+        "required": ["name"],
         "properties": properties(common),
         "oneOf": [
             {
                 "title": f"{type_} {noun}",
                 "properties": {"type": {"const": type_}, **properties(own.form)},
+                **({} if type_ == IMPLIED_TYPE else {"required": ["type"]}),
             }
             for type_, own in JOB_TYPES.items()
         ],

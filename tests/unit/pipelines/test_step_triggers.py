@@ -277,8 +277,8 @@ def test_only_one_of_an_event_and_a_timeout_counts():
         ({"trigger": {"webhook": {"path": "pay", "auth": {"scheme": "none"}}}}, "the same auth"),
         ({"trigger": {"webhook": SIGNED | {"path": "start"}}}, "starts the runs"),
         (JOB | {"map": {"over": [1]}, "trigger": {"event": "${item}"}}, "before `map`"),
-        ({"trigger": {"event": "x"}, "cmd": "true"}, "needs a type"),
-        ({"trigger": {}}, "needs a type"),
+        ({"trigger": {"event": "x"}, "image": "alpine"}, "a step needs shell"),
+        ({"trigger": {}}, "a step needs shell"),
         ({"trigger": {"event": "x", "filter": {"a": "${steps.no.output}"}}}, "no step"),
     ],
 )
