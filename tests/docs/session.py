@@ -11,12 +11,13 @@ import shlex
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from pathlib import Path
 from typing import NamedTuple
 
 from tests.docs.pages import FILE_NAME, Block
+from tests.docs.screens import on_screen, shows
 from tests.support.forking.commands import forked
 from tests.support.given_warnings import printed_warnings
 from tests.support.jobctl import MODULE
@@ -131,21 +132,25 @@ def agrees(said: str, printed: str) -> bool:
     return re.fullmatch(rf"\s*{wanted}\s*", printed, re.DOTALL) is not None
 
 
-def run(block: Block, directory: Path, variables: Mapping[str, str]) -> str:
+def run(
+    block: Block, directory: Path, variables: Mapping[str, str], *, in_terminal: bool = False
+) -> str:
     """Run a block; return what is wrong with it, nothing when it does as the page says."""
+    execute, matches = (on_screen, shows) if in_terminal else (_into_file, agrees)
+    interpreter = INTERPRETERS[block.language]
     if block.language != "console":
-        status, printed = _execute(block.language, block.code, directory, variables)
+        status, printed = execute([*interpreter, block.code], directory, variables)
         return f"exit status {status}\n{printed}" if status else _unshown_warnings("", printed)
     session = list(commands(block.code))
     script = "\n".join(f"{c.text}\n{{ s=$?; printf '{BETWEEN}'; (exit $s); }}" for c in session)
-    _, printed = _execute("console", script, directory, variables)
+    _, printed = execute([*interpreter, script], directory, variables)
     parts = printed.split(BETWEEN)
     if len(parts) != len(session) + 1:
         return f"the session ended early:\n{printed}"
     return "\n".join(
         f"$ {command.text}\nthe page says:\n{command.prints}\nit printed:\n{part}"
         for command, part in zip(session, parts, strict=False)
-        if not agrees(command.prints, part) or _unshown_warnings(command.prints, part)
+        if not matches(command.prints, part) or _unshown_warnings(command.prints, part)
     )
 
 
@@ -154,13 +159,13 @@ def _unshown_warnings(said: str, printed: str) -> str:
     return "" if "warning" in said else "\n".join(printed_warnings(printed))
 
 
-def _execute(
-    language: str, code: str, directory: Path, variables: Mapping[str, str]
+def _into_file(
+    command: Sequence[str], directory: Path, variables: Mapping[str, str]
 ) -> tuple[int, str]:
-    """Run code; its output goes to a file, which what it leaves running may hold open."""
+    """Run a command; its output goes to a file, which what it leaves running may hold open."""
     with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as output:
         done = subprocess.run(
-            [*INTERPRETERS[language], code],
+            command,
             cwd=directory,
             env=dict(variables),
             stdin=subprocess.DEVNULL,

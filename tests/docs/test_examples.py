@@ -1,7 +1,7 @@
 """The examples of the documentation run: each page's marked blocks, in order, in one directory.
 
-All pages share a node, which they find where their reader does: in `./jobd-data`, and at the
-default URL.
+Pages find their node where their reader does: in `./jobd-data`, and at the default URL. They share
+it, but the reader of docs/start has a blank node. The first pages run in a terminal.
 """
 
 from __future__ import annotations
@@ -9,14 +9,16 @@ from __future__ import annotations
 import shutil
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from tests.docs.example_folders import check_folder
 from tests.docs.pages import EXAMPLE_FOLDERS, ROOT, Block, blocks, commented_session, links, pages
+from tests.docs.screens import shows
 from tests.docs.session import DEFAULT_URL, agrees, commands, environment, run, sessions, with_forks
-from tests.integration.node_process import NodeProcess
+from tests.integration.node_process import NodeProcess, running
 from tests.support.parts import need
 
 EXAMPLES = {
@@ -24,9 +26,18 @@ EXAMPLES = {
     for page in pages()
     if (found := list(blocks(page.read_text("utf-8"))))
 }
-HOST_NAME = "uname -n"  # a node's default name, whereas the shared node is `vm`
 SPECS = sorted(EXAMPLE_FOLDERS.glob("*/*.yaml"))
 QUICK = ("README.md",)
+START = "docs/start/"
+
+
+@pytest.fixture
+def readers_node(page: str, request, tmp_path_factory) -> Iterator[NodeProcess]:
+    if not page.startswith(START):
+        yield request.getfixturevalue("node")
+        return
+    with running(tmp_path_factory.mktemp("blank") / "data", "--name", "vm") as blank:
+        yield blank
 
 
 @pytest.mark.timeout(300)
@@ -34,7 +45,8 @@ QUICK = ("README.md",)
     "page",
     [pytest.param(page, marks=() if page in QUICK else pytest.mark.slow) for page in EXAMPLES],
 )
-def test_examples_run(page: str, node: NodeProcess, tmp_path: Path, tmp_path_factory) -> None:
+def test_examples_run(page: str, readers_node, tmp_path: Path, tmp_path_factory) -> None:
+    node, in_terminal = readers_node, page.startswith(("README.md", START))
     if any("| jq " in block.code for block in EXAMPLES[page]):
         need("jq", shutil.which("jq") is not None, "jq is not installed")
     if any("node site.mjs" in block.code for block in EXAMPLES[page]):
@@ -46,8 +58,8 @@ def test_examples_run(page: str, node: NodeProcess, tmp_path: Path, tmp_path_fac
     if page not in QUICK:
         variables = with_forks(variables, tmp_path_factory.mktemp("bin"))
     for block in sessions(EXAMPLES[page]):
-        code = block.code.replace(DEFAULT_URL, node.url).replace(HOST_NAME, "echo vm")
-        wrong = run(block._replace(code=code), tmp_path, variables)
+        code = block.code.replace(DEFAULT_URL, node.url)
+        wrong = run(block._replace(code=code), tmp_path, variables, in_terminal=in_terminal)
         assert not wrong, f"{page}:{block.line}\n{wrong}"
 
 
@@ -165,3 +177,16 @@ def test_what_varies_may_differ_and_nothing_else() -> None:
     said = "01m856jf2pnh99n0c0a469vx3e  flaky  3s\nuntil 2026-11-23T22:08:10Z …\n"
     assert agrees(said, "01m856jta39426j4t7sy1par4d flaky 12s\nuntil 2027-01-01T00:00:00Z x\ny\n")
     assert not agrees(said, "01m856jta39426j4t7sy1par4d other 12s\nuntil 2027-01-01T00:00:00Z x\n")
+
+
+def test_a_terminal_keeps_no_colors_and_no_erased_line(tmp_path: Path) -> None:
+    code = "$ test -t 0 -a -t 1 -a -t 2 && printf 'a\\n1%%\\r\\e[K\\e[1mb\\e[0m'\na\nb\n"
+    assert run(Block(1, "console", code), tmp_path, environment(tmp_path), in_terminal=True) == ""
+
+
+def test_a_screen_may_differ_only_in_its_ids_and_times() -> None:
+    said = "404tpg  passed  0.1s\nended just now"
+    assert shows(said, "abcdef  passed   1m 04s\nended 3s ago\n")
+    assert not shows(said, "404tpg  parsed  0.1s\nended just now")
+    assert not shows(said, "404tpg  passed  0.1s ended just now")
+    assert not shows(said, "01mbg2ngcg3etr056amm404tpg  passed  0.1s\nended just now")

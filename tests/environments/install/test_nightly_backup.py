@@ -1,5 +1,6 @@
 """The README's scheduled job runs as written on a blank machine, and its alert arrives."""
 
+import re
 import shutil
 
 import pytest
@@ -51,7 +52,7 @@ def test_the_backup_is_restored_and_a_failure_is_reported(tmp_path):
         typed(example("README.md", "job create backup"))
         assert "Second" in typed(_RESTORED_LOG)
 
-        alert = example("README.md", "alert add")
+        alert = re.findall("`(jobctl alert add .*?)`", (CHECKOUT / "README.md").read_text())[0]
         typed(alert.replace("ntfys://ntfy.example.org", "ntfy://127.0.0.1:8099"))
         typed("mv .git moved; jobctl start backup --wait", code=2)
         pc.wait_for("grep -q 'No such file' messages", user="ann")
