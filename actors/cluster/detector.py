@@ -158,7 +158,7 @@ class Detector(StoreActor):
         return self._pass_time()
 
     def _pass_time(self) -> Iterator[Effect]:
-        """Beat when it is time to, say what is believed, and decide."""
+        """Update `Peers`, send heartbeats if they are due, and decide."""
         now_ms = self._now_ms()
         self._follow()
         beats = self._core.tick(now_ms)
@@ -221,7 +221,7 @@ class Detector(StoreActor):
         yield from self.decide()
 
     def _has_ended(self, message: Heartbeat) -> bool:
-        """Return whether it is of an incarnation that has left, or was followed by another."""
+        """Return whether a heartbeat comes from an incarnation that has left or been replaced."""
         known = self._peers.heartbeat(message.node)
         entry = self.view.get(keys.session(message.node))
         last = known.incarnation if known is not None else 0
@@ -270,7 +270,7 @@ class Detector(StoreActor):
     # -- what is proposed
 
     def decide(self) -> Iterator[Effect]:
-        """Propose what a majority has seen, and tell agent and replica what is believed."""
+        """Update the agent and the replica, and propose the changes that a majority has seen."""
         now_ms = self._now_ms()
         if self._is_alone:
             return

@@ -36,7 +36,7 @@ class HttpFetch:
         task.add_done_callback(self._tasks.discard)
 
     async def close(self) -> None:
-        """End what is under way; nobody is told."""
+        """Cancel the requests in progress, without answering their senders."""
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
@@ -84,7 +84,7 @@ class HttpFetch:
 
 
 async def _beginning(response: aiohttp.ClientResponse, deadline_s: float) -> bytes:
-    """Return the beginning of what it says. Where that does not come, its status still stands."""
+    """Return the start of a body. If it doesn't arrive, return b"": the status still counts."""
     try:
         async with asyncio.timeout_at(deadline_s):
             packed = await response.content.read(limits.HOOK_ANSWER_BYTES)

@@ -23,7 +23,7 @@ from actors.backends.history.schema import TABLES, VERSION, Table
 from actors.model.ids import id_time_ms, is_id
 
 _log: Final = logging.getLogger(__name__)
-_HOT_DAYS: Final = 7  # whole days that stay in the file: they are what is looked at
+_HOT_DAYS: Final = 7  # whole days that stay in the file, because most queries ask for them
 _PARQUET: Final = "(format parquet, compression zstd)"
 _LAST_MS: Final = 253_402_300_799_999  # of the last year that a date has; an id may say a later one
 
@@ -40,7 +40,7 @@ class Days:
         self._clean()
 
     def retain(self, now_ms: int) -> None:
-        """Move what is not hot any more, drop what is too old, and the oldest day of too much."""
+        """Move cold days to Parquet, and drop the oldest days beyond the age and size limits."""
         today = datetime.fromtimestamp(now_ms / 1000, UTC).date()
         self._drop_before(today - self._keep)
         if self._parquet:

@@ -30,14 +30,14 @@ _T = TypeVar("_T", bound=EndedJob | RunSummary | Event)
 
 
 class LargeValues:
-    """The files of a history. Each is written before the row that is made without what is large."""
+    """Keeps values that are too large for a row in files. Each file is written before its row."""
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
 
     @refusing("can't store a large value in the history")
     def take(self, items: list[Item]) -> list[Item]:
-        """Return items as their rows have them. What is in files is durable then."""
+        """Move the items' large values to durable files, and return the items without them."""
         days: set[Path] = set()
         light = [self._light(item, days) for item in items]
         for path in (*days, *({self._directory, self._directory.parent} if days else ())):
@@ -66,7 +66,7 @@ class LargeValues:
         return item
 
     def whole(self, item: _T) -> _T:
-        """Return what a row has with what is in its file, if that was not deleted meanwhile."""
+        """Return an item with its large values, or without them if their file was deleted."""
         match item:
             case EndedJob(spec=spec) if spec.input_digest == _IN_FILE:
                 without = replace(item, spec=replace(spec, input_digest=""))

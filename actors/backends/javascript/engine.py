@@ -70,9 +70,9 @@ class Context(Protocol):
         """
 
     def run_jobs(self, most: int) -> bool:
-        """Run what promises have made due, at most so many; return whether more is due.
+        """Run up to `most` callbacks of promises, and return whether more may be pending.
 
-        Raises ScriptError for what no script can catch, an interruption.
+        Raises ScriptError for an interruption, which a script can't catch.
         """
 
     def take_outbox(self) -> list[str]:

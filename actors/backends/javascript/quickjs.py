@@ -154,7 +154,7 @@ class QuickJS:
         self._free(self._call(function.value, *(self._string(text) for text in texts)))
 
     def run_jobs(self, most: int) -> bool:
-        """Run what promises have made due, at most so many; return whether more is due."""
+        """Run up to `most` callbacks of promises, and return whether more may be pending."""
         context = ctypes.c_void_p()
         for _ in range(most):
             result = api.JS_ExecutePendingJob(self._runtime, ctypes.byref(context))
@@ -188,7 +188,7 @@ class QuickJS:
     # -- what the engine calls
 
     def name_module(self, base: bytes, specifier: bytes) -> int | None:
-        """Return the name of what a module imports, in memory of the engine."""
+        """Resolve an import, and return a pointer to the module's name in the engine's memory."""
         try:
             module = self._load(base.decode(), specifier.decode(errors="replace"))
         except ScriptError as error:
@@ -395,7 +395,7 @@ def _no_module(_base: str, specifier: str) -> Module:
 
 _UNDEFINED: Final = Value(0, UNDEFINED)
 
-# What the engine calls, made once: a worker that is confined can make no more of it.
+# The engine's callbacks are created once, because a sandboxed worker can't create new ones.
 _living: Final[dict[int, QuickJS]] = {}  # by the addresses of their runtime and context
 _NAME_MODULE: Final = NameModule(
     lambda context, base, specifier, _: _living[context].name_module(base, specifier)

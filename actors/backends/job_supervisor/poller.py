@@ -21,13 +21,13 @@ class Poller:
         self._epoll.register(fd, select.EPOLLIN)
 
     def watch_writes(self, fd: int, *, wanted: bool) -> None:
-        """Call the handler also when there is room to write, or no more."""
+        """Choose whether the handler is also called when the descriptor is writable."""
         if wanted != (fd in self._writers):
             self._epoll.modify(fd, select.EPOLLIN | (select.EPOLLOUT if wanted else 0))
             self._writers ^= {fd}
 
     def unwatch(self, fd: int) -> None:
-        """Forget it; the close that must follow takes it out of the epoll."""
+        """Drop a descriptor's handler. You must then close it, which removes it from the epoll."""
         self._handlers.pop(fd, None)
         self._writers.discard(fd)
 
@@ -53,7 +53,7 @@ class Poller:
             self.unwatch(fd)
 
     def poll(self, wait_s: float) -> None:
-        """Wait, at most so long (-1: forever), and call the handlers of what is ready."""
+        """Wait up to `wait_s` (-1 means forever), and call the handlers of ready descriptors."""
         for fd, _ in self._epoll.poll(wait_s):
             handler = self._handlers.get(fd)  # an earlier handler may have closed it
             if handler is not None:

@@ -79,7 +79,7 @@ def encode_entry(commit: Commit, extents: Sequence[bytes] = ()) -> Entry:
 
 @contextmanager
 def fatal(what: str) -> Iterator[None]:
-    """Have even "no room" be a failure: after it nobody knows what is on the disk."""
+    """Drop an OSError's number, so that even a full disk is fatal: the file's state is unknown."""
     try:
         yield
     except OSError as error:

@@ -117,7 +117,7 @@ class TopicFiles:
         return Change(partition, Copy(state, tuple(put), compacted), first, len(old))
 
     def _takes_more(self, segment: Segment, start: int, now_ms: int) -> bool:
-        """One that retention has begun to pass takes no more, so that its files can go soon."""
+        """A segment with expired records takes no new ones, so that it can be deleted soon."""
         return (
             not segment.is_sealed
             and segment.base >= start

@@ -15,18 +15,18 @@ T = TypeVar("T")
 
 
 class TooManyStepsError(Exception):
-    """A check takes more steps than it has."""
+    """A check has exceeded its budget."""
 
 
 class Effort:
-    """So many steps, of those that whatever is around it has left."""
+    """A budget of steps. They also count against the budget in effect when it was created."""
 
     def __init__(self, steps: int) -> None:
         self.left = self.most = steps
-        self._around = _current.get()
+        self._enclosing = _current.get()
 
     def __enter__(self) -> Self:
-        """Have the checks within take these steps together at most."""
+        """Make the checks in the `with` block share this budget."""
         self._before = _current.set(self)
         return self
 
@@ -34,32 +34,32 @@ class Effort:
         _current.reset(self._before)
 
     def take(self, steps: int) -> None:
-        """Count steps. Raises TooManyStepsError."""
+        """Charge steps to this budget and to the enclosing ones. Raises TooManyStepsError."""
         self.left -= steps
         if self.left < 0:
             raise TooManyStepsError(f"takes more than {self.most} steps to check")
-        if self._around is not None:
-            self._around.take(steps)
+        if self._enclosing is not None:
+            self._enclosing.take(steps)
 
 
 _current: Final[ContextVar[Effort | None]] = ContextVar("effort", default=None)
 
 
 def take(steps: int) -> None:
-    """Count steps of what is being checked. Raises TooManyStepsError."""
+    """Charge steps to the current budget, if there is one. Raises TooManyStepsError."""
     current = _current.get()
     if current is not None:
         current.take(steps)
 
 
 def within(steps: int, read: Callable[[], T]) -> T:
-    """Return what a reader makes of a document. Raises TooManyStepsError when that takes more.
+    """Call `read` with a budget of `steps`, and return its result.
 
-    Also where the reader went on with a check left undone, or told of it as a problem.
+    Raises TooManyStepsError if it exceeds the budget, even if `read` has caught that error.
     """
     with Effort(steps) as own:
         try:
             return read()
         finally:
             if own.left < 0:
-                own.take(0)
+                own.take(0)  # raises

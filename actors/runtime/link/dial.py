@@ -23,12 +23,15 @@ from actors.runtime.transport.wire import Lane
 _ATTEMPT_S: Final = 5.0
 _FIRST_PAUSE_S: Final = 0.1
 _LONGEST_PAUSE_S: Final = 1.0
-_REFUSED_PAUSE_S: Final = 3.0  # what was refused on purpose is seldom accepted a moment later
+_REFUSED_PAUSE_S: Final = 3.0  # a node that has refused us is unlikely to accept a moment later
 _JITTER: Final = 0.3
 
 
 class Target(NamedTuple):
-    """Where to connect to: HOST:PORT, the key of who answers there, the key pair to come with."""
+    """An address (HOST:PORT), and the public key of the node that listens there.
+
+    With `curve`, the connection uses that key pair instead of this node's own.
+    """
 
     address: str
     key: bytes = b""
@@ -36,7 +39,10 @@ class Target(NamedTuple):
 
 
 class Dials:
-    """The dials of a node. `say_hello(lane, name)` begins a lane of that name."""
+    """All outgoing connections of this node.
+
+    `say_hello(lane, name)` starts the handshake on a new lane. `name` is "" or `BULK`.
+    """
 
     def __init__(
         self, engine: Engine, sockets: Sockets, say_hello: Callable[[Lane, str], None]
@@ -48,11 +54,11 @@ class Dials:
         self._lanes = count(1)
 
     def new_lane(self) -> Lane:
-        """Return a name for a lane; those of a ROUTER begin with a zero."""
+        """Return a new lane id. It can't clash with a ROUTER's ids, which begin with a zero."""
         return b"dial-%d" % next(self._lanes)
 
     def connect(self, node: str, target: Target) -> None:
-        """Dial a node there, too. `node`: its id, "" while only the address is known."""
+        """Start dialling a node, or add an address for it. `node` is its id, or "" if unknown."""
         dial = (self.of(node) if node else None) or self.at(target.address)
         if dial is None or (node and dial.node not in ("", node)):
             self.all.append(Dial(self, node, target))
@@ -61,35 +67,36 @@ class Dials:
             dial.aim(target)
 
     def of(self, node: str, but: Dial | None = None) -> Dial | None:
-        """Return a dial of a node, but not this one."""
+        """Return a dial to this node, other than `but`."""
         return next((dial for dial in self.all if dial.node == node and dial is not but), None)
 
     def at(self, address: str) -> Dial | None:
-        """Return the dial that has an address among its own."""
+        """Return the dial that tries this address."""
         return next((dial for dial in self.all if address in dial.targets), None)
 
     def on(self, lane: Lane) -> Dial | None:
-        """Return the dial that a lane is of."""
+        """Return the dial that has opened this lane."""
         return next((dial for dial in self.all if lane in dial.lanes), None)
 
     def lost(self, lanes: Collection[Lane], reason: str) -> None:
-        """Redial those of these lanes that were dialled."""
+        """Reconnect the lost lanes that this node had opened, and ignore the others."""
         for dial in list(self.all):
             for lane in dial.lanes:
                 if lane in lanes:
                     dial.lost(lane, reason)
 
     def stop(self, dial: Dial, reason: str, *, at_once: bool = True) -> None:
-        """Stop dialling; unless at once, what is left is sent first."""
+        """Close a dial and forget it. Without `at_once`, its queued messages are sent first."""
         if dial in self.all:
             self.all.remove(dial)
             dial.close(reason, at_once=at_once)
 
 
 class Dial:
-    """The way of this node to another. `node`: its id, "" until it is known.
+    """The outgoing connection to one node, which reconnects until it is closed.
 
-    `error` says why it is not linked this way, and is "" while it is.
+    `node` is that node's id, or "" until it is known. `error` says why the connection is down, and
+    is "" while it is up.
     """
 
     def __init__(self, dials: Dials, node: str, target: Target) -> None:
@@ -118,10 +125,10 @@ class Dial:
         return tuple(lane for lane in (self.main, self.bulk) if lane)
 
     def aim(self, *targets: Target) -> None:
-        """Add addresses, or another key for one. They are tried next, unless it is linked."""
+        """Add addresses or replace their keys. If the connection is down, try them at once."""
         new = {each.address: each for each in targets if self.targets.get(each.address) != each}
         if new:
-            # Where it is known as itself, it comes with another's key pair no more.
+            # Once a target uses this node's own key pair, drop the targets with a borrowed one.
             tickets = all(each.curve for each in new.values())
             kept = {k: v for k, v in self.targets.items() if tickets or not v.curve}
             self.targets = {**new, **{k: v for k, v in kept.items() if k not in new}}
@@ -131,7 +138,7 @@ class Dial:
 
     @property
     def key(self) -> bytes:
-        """The key of who answers there, as this node knows it."""
+        """The public key that this node expects at `address`."""
         return self._present.key
 
     def close(self, reason: str, *, at_once: bool) -> None:
@@ -165,13 +172,13 @@ class Dial:
         self.failed(f"no hello within {_ATTEMPT_S:g} s")
 
     async def _look_up(self, target: Target) -> None:
-        """Connect once the name is known; a second look-up would only hold another thread."""
+        """Resolve the host name and connect. A timeout here would only tie up more threads."""
         host, _, port = target.address.rpartition(":")
         try:
             found = await asyncio.get_running_loop().getaddrinfo(
                 host.strip("[]"), int(port), type=socket.SOCK_STREAM
             )
-        except (OSError, ValueError, OverflowError) as error:  # the last of a port without end
+        except (OSError, ValueError, OverflowError) as error:  # a huge port number overflows
             self._looking_up = None
             self.failed(str(error))
             return
@@ -194,7 +201,7 @@ class Dial:
     # -- its result
 
     def answered(self) -> None:
-        """Open the bulk lane: the main one is linked."""
+        """Note that the hello on the main lane was answered, and open the bulk lane."""
         self._timer.cancel()
         self._pause_s = _FIRST_PAUSE_S
         self.error = ""
@@ -212,7 +219,7 @@ class Dial:
         self._start_over(pause_s * (1 + _JITTER * self._engine.rng.random()), reason)
 
     def lost(self, lane: Lane, reason: str) -> None:
-        """Replace a lost lane of ours: a bulk lane alone, all lanes with the main one."""
+        """Reopen a lost bulk lane, or start over if the main lane was lost."""
         if lane == self.main:
             self.failed(reason)
         elif lane == self.bulk:

@@ -99,7 +99,7 @@ class LinkKeys:
 
 
 def _parsed(path: Path) -> tuple[AllowedKey, ...]:
-    """Return the lines of a list. Raises ConfigError for one that is none: no key is guessed."""
+    """Parse a list of keys. Raises ConfigError for a malformed line."""
     found = []
     try:
         text = path.read_text()

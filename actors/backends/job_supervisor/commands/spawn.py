@@ -198,10 +198,11 @@ def _close(fds: Sequence[int]) -> None:
 
 
 def _posix_spawn(plan: Plan, fds: Sequence[int]) -> int:
-    """Spawn at once, as a copy of what this process is for a moment. One thread: nobody sees it.
+    """Spawn without a fork, while this process briefly takes on the job's settings.
 
-    The soft limits hold from the first instruction on; the hard ones, which this process could not
-    raise again, follow at once. A child that the job has by then could raise its own.
+    That is safe because this process has one thread. The job inherits the soft limits. Its hard
+    limits are set right after the spawn, because this process couldn't raise its own again. A child
+    that the job starts before then could raise its limits.
     """
     limits = limits_of(plan.command)
     with _resembling(plan, limits):

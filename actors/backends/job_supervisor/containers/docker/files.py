@@ -137,7 +137,7 @@ class Pieces(io.RawIOBase):
 
 
 def _unpack(pieces: Iterator[bytes], path: str, most: int) -> None:
-    """Write the file of an archive; what is too large or not a file stays recognisable as that."""
+    """Extract an archive's first member, or a stand-in if it is too large or not a file."""
     archive = TarReader(io.BufferedReader(Pieces(pieces)))
     member = next(iter(archive), None)
     assert member is not None, "the engine found it"
