@@ -11,8 +11,8 @@ from actors.core.dag.template import Ref, refs_in
 from actors.core.spec.job import read_job
 from actors.core.spec.problems import Path, Problems, TooManyProblemsError
 from actors.core.spec.unexpanded_values import command_words
+from actors.core.text.shell_text import is_shell
 
-_SHELLS: Final = frozenset(("sh", "ash", "bash", "dash", "ksh", "zsh"))
 _LINE_FOLLOWS: Final = re.compile(r"-[a-z]*c")
 _KNOWN: Final = ("type", "input_schema", "output_schema")  # before anything runs
 
@@ -63,7 +63,7 @@ def _without_filled(value: Any) -> Any:
 def shell_lines(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
     """Yield what a shell of a job's words gets by `-c`, with its place: code, as `shell` is."""
     texts = command_words(job)
-    shells = [i for i, (_, word) in enumerate(texts) if word.rpartition("/")[2] in _SHELLS]
+    shells = [i for i, (_, word) in enumerate(texts) if is_shell(word)]
     for i, (_, word) in enumerate(texts[:-1]):
         if shells and i > shells[0] and _LINE_FOLLOWS.fullmatch(word):
             yield texts[i + 1]

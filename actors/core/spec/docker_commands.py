@@ -8,7 +8,6 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Iterator, Sequence
-from itertools import islice
 from pathlib import PurePosixPath
 from typing import Any, Final
 
@@ -16,26 +15,16 @@ from actors.core.docker.flags import keys_for, read_flags
 from actors.core.docker.options import TAKES_VALUE
 from actors.core.spec.problems import Path
 from actors.core.spec.unexpanded_values import command_words
+from actors.core.text.shell_text import commands_of, script_of
 from actors.model.notice import Notice
 
 _ENGINE: Final = re.compile(r"(docker|podman|nerdctl)(-compose)?")
-# A quote may end with the script, so that an unclosed quote is scanned only once.
-_TOKEN: Final = re.compile(
-    r"""
-      \#[^\n]*+ | \\\n | [0-9]?[<>]++ &? [ ]? [^\s;&|()]*+ | \w++=\$(?=\()
-    | (?P<end> [\n;&|()] )
-    | (?P<word> (?: \$\([^)]*+\)? | [^\s;&|()<>'"\\] | \\[^\n] | '[^']*+'?
-                  | "(?:[^"\\]|\\.)*+"? )++ )
-    """,
-    re.VERBOSE | re.DOTALL,
-)
 _QUOTES: Final = re.compile(r"""['"]""")
 # These words can precede a program: keywords, wrappers and their arguments, and assignments.
 _PREFIX: Final = re.compile(
     r"(if|then|else|do|while|until|!|\{|exec|time|sudo|env|nice|ionice|nohup|timeout|flock|xargs)\Z"
     r"|[-/0-9]|\w+="
 )
-_SHELL: Final = re.compile(r"(.*/)?(ba|da|z)?sh")
 _ENGINE_FLAGS: Final = {"--debug": False} | dict.fromkeys(
     ("-H", "--host", "-c", "--context", "--config", "-l", "--log-level"), True
 )
@@ -54,12 +43,12 @@ _UNNAMED_PROJECT: Final = Notice(
 
 def docker_warnings(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield a warning for a command's first `docker run`, and its first unnamed Compose project."""
-    key, script = _script_of(job)
+    key, script = _key_and_script(job)
     if not _ENGINE.search(script):
         return
     has_own_project = _names_project(job, script)
     warnings: dict[str, Notice] = {}
-    for typed in _commands(script):
+    for typed in commands_of(script, _MOST_TOKENS):
         words = [_QUOTES.sub("", word) for word in typed]
         match _without_engine_flags(words):
             case ["cd" | "pushd", *_]:
@@ -80,16 +69,15 @@ def docker_warnings(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
         yield (key,), warning
 
 
-def _script_of(job: dict[str, Any]) -> tuple[str, str]:
+def _key_and_script(job: dict[str, Any]) -> tuple[str, str]:
     """Return the key that holds a command job's program, and its command line for a shell."""
     if isinstance(job.get("shell"), str):
         return "shell", job["shell"]
     words = [word for _, word in command_words(job)] if "cmd" in job else []
     if not any(map(_ENGINE.search, words)):
         return "cmd", ""  # most commands needn't be quoted
-    match words:
-        case [shell, flag, script, *_] if _SHELL.fullmatch(shell) and flag.endswith("c"):
-            return "args", script
+    if (script := script_of(words)) is not None:
+        return "args", script
     return "cmd", shlex.join(words)
 
 
@@ -99,17 +87,6 @@ def _names_project(job: dict[str, Any], script: str) -> bool:
     environment = job.get("environment")
     variables = environment if isinstance(environment, dict) else {}
     return "COMPOSE_PROJECT_NAME" in variables or "COMPOSE_PROJECT_NAME" in script
-
-
-def _commands(script: str) -> Iterator[list[str]]:
-    """Yield the words of each command with their quotes, but without comments and redirections."""
-    words: list[str] = []
-    for token in islice(_TOKEN.finditer(f"{script}\n"), _MOST_TOKENS):
-        if token["word"]:
-            words.append(token["word"])
-        elif token["end"] and words:
-            yield words
-            words = []
 
 
 def _without_engine_flags(words: Sequence[str]) -> list[str]:

@@ -11,24 +11,13 @@ from itertools import pairwise
 from typing import Any, Final
 
 from actors.core.spec.problems import Path
+from actors.core.text.shell_text import bare_code, mentions_shell
 from actors.model.notice import Notice
 
 _SHEBANG: Final = re.compile(r"\ufeff?\s*#!.*")
-_SHELL: Final = re.compile(r"\b(a|ba|da|k|z)?sh\b")
 _EXIT_OPTION: Final = re.compile(r"\s[-+][a-zA-Z]*e|errexit")
 _SET: Final = re.compile(r"\bset .*")
 _CHECKS: Final = re.compile(r"\$\{?\?|PIPESTATUS|\bERR\b")
-# Each alternative may end with the script, so that an unclosed one is scanned only once.
-_NOT_COMMANDS: Final = re.compile(
-    r"""
-      \\. | '[^']*+'? | "(?:[^"\\]|\\.)*+"? | (?<!\S)\#[^\n]*
-    | (?<=[$=]) \( [^)]*+ \)? | (?<=\$) \{ [^}]*+ \}?
-    | (?<!<) <<-? [ ]? ['"\\]? (?P<end>\w{1,60}+) ['"]? (?P<rest>[^\n]*+)
-      .*? (?: \n\t*+(?P=end)(?=\n) | \Z )
-    """,
-    re.VERBOSE | re.DOTALL,
-)
-_CONTINUED: Final = re.compile(r"(&&|\|)\s+")
 _BETWEEN_COMMANDS: Final = re.compile(r"\n|(?<!;);(?!;)")
 # These programs succeed with an empty or truncated input, which they store as if it were whole.
 _STORING_PIPE: Final = re.compile(
@@ -63,9 +52,9 @@ def hidden_failures(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
 
 def _warning(script: str) -> Notice | None:
     first = _SHEBANG.match(script)
-    if (first and not _SHELL.search(first[0])) or _CHECKS.search(script):
+    if (first and not mentions_shell(first[0])) or _CHECKS.search(script):
         return None
-    code = _CONTINUED.sub(r"\1 ", _NOT_COMMANDS.sub(_placeholder, script))
+    code = bare_code(script)
     options = " ".join((first[0] if first else "", *_SET.findall(code)))
     if _STORING_PIPE.search(code) and "pipefail" not in options and "+e" not in options:
         return _FAILED_PIPE
@@ -80,8 +69,3 @@ def _continues(code: str) -> bool:
         not (_HARMLESS.match(line) or _CLOSES.match(line) or _CLOSES.match(following))
         for line, following in pairwise(lines)
     )
-
-
-def _placeholder(found: re.Match[str]) -> str:
-    """Drop a comment or an escape, and make one word of any other text that has no commands."""
-    return "" if found[0][0] in "#\\" else f"_{found['rest'] or ''}"

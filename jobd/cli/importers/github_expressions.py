@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from actors.core.dag.expression import Expression, ExpressionError, parse_expression
-from jobd.cli.importers.shell_quotes import quotes_at
+from actors.core.text.shell_text import quotes_at
 from jobd.cli.importers.source import literal, text_of
 
 _EXPRESSION: Final = re.compile(r"\$\{\{\s*(.*?)\s*\}\}", re.DOTALL)

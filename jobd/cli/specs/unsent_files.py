@@ -9,7 +9,6 @@ import json
 import os
 import posixpath
 import re
-import shlex
 import shutil
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -17,6 +16,7 @@ from itertools import pairwise
 from pathlib import Path, PurePosixPath
 from typing import Any, Final
 
+from actors.core.text.shell_text import words_of
 from actors.errors import InvalidSpec, TooLarge
 from actors.model.notice import Notice
 from jobd.cli.specs.documents import Document, values_of
@@ -95,19 +95,10 @@ def command_words(job: dict[str, Any]) -> list[str]:
     for key in ("shell", "cmd", "argv", "command", "args"):
         value = job.get(key)
         if isinstance(value, str):
-            words += [value] if key == "cmd" else _shell_words(value)
+            words += [value] if key == "cmd" else words_of(value)
         for before, word in pairwise(["", *map(str, _items(value))]):
-            words += _shell_words(word) if before == "-c" else [word]
+            words += words_of(word) if before == "-c" else [word]
     return [part for word in words for part in word.split("=", 1)]
-
-
-def _shell_words(line: str) -> list[str]:
-    lexer = shlex.shlex(line, posix=True, punctuation_chars=True)
-    lexer.whitespace_split = True
-    try:
-        return list(lexer)
-    except ValueError:  # a quote is open
-        return line.split()
 
 
 def _items(value: Any) -> list[Any]:

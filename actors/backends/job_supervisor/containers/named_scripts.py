@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import posixpath
 import re
-import shlex
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import Final
 
 from actors.backends.job_supervisor.containers.shell import runs_line
+from actors.core.text.shell_text import words_of
 
 _INTERPRETER: Final = re.compile(r"(.*/)?((ba|da|a|z)?sh|python[0-9.]*|node|ruby|perl|php|source)")
 _SCRIPT: Final = re.compile(r".+\.(awk|bash|dll|ipynb|jar|jl|[cm]?[jt]s|lua|php|pl|py|[Rr]|rb|sh)")
@@ -45,15 +45,6 @@ def _words(argv: Sequence[str]) -> Iterator[str]:
     for index, word in enumerate(argv):
         if runs_line(argv[index : index + 3]):
             yield ";"
-            yield from _words_of_line(argv[index + 2][:_READ_CHARS])
+            yield from words_of(argv[index + 2][:_READ_CHARS])
             return
         yield word
-
-
-def _words_of_line(line: str) -> list[str]:
-    lexer = shlex.shlex(line, posix=True, punctuation_chars=True)
-    lexer.whitespace_split = True
-    try:
-        return list(lexer)
-    except ValueError:  # an unclosed quote
-        return line.split()
