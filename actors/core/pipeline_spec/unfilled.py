@@ -18,9 +18,9 @@ _KNOWN: Final = ("type", "input_schema", "output_schema")  # before anything run
 
 
 def unfilled_problems(job: dict[str, Any], now_ms: int) -> Problems:
-    """Return what is wrong with a job, but for values that a run fills in.
+    """Return a job's problems, except those that its unfilled templates cause.
 
-    A problem at such a value is of the value, unless it is there without it too.
+    A problem at a template counts only if the job also has it without that template.
     """
     found, unfilled = Problems(), Problems()
     with suppress(TooManyProblemsError):  # those that were found are enough
@@ -61,7 +61,7 @@ def _without_filled(value: Any) -> Any:
 
 
 def shell_lines(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
-    """Yield what a shell of a job's words gets by `-c`, with its place: code, as `shell` is."""
+    """Yield the script that a job's command passes to a shell with `-c`, and its path."""
     texts = command_words(job)
     shells = [i for i, (_, word) in enumerate(texts) if is_shell(word)]
     for i, (_, word) in enumerate(texts[:-1]):
