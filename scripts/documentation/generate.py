@@ -40,7 +40,7 @@ NOTICE = "<!-- Generated from {source} by scripts/docs: change it there. -->\n\n
 
 GROUP = "# -- "  # opens a group of limits
 INTERNAL_LIMITS = ("actors", "the store", "the log on disk", "the logs of topics on disk")  # last
-SUBJECTS = ("Project", "Storage", "Cluster", "Jobs", "Streams", "API and clients", "Security")
+SUBJECTS = ("Project", "Storage", "Cluster", "Jobs", "Streams", "Security")
 ABOUT_DECISIONS = """\
 # Decisions
 
