@@ -6,6 +6,7 @@ This also runs during a wheel build, when none of JobD's dependencies is install
 from __future__ import annotations
 
 import hashlib
+import json
 import os
 import re
 import shutil
@@ -84,6 +85,17 @@ def _copy_manual(web: Path, static: Path) -> None:
     for path in list((static / "docs").rglob("*")):
         if path.is_file() and path.suffix not in (".md", ".png"):
             path.rename(f"{path}.txt")
+    (static / "docs" / "texts.json").write_text(json.dumps(_texts(checkout / "docs")), "ascii")
+
+
+def _texts(docs: Path) -> dict[str, str]:
+    """Return the pages for users by their names, so that the search needs only one request."""
+    pages = (path.relative_to(docs) for path in sorted(docs.glob("*/*.md")))
+    return {
+        page.with_suffix("").as_posix(): (docs / page).read_text("utf-8")
+        for page in pages
+        if page.parent.name not in ("internals", "decisions")
+    }
 
 
 def _sources(web: Path) -> list[Path]:

@@ -75,7 +75,7 @@ def test_the_keyboard_leads_to_a_job(tab: Tab) -> None:
     tab.log_in()
     tab.page.keyboard.press("Control+k")
     tab.dialog.get_by_role("combobox").fill("newer")
-    expect(tab.dialog.get_by_role("option")).to_contain_text("newer")
+    expect(tab.dialog.get_by_role("option").first).to_contain_text("newer")
     tab.page.keyboard.press("Enter")
     expect(tab.page).to_have_url(f"/job?id={newer}")
     tab.go("Jobs")
@@ -219,10 +219,29 @@ def test_the_search_leads_to_the_manual_whose_links_and_images_work(tab):
     tab.log_in()
     tab.page.keyboard.press("Control+k")
     tab.dialog.get_by_role("combobox").fill("nginx")
-    tab.dialog.get_by_role("option", name="manual").click()
+    tab.dialog.get_by_role("option", name="manual").first.click()
     expect(tab.main.locator("img").first).not_to_have_js_property("naturalWidth", 0)
     tab.link("gate").click()
     expect(tab.main.get_by_role("heading", name="Wait for approval")).to_be_in_viewport()
+
+
+def test_the_search_reads_the_text_of_the_manual_whose_long_pages_list_their_sections(tab):
+    tab.log_in()
+    tab.page.keyboard.press("Control+k")
+    for phrase, page in (
+        ("timezone", "Schedules"),
+        ("retry", "Jobs"),
+        ("environment variable", "Job spec"),
+    ):
+        tab.dialog.get_by_role("combobox").fill(phrase)
+        found = tab.dialog.get_by_role("option").filter(has_text=re.compile(f"^{page}(:|manual)"))
+        expect(found.first).to_be_visible()
+    found.click()
+    last = tab.main.get_by_role("navigation", name="On this page").get_by_role("link").last
+    heading = tab.main.get_by_role("heading", name=last.inner_text(), exact=True)
+    expect(heading).not_to_be_in_viewport()
+    last.click()
+    expect(heading).to_be_in_viewport()
 
 
 def test_an_editor_leads_to_the_examples(tab):

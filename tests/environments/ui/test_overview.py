@@ -136,7 +136,7 @@ def test_an_alert_is_found_added_and_tested(tab):
     tab.log_in()
     tab.page.keyboard.press("Control+k")
     tab.page.keyboard.type("alerts")
-    tab.dialog.get_by_role("option", name="Alerts").click()
+    tab.dialog.get_by_role("option", name="Alerts").first.click()
     with receiving() as receiver:
         tab.act("New alert", {"Name": "phone", "URL": receiver.url.replace("http", "json")})
         expect(tab.row("delivered")).to_have_count(1)

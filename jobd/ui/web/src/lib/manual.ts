@@ -1,13 +1,9 @@
 // The manual. The node serves its Markdown files beside the UI, so it matches the node's version.
 
-import { url } from "./api";
 import { useRead } from "./queries";
 import { ROOT } from "./root";
 
 export const CONTENTS = "README";
-
-/** A line of the contents, such as `- [Logs](guides/logs.md): also progress`. */
-const ENTRY = /^- \[(.+?)\]\(([\w/-]+)\.md\)(.*)$/gm;
 
 async function readPage(page: string) {
   if (!/^[\w/-]+$/.test(page)) throw new Error(`The manual has no page ${page}.`);
@@ -21,14 +17,15 @@ async function readPage(page: string) {
 export const useManualPage = (page: string) =>
   useRead(["manual", page], () => readPage(page), { live: false });
 
-/** Return the pages whose line in the contents contains a text. */
-export function useManualSearch(text: string) {
-  const contents = useManualPage(CONTENTS).data ?? "";
-  if (!text) return [];
-  return [...contents.matchAll(ENTRY)]
-    .filter(([, title, , topics]) => `${title}${topics}`.toLowerCase().includes(text.toLowerCase()))
-    .map(([, label = "", page]) => ({ label, href: url("/manual", { page }), hint: "manual" }));
-}
+/** Return the headings of a page. */
+export const headingsOf = (markdown: string) =>
+  [...markdown.replace(/^```[^]*?^```/gm, "").matchAll(/^(#+) (.+)$/gm)].map(
+    ([, marks = "", text = ""]) => ({
+      depth: marks.length,
+      label: text.replaceAll("`", ""),
+      hash: `#${anchorOf(text)}`,
+    }),
+  );
 
 /** Return the target of a link on a page, or nothing if the target is no file of the manual. */
 export function targetOf(page: string, href: string) {

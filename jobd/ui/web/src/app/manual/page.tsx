@@ -7,7 +7,12 @@ import { renderMarkdown, type Surroundings } from "@/components/markdown";
 import { Page } from "@/components/page";
 import { useParams } from "@/lib/address";
 import { url } from "@/lib/api";
-import { anchorOf, CONTENTS, targetOf, useManualPage } from "@/lib/manual";
+import { anchorOf, CONTENTS, headingsOf, targetOf, useManualPage } from "@/lib/manual";
+
+/** A page with more characters than this takes several screens. */
+const LONG_PAGE = 5000;
+/** With more headings than this, a table of contents lists only the main ones. */
+const MANY_HEADINGS = 60;
 
 const surroundingsOf = (page: string): Surroundings => ({
   heading: ({ depth, text }, content) =>
@@ -25,8 +30,28 @@ const surroundingsOf = (page: string): Surroundings => ({
 const rowOf = (name: string) =>
   [...document.querySelectorAll(".manual tr")].find((row) => row.firstChild?.textContent === name);
 
+function Sections({ page, text }: { page: string; text: string }) {
+  const headings = headingsOf(text).filter(({ depth }) => depth === 2 || depth === 3);
+  const isCrowded = headings.length > MANY_HEADINGS;
+  const listed = isCrowded ? headings.filter(({ depth }) => depth === 2) : headings;
+  if (page === CONTENTS || text.length < LONG_PAGE || listed.length < 3) return null;
+  return (
+    <nav aria-label="On this page">
+      {listed.map(({ depth, label, hash }, index) => (
+        <Link key={index} href={url("/manual", { page }) + hash} data-depth={depth}>
+          {label}
+        </Link>
+      ))}
+    </nav>
+  );
+}
+
 function Article({ page, text }: { page: string; text: string }) {
-  const content = useMemo(() => renderMarkdown(text, surroundingsOf(page)), [page, text]);
+  const [title, body] = useMemo(() => {
+    const end = text.indexOf("\n");
+    const parts = [text.slice(0, end), text.slice(end)];
+    return parts.map((part) => renderMarkdown(part, surroundingsOf(page)));
+  }, [page, text]);
   // The browser has looked for the anchor before the text arrived.
   useEffect(() => {
     const anchor = location.hash.slice(1);
@@ -37,7 +62,13 @@ function Article({ page, text }: { page: string; text: string }) {
     row?.setAttribute("aria-current", "true");
     row?.scrollIntoView({ block: "center" });
   }, [page]);
-  return <article className="manual">{content}</article>;
+  return (
+    <article className="manual">
+      {title}
+      <Sections page={page} text={text} />
+      {body}
+    </article>
+  );
 }
 
 export default function Manual() {

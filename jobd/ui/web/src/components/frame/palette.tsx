@@ -6,7 +6,7 @@ import { get, url } from "@/lib/api";
 import { useDebounced } from "@/lib/debounce";
 import { nounOf } from "@/lib/definitions";
 import { displayName, shortId } from "@/lib/format";
-import { useManualSearch } from "@/lib/manual";
+import { useManualSearch } from "@/lib/manual-search";
 import { useApi, useRead, useWholeList } from "@/lib/queries";
 import { useMissingScope } from "@/lib/session";
 import { Dialog } from "../dialog";
@@ -84,8 +84,10 @@ function useMatches(text: string): { label: string; href: string; hint: ReactNod
   const gpus = useApi("/gpus", {}, STILL).data?.items ?? [];
   const namespaces = useWholeList("/kv", {}, STILL).data ?? [];
   const broadcasts = useApi("/broadcast", { limit: 500 }, STILL).data?.items ?? [];
-  const jobs =
-    useApi("/jobs", { q, limit: SHOWN }, { ...STILL, enabled: q !== "" }).data?.items ?? [];
+  const jobSearch = useApi("/jobs", { q, limit: SHOWN }, { ...STILL, enabled: q !== "" });
+  const jobs = jobSearch.data?.items ?? [];
+  // Most words are in the manual. If its pages came first, a quick Enter would miss a job.
+  const pages = useManualSearch(q === text && !jobSearch.isLoading ? q : "");
   const named = [
     ...[...SCREENS, SHORTCUTS]
       .flatMap((group) => Object.entries(group))
@@ -130,7 +132,7 @@ function useMatches(text: string): { label: string; href: string; hint: ReactNod
         </>
       ),
     })),
-    ...useManualSearch(text),
+    ...pages,
   ].slice(0, SHOWN);
 }
 
