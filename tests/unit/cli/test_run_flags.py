@@ -227,7 +227,12 @@ def test_set_reaches_any_key(served, jobctl, program, flags, key, value):
     assert spec_of(served, newest(served)).get(key) == value
 
 
-@pytest.mark.parametrize("setting", ["kill_grac=1s", "placement=pc", "files=3", "type=null"])
+def test_a_command_keeps_its_type_if_a_setting_removes_it(served, jobctl):
+    ran = jobctl("run", "-d", "--cwd", ".", "--set", "type=null", "ls")
+    assert "'.' is a path on this machine" in ran.err  # only a command's `cwd` is taken for one
+
+
+@pytest.mark.parametrize("setting", ["kill_grac=1s", "placement=pc", "files=3", "name=null"])
 def test_a_setting_is_validated(served, jobctl, setting):
     ran = jobctl("run", "-d", "--cwd", ".", "--set", setting, "ls")
     assert (ran.code, f"$.{setting.partition('=')[0]}: " in ran.err) == (78, True), ran.err
