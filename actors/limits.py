@@ -1039,6 +1039,9 @@ RAY_GATEWAY_KEEP_S: Final = 7 * 24 * 3600
 RAY_SILENT_S: Final = 30
 
 # -- history
+# Finished jobs and runs that make a node record them now. Otherwise they wait in the store for half
+# of TERMINAL_KEEP_S.
+HISTORY_DUE_RECORDS: Final = 500
 # Rows that a node sends to its history at once. The rest go into the next batch.
 HISTORY_BATCH_ROWS: Final = 5_000
 # The size of a batch for the history. The rest goes into the next batch.
@@ -1062,7 +1065,8 @@ QUERY_SQL_BYTES: Final = 64 * 1024
 QUERIES_WAITING: Final = 16
 # The memory of the history's database. A query that needs more fails.
 HISTORY_MEMORY_MIB: Final = 128
-# The history process exits after this long without a request. The next request starts it again.
+# The history process exits this long after a lookup or query, and sooner after a batch. The next
+# request starts it again.
 HISTORY_IDLE_S: Final = 300
 # The memory of the history process. A request that needs more fails.
 HISTORY_PROCESS_MIB: Final = 768

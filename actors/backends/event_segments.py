@@ -372,17 +372,30 @@ class EventSegments:
 
     # -- retention
 
+    @refusing("can't read the event log")
+    def has_excess(self, now_ms: int) -> bool:
+        """Return whether `prune` has something to do."""
+        oldest_ms = now_ms - self._max_age_ms
+        total = sum(segment.end for segment in self._segments)
+        return self._must_roll(oldest_ms) or self._must_drop(total, oldest_ms)
+
+    def _must_roll(self, oldest_ms: int) -> bool:
+        return self._active.end > _HEADER_BYTES and self._begins_before(self._active, oldest_ms)
+
+    def _must_drop(self, total: int, oldest_ms: int) -> bool:
+        return len(self._segments) > 1 and (
+            total > self._max_bytes or self._begins_before(self._segments[1], oldest_ms)
+        )
+
     def prune(self, now_ms: int) -> None:
         """Drop the oldest segments past the limits of age and size."""
         oldest_ms = now_ms - self._max_age_ms
         dropped: list[_Segment] = []
         try:
-            if self._active.end > _HEADER_BYTES and self._begins_before(self._active, oldest_ms):
+            if self._must_roll(oldest_ms):
                 self._roll()  # or a trickle of events would keep its oldest ones for months
             total = sum(segment.end for segment in self._segments)
-            while len(self._segments) > 1 and (
-                total > self._max_bytes or self._begins_before(self._segments[1], oldest_ms)
-            ):
+            while self._must_drop(total, oldest_ms):
                 dropped.append(self._segments.pop(0))
                 total -= dropped[-1].end
             self._disk.remove([segment.path for segment in dropped])

@@ -1,12 +1,15 @@
 """The actor that sends finished jobs, finished runs and events to the history process.
 
-It takes jobs and runs from the change feed and events from the event bus, and sends one batch at a
-time. The history process stores its position. After either side crashes, the actor asks for that
-position and rebuilds the missing rows from the store, so nothing that the store still has is lost
-or duplicated. The evictor is told the position too, because eviction waits for it.
+It takes jobs and runs from the change feed and events from the event bus. They wait until their
+deadline (`core/history/deadline.py`), until many have gathered, or until somebody needs them, and
+then go in one batch at a time.
 
-This node may lack events that its history hasn't recorded, if it joined from a snapshot or lagged
-far behind. The actor first copies those in batches from another node's history.
+The history process stores its position. After either side crashes, the actor asks for that position
+and rebuilds the missing rows from the store, so nothing that the store still has is lost or
+duplicated. The evictor is told the position too, because eviction waits for it.
+
+This node may lack events or records that its history hasn't got, if it joined from a snapshot or
+was away. The actor first copies those in batches from another node's history.
 
 After a crash, the history may be ahead of the log, because a cluster node applies a command before
 its own log record is durable. The actor therefore checks whether the history belongs to a different
@@ -18,14 +21,16 @@ from __future__ import annotations
 import logging
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from itertools import dropwhile
+from itertools import dropwhile, islice
 from typing import ClassVar, Final
 
 import msgspec
 
-from actors import addresses
+from actors import addresses, limits
+from actors.core.history.deadline import Deadline, wait_ms
 from actors.core.history.history import Batch, Filling, NodeSample, Position
 from actors.core.history.history_port import (
+    CatchUp,
     HistoryLost,
     HistoryPort,
     ReadRange,
@@ -63,8 +68,6 @@ from actors.store.store_actor import StoreActor
 
 _log: Final = logging.getLogger(__name__)
 _KINDS: Final[tuple[Key[Job | Run], ...]] = (keys.JOBS, keys.RUNS)
-_FLUSH_S: Final = 1.0
-_FLUSH_JOBS: Final = 500
 _ROWS_PER_TURN: Final = 250
 _EVENTS: Final = 4_096  # more than a transaction can emit
 _NEVER: Final = 1 << 62  # above every revision
@@ -89,14 +92,11 @@ class GetRecorded(msgspec.Struct, frozen=True):
     system_lane: ClassVar[bool] = True
 
 
-class CatchUp(msgspec.Struct, frozen=True):
-    """Sent by the API.
-
-    The response comes once the history is up to date, or is found to be down.
-    """
+class _Due(msgspec.Struct, frozen=True):
+    time_ms: int
 
 
-class _Flush(msgspec.Struct, frozen=True):
+class _Retry(msgspec.Struct, frozen=True):
     pass
 
 
@@ -130,7 +130,7 @@ class _Upto(msgspec.Struct, frozen=True):
 
 
 class History(StoreActor):
-    """Feeds this node's history. The history process starts only once something has finished.
+    """Feeds this node's history.
 
     `donors()` returns the other nodes that may have missing history, best first.
     """
@@ -161,13 +161,18 @@ class History(StoreActor):
         self._filling: Filling | None = None
         self._batch: Batch | None = None
         self._busy = False  # an answer of the bus or of the port is under way
-        self._armed = False
+        self._is_pausing = False  # after a failure
+        self._is_copying = False
+        self._deadline = Deadline()
+        self._timer_ms: int | None = None
+        self._emitted = state.emitted  # when the last recording began
         self._is_down = False
         self._is_ahead = False  # of the state: it has everything, and nothing is written
         self._sent = 0  # of the samples, in the batch
         self._ageing_ms = 0
         self._recorded = 0  # below this revision all is in history: Home was told
-        self._awaited: list[tuple[int, ReplyTo | None]] = []  # until all below is in history
+        # Requests that wait until everything below a revision is in the history.
+        self._awaited: list[tuple[int, CatchUp | ReadRange, ReplyTo | None]] = []
         self.rows = 0
 
     @property
@@ -176,13 +181,8 @@ class History(StoreActor):
         return self._recorded
 
     def lag_s(self, now_ms: int) -> float:
-        """Return how long the oldest finished job or run has been waiting to be recorded."""
-        while self._ended:
-            entry = self.view.get(self._ended[0][1])
-            if entry is not None:
-                return max(0, now_ms - entry.record.since_ms) / 1000
-            self._ended.popleft()
-        return 0.0
+        """Return for how long recording has been overdue."""
+        return self._deadline.overdue_s(now_ms)
 
     def on_start(self) -> Iterator[Effect]:
         """Find the finished records, then follow the change feed."""
@@ -193,7 +193,7 @@ class History(StoreActor):
     # -- what ended
 
     def rescan(self) -> Effects:
-        """Find all finished records.
+        """Find all finished records, which are due at once because their age is unknown.
 
         Those in the history are dropped once its position is known.
         """
@@ -202,6 +202,9 @@ class History(StoreActor):
         self._ended = deque(sorted([*self._state.jobs.finished(), *runs]))
         if self._stored is not None:
             self._drop(self._stored)
+        if self._ended:
+            self._begin()
+            self._deadline.is_late = True
         return None
 
     def changed(self, change: Change) -> Effects:
@@ -213,7 +216,14 @@ class History(StoreActor):
                 return None  # it changed again, or went: that is in the feed too
             if _is_over(entry):
                 self._ended.append((entry.revision, change.key))
+                self._deadline.by(self._due_ms(change.key, entry.record))
         return None
+
+    def _due_ms(self, key: str, record: Job | Run) -> int:
+        ended_ms = min(record.since_ms, self.clock.now_ms())
+        if isinstance(record, Job) and (spec := self._state.peek(keys.spec(keys.last(key)))):
+            return ended_ms + wait_ms(record, spec.record)
+        return ended_ms + wait_ms()
 
     def _drop(self, stored: Position) -> None:
         self._dropped = stored.revision
@@ -223,14 +233,28 @@ class History(StoreActor):
     # -- when to write
 
     def decide(self) -> Iterator[Effect]:
-        """Write immediately if a batch is full, and otherwise after a short delay."""
-        if self._busy or (self._stored is None and not self._ended):
-            return
-        if self._stored is None or len(self._ended) >= _FLUSH_JOBS or self._awaited:
+        """Write what is due, and set the timer for the rest."""
+        deadline, now_ms = self._deadline, self.clock.now_ms()
+        events = self._state.emitted - self._emitted
+        if events:
+            deadline.by(now_ms + wait_ms())
+        is_much = (
+            len(self._ended) >= limits.HISTORY_DUE_RECORDS or events >= limits.HISTORY_BATCH_ROWS
+        )
+        if deadline.has_come(now_ms) or (is_much and not self._busy):
+            self._begin()
+        if deadline.next_ms not in (None, self._timer_ms):
+            self._timer_ms = deadline.next_ms
+            yield After((self._timer_ms - now_ms) / 1000, _Due(self._timer_ms), key="due")
+        has_work = self._recorded < deadline.goal or len(self._samples) >= _FLUSH_SAMPLES
+        if (has_work or self._awaited) and not (self._busy or self._is_pausing):
             yield from self._flush()
-        elif not self._armed and self.view.revision >= self._next(self._stored):
-            self._armed = True
-            yield After(_FLUSH_S, _Flush(), key="flush")
+
+    def _begin(self) -> None:
+        """Make everything due that has happened so far."""
+        self._emitted, self._timer_ms = self._state.emitted, None
+        self._deadline.begin(self.view.revision, self.clock.now_ms())
+        self._deadline.reach(self._recorded, self.clock.now_ms())
 
     def _next(self, stored: Position) -> int:
         """Return the first revision that may be unrecorded.
@@ -239,30 +263,61 @@ class History(StoreActor):
         """
         return max(stored.revision, self._recorded)
 
-    @handles(_Flush)
-    def flush(self, message: _Flush, context: Context) -> Iterator[Effect]:
-        """Write the records that have accumulated."""
-        self._armed = False
-        # One that was there before is asked again, though nothing has ended since: events have.
-        exists = self._stored is not None or self._recorded > 0
-        if not self._busy and (self._ended or exists):
-            yield from self._flush()
+    @handles(_Due)
+    def due(self, message: _Due, context: Context) -> Iterator[Effect]:
+        """Begin a recording, even if the clock was set back meanwhile."""
+        if message.time_ms == self._timer_ms:
+            self._begin()
+        yield from self.decide()
+
+    @handles(_Retry)
+    def retry(self, message: _Retry, context: Context) -> Iterator[Effect]:
+        """Continue after a failure."""
+        self._is_pausing = False
+        yield from self.decide()
 
     @handles(CatchUp)
     def catch_up(self, message: CatchUp, context: Context) -> Iterator[Effect]:
-        """Write immediately, so that the caller's query finds every job that it has seen finish."""
-        self._awaited.append((self.view.revision + 1, context.reply))
-        recorded = self._recorded if self._stored is not None and not self._samples else 0
-        yield from self._answer(_NEVER if self._is_ahead else recorded)
-        if self._awaited and not self._busy:
-            yield from self._flush()
+        """Write immediately, so that the history has every job that the caller has seen finish."""
+        yield from self.read_feed()
+        if message.if_used and not (self._ended or self._recorded):
+            yield Reply(context.reply)
+        else:
+            yield from self._await(message, context)
 
-    def _answer(self, recorded: int) -> Iterator[Effect]:
-        """Respond to the callers whose revisions have been recorded."""
-        ready = [reply for revision, reply in self._awaited if revision <= recorded]
-        self._awaited = [each for each in self._awaited if each[0] > recorded]
-        for reply in ready:
+    @handles(ReadRange)
+    def read_range(self, message: ReadRange, context: Context) -> Iterator[Effect]:
+        """Send another node the range of history that it lacks, after recording that range."""
+        if self._is_copying or message.after.revision < self._recorded:
+            yield from self._respond(message, context.reply)
+        else:
+            yield from self._await(message, context)
+
+    def _await(self, message: CatchUp | ReadRange, context: Context) -> Iterator[Effect]:
+        is_current = self._stored is not None and self._recorded > self.view.revision
+        if self._is_ahead or (is_current and not self._samples):
+            yield from self._respond(message, context.reply)
+            return
+        self._awaited.append((self.view.revision + 1, message, context.reply))
+        self._is_pausing = False
+        self._begin()
+        yield from self.decide()
+
+    def _answer(self, recorded: int, kind: type = object) -> Iterator[Effect]:
+        """Respond to the requests of a kind whose revisions have been recorded."""
+        awaited, self._awaited = self._awaited, []
+        for revision, message, reply in awaited:
+            if revision <= recorded and isinstance(message, kind):
+                yield from self._respond(message, reply)
+            else:
+                self._awaited.append((revision, message, reply))
+
+    def _respond(self, message: CatchUp | ReadRange, reply: ReplyTo | None) -> Iterator[Effect]:
+        if isinstance(message, CatchUp):
             yield Reply(reply)
+        else:
+            assert reply is not None, "ReadRange is an ask"
+            self._port.read(message, reply.set, reply.fail)
 
     def _flush(self) -> Iterator[Effect]:
         self._busy = True
@@ -291,7 +346,9 @@ class History(StoreActor):
             return
         assert isinstance(message.tag, _Upto), "history asks for events, and other histories"
         page: EventPage = message.value
-        if page.gap:
+        self._is_copying = page.gap or self._has_missed_records()
+        if self._is_copying:
+            yield from self._answer(_NEVER, ReadRange)  # two nodes must not wait for each other
             donor = next((n for n in self._donors() if n not in self._empty_handed), None)
             if donor is not None:
                 place, tag = at_node(donor, addresses.HISTORY), _Copied(donor)
@@ -300,7 +357,10 @@ class History(StoreActor):
             if self._waits_for_others():
                 yield from self._later()
                 return
+        if page.gap:
             _log.warning("some events were dropped before the history could record them")
+        self._is_copying, self._alone_since_s = False, 0.0
+        self._empty_handed.clear()
         if self._copied:
             _log.info("copied %d batches of history from other nodes", self._copied)
             self._copied = 0
@@ -331,6 +391,11 @@ class History(StoreActor):
         yield from self._tell_home(upto)
         yield from self.decide()
 
+    def _has_missed_records(self) -> bool:
+        """Return whether the other nodes may have evicted records that were waiting here."""
+        waiting = islice(self._ended, limits.HISTORY_BATCH_ROWS)
+        return self._deadline.is_late and any(self._state.raw(key) is None for _, key in waiting)
+
     def _waits_for_others(self) -> bool:
         """Return whether to keep waiting for another node that may have the missing history."""
         now_s = self.clock.monotonic_s()
@@ -349,13 +414,6 @@ class History(StoreActor):
         self._batch, self._sent = batch, 0
         self._port.send(Write(batch, self._ageing_ms))
 
-    @handles(ReadRange)
-    def read_range(self, message: ReadRange, context: Context) -> Effects:
-        """Send another node the range of history that it lacks."""
-        assert context.reply is not None, "ReadRange is an ask"
-        self._port.read(message, context.reply.set, context.reply.fail)
-        return None
-
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
         """Retry soon, because the events couldn't be read or the other node didn't respond."""
@@ -369,8 +427,8 @@ class History(StoreActor):
     def _later(self) -> list[Effect]:
         self._busy = self._is_ahead = False
         self._batch = None
-        self._armed = True
-        return [After(_RETRY_S, _Flush(), key="flush")]
+        self._is_pausing = True
+        return [After(_RETRY_S, _Retry(), key="retry")]
 
     # -- how far history is
 
@@ -378,6 +436,7 @@ class History(StoreActor):
     def stored(self, message: Stored, context: Context) -> Iterator[Effect]:
         """Continue from the position of the history."""
         batch, self._batch, self._filling = self._batch, None, None
+        self._is_copying = False
         if self._stored is None and message.position.revision > self.view.revision + 1:
             self._is_ahead = True
             yield from self._answer(_NEVER)
@@ -409,7 +468,9 @@ class History(StoreActor):
         if again or revision > self._recorded:
             self._recorded = revision
             yield Tell(addresses.EVICTOR, Recorded(revision))
-        yield from self._answer(revision)
+        self._deadline.reach(self._recorded, self.clock.now_ms())
+        if not again:  # otherwise the samples still have to be written
+            yield from self._answer(revision)
 
     @handles(GetRecorded)
     def get_recorded(self, message: GetRecorded, context: Context) -> Iterator[Effect]:
@@ -423,15 +484,13 @@ class History(StoreActor):
     def take_sample(self, message: _Sample, context: Context) -> Iterator[Effect]:
         """Sample the node's load and the time, to be sent with the next batch.
 
-        An idle node collects an hour of samples, so that its history process can exit in between.
+        An hour of samples is a batch of its own. This also notices a deadline that has passed while
+        the machine was asleep.
         """
         self._ageing_ms = self._ageing.now_ms()
         yield After(_SAMPLE_S, _Sample(), key="sample")
-        if self._stored is None:
-            return
-        self._samples.append(sample := self._sample(self.clock.now_ms()))
-        if sample.running or len(self._samples) >= _FLUSH_SAMPLES:
-            yield Tell(self.address, _Flush())
+        self._samples.append(self._sample(self.clock.now_ms()))
+        yield from self.decide()
 
 
 def _is_over(entry: Entry[Job | Run]) -> bool:

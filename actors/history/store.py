@@ -7,7 +7,7 @@ Requests arrive over the link, and failures are returned as error responses.
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, Final
 
@@ -77,20 +77,21 @@ class HistoryWriter(ThreadActor):
         self._store = store
         self._now_ms = 0  # as the node said last
 
-    def on_start(self) -> Effects:
-        """Begin the rounds of retention."""
-        return [After(_RETAIN_EVERY_S, _Retain(), key="retain")]
-
     @handles(Where)
     def where(self, message: Where, context: Context) -> Effects:
         """Report the history's position."""
         return [_answer(context, lambda: self._store.position(message.revision))]
 
     @handles(Write)
-    def write(self, message: Write, context: Context) -> Effects:
-        """Store a batch unless it is a repeat, and respond with the new position."""
+    def write(self, message: Write, context: Context) -> Iterator[Effect]:
+        """Store a batch unless it is a repeat, and respond with the new position.
+
+        The first batch with the time begins the rounds of retention, as the process may exit soon.
+        """
+        yield _answer(context, lambda: self._store.write(message.batch))
+        if message.now_ms and not self._now_ms:
+            yield After(0.0, _Retain(), key="retain")
         self._now_ms = message.now_ms or self._now_ms
-        return [_answer(context, lambda: self._store.write(message.batch))]
 
     @handles(DeleteJob)
     def delete(self, message: DeleteJob, context: Context) -> Effects:
@@ -104,10 +105,9 @@ class HistoryWriter(ThreadActor):
 
     @handles(_Retain)
     def retain(self, message: _Retain, context: Context) -> Effects:
-        """Move old days to Parquet and delete expired days, once the node has sent the time."""
+        """Move old days to Parquet and delete expired days."""
         try:
-            if self._now_ms:
-                self._store.retain(self._now_ms)
+            self._store.retain(self._now_ms)
         except JobdError as error:
             _log.warning("%s", error)  # the next round does it
         return [After(_RETAIN_EVERY_S, _Retain(), key="retain")]

@@ -16,6 +16,7 @@ import msgspec
 from actors import addresses
 from actors.core.cluster.peers import Peers
 from actors.core.history.history_gate import HistoryGate
+from actors.core.history.history_port import CatchUp
 from actors.core.ownership.eviction import EvictionTurns
 from actors.core.ownership.homes import Homes
 from actors.core.retention.finished import KINDS, PREFIXES, Finished
@@ -113,6 +114,8 @@ class Evictor(StoreActor):
 
     def _evict(self, kind: str, leaving: list[str]) -> Iterator[Effect]:
         now_ms = self.clock.now_ms()
+        if self.gates[kind].lacks(leaving):  # a limit makes them leave before their deadline
+            yield Tell(addresses.HISTORY, CatchUp())
         passed = self.gates[kind].passed(leaving, self._finished.overflow(kind))
         if ids := self._turns[kind].mine(map(keys.last, passed), now_ms, self._homes.wait_ms):
             yield from self.submit(kind, self._finished.evict(kind, ids, now_ms))

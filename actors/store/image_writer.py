@@ -10,6 +10,7 @@ and the event log therefore always hold everything that was acknowledged.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import ClassVar, Final, NamedTuple
@@ -18,16 +19,20 @@ import msgspec
 
 from actors import addresses
 from actors.core.consensus.group import Imaged
+from actors.core.history.history_port import CatchUp
 from actors.core.storage.ports import EventLog, Row, StateStore
 from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError, ReadOnly, StorageFailed
 from actors.model.event import Event
 from actors.runtime import (
     After,
+    Answered,
+    Ask,
     Context,
     Effect,
     Effects,
     Fail,
+    Failed,
     Reply,
     Tell,
     ThreadActor,
@@ -37,6 +42,7 @@ from actors.store.log_writer import Truncate
 
 _CHECKPOINT_EVERY_S: Final = 10.0
 _PRUNE_EVERY_S: Final = 60.0
+_RECORD_S: Final = 300.0
 
 
 class _Mark(NamedTuple):
@@ -216,7 +222,16 @@ class ImageWriter(ThreadActor):
 
     @handles(_Prune)
     def prune(self, message: _Prune, context: Context) -> Effects:
-        """Drop events past their age or size."""
+        """Have the history record the events, if some are past their age or size."""
+        now_ms = self._ageing.now_ms()
+        with suppress(JobdError):  # pruning meets the same fault, and handles it
+            if not self._events.has_excess(now_ms):
+                return [After(_PRUNE_EVERY_S, _Prune(), key="prune")]
+        return [Ask(addresses.HISTORY, CatchUp(), _Prune(), timeout_s=_RECORD_S)]
+
+    @handles(Answered, Failed)
+    def prune_recorded(self, message: Answered | Failed, context: Context) -> Effects:
+        """Drop those events, also if the history is down: the disk must not fill up."""
         self._refusal(partial(self._events.prune, self._ageing.now_ms()))
         return [After(_PRUNE_EVERY_S, _Prune(), key="prune")]
 

@@ -29,6 +29,9 @@ trigger or pipeline. `jobctl why run RUN` names the narrow token.
 TAIL = """
 ## If jobs are missing
 
+A node records finished work within 30 minutes, or once 500 jobs and runs are waiting. It also does
+so before a query, a backup or a stop. A crash can lose recent `node_samples`, but no job or event.
+
 A separate process owns the database, and the node restarts that process after a failure. Jobs keep
 running while the history is down, but `jobd_history_lag_seconds` grows and the node's log gives the
 reason. Finished jobs wait to be recorded, up to [a limit](limits.md). Beyond that limit, the oldest

@@ -30,6 +30,10 @@ class HistoryGate:
         self._given_up.clear()
         self._has_given_up = False
 
+    def lacks(self, keys: list[str]) -> bool:
+        """Return whether this node's history lacks any of these records."""
+        return not all(self._ended_below(each, self.recorded) for each in keys)
+
     def passed(self, keys: list[str], too_many: int) -> list[str]:
         """Return which of these may go, all to be evicted, the oldest first.
 

@@ -213,6 +213,15 @@ class ReduceQuery(msgspec.Struct, frozen=True, array_like=True):
     rows: bytes
 
 
+class CatchUp(msgspec.Struct, frozen=True):
+    """Have the recorder write what is waiting. It responds when that is done, or has failed.
+
+    With `if_used`, a node on which nothing has finished doesn't start its history for this.
+    """
+
+    if_used: bool = False
+
+
 class Stored(msgspec.Struct, frozen=True):
     """From the port: how far history is."""
 

@@ -155,6 +155,9 @@ class EventLog(Protocol):
     def flush(self) -> None:
         """Return when everything appended survives a power loss."""
 
+    def has_excess(self, now_ms: int) -> bool:
+        """Return whether `prune` has something to do."""
+
     def prune(self, now_ms: int) -> None:
         """Drop the oldest segments past the limits of age and size."""
 

@@ -48,6 +48,7 @@ class State:
         self.sessions = SessionTables()
         self.jobs = JobIndex()
         self.revision = 0
+        self.emitted = 0  # events, since the state was loaded
 
     def __len__(self) -> int:
         return len(self._values)
@@ -196,6 +197,7 @@ class State:
             changes = tuple([Change(revision, key, value is None) for key, value in txn.ops])
             self._feed.push(revision, changes, kinds)
             self._feed.expire(txn.now_ms)
+        self.emitted += len(txn.events)
         for k, draft in enumerate(txn.events):
             self._events.append(
                 Event(

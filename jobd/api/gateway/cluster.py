@@ -75,7 +75,11 @@ class Cluster:
 
     def evicted_below(self) -> str:
         """Return an id above those of all evicted jobs and runs, or "" if there seem to be none."""
-        began_ms = id_time_ms(self._peers.node) if is_id(self._peers.node) else 0
+        # A cluster takes the id of the node that founded it, and a restore gives it a new one.
+        restore = self._state.get(keys.RESTORE)
+        earlier = restore.record.revisions if restore else ()
+        ids = (self._peers.node, self._own.group().epoch.cluster, *earlier)
+        began_ms = min(id_time_ms(each) if is_id(each) else 0 for each in ids)
         time_ms = evicted_before_ms(self._state, self._clock.now_ms(), began_ms)
         return make_id(time_ms, 0) if time_ms else ""
 

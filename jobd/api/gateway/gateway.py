@@ -108,9 +108,9 @@ class Gateway:
         self.datasets = Datasets(repeats, host, peers)
         self.workspaces = Workspaces(repeats, self.job_folders)
         self.audit = audit
-        self.past = NodeHistory(host, history, self._others)
-        self.job_files = JobFiles(repeats, own.files, self.past)
         self.cluster = Cluster(repeats, peers, contact, self._others, own)
+        self.past = NodeHistory(host, history, self._others, self.cluster.evicted_below)
+        self.job_files = JobFiles(repeats, own.files, self.past)
         self.stopping = Stopping(host, state, peers.node, own, self.jobs, self.cluster)
         self._add_definition_services(repeats)
         self.access = Access(repeats, reads, self.cluster, own)

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import Any, Final, Protocol
+from typing import Any, Final, Protocol, TypeVar
 
 from actors import addresses, limits
 from actors.core.history.history import EndedTask
 from actors.core.history.history_port import (
+    CatchUp,
     CountJobs,
     DeleteJob,
     EventsFound,
@@ -32,13 +35,14 @@ from actors.core.history.query_result import QueryResult
 from actors.errors import ActorDied, AskTimeout, DeadLetter, InvalidInput, JobdError, Unavailable
 from actors.execution.folder_service.keeper import ForgetFolders
 from actors.execution.run_log import Forget
-from actors.history.recorder import CatchUp
 from actors.history.store import QUERIES, READER, WRITER
 from actors.model.run import RunSummary
 from actors.runtime import LoopHost
 from jobd.api.gateway.peer_reader import PeerReader
 
 _log: Final = logging.getLogger(__name__)
+PROMPT_S: Final = 2.0  # how long a list waits for the history if it can do without
+_T = TypeVar("_T")
 _NEVER: Final = 1 << 62  # above every revision
 _LOOK_S: Final = 10.0
 _DELETE_S: Final = 30.0
@@ -53,6 +57,10 @@ class HistoryDoor(Protocol):
     def exists(self) -> bool:
         """Whether there is a history."""
 
+    @property
+    def is_waking(self) -> bool:
+        """Whether its process is starting after a rest."""
+
     async def ask(self, address: str, message: Any, *, timeout_s: float) -> Any:
         """Return the answer of one of its actors. Raises what that says, Unavailable."""
 
@@ -60,21 +68,47 @@ class HistoryDoor(Protocol):
 class NodeHistory:
     """What has ended. Where there is no history yet, nothing is found in it.
 
+    A lookup starts the history process only if it can match a record that has left the store, so
+    its caller also has to search the store. `evicted_below` returns an id above all such records.
     Everything raises Unavailable while the history does not answer.
     """
 
-    def __init__(self, host: LoopHost, process: HistoryDoor, peers: PeerReader) -> None:
+    def __init__(
+        self,
+        host: LoopHost,
+        process: HistoryDoor,
+        peers: PeerReader,
+        evicted_below: Callable[[], str],
+    ) -> None:
+        self._evicted_below = evicted_below
         self._host = host
         self._process = process
         self._peers = peers
         self._to_forget: list[str] = []
+
+    def has_evicted(self, *lower_bounds: str) -> bool:
+        """Return whether a record whose id is at least all of these may have left the store."""
+        return max(lower_bounds, default="") < self._evicted_below()
+
+    async def promptly(self, asking: Awaitable[_T]) -> _T:
+        """Return the history's answer for a list that can do without it. Raises Unavailable."""
+        task = asyncio.ensure_future(asking)
+        try:
+            await asyncio.wait([task], timeout=PROMPT_S)
+            while not task.done() and self._process.is_waking:
+                await asyncio.wait([task], timeout=PROMPT_S)
+            if not task.done():
+                raise Unavailable("the history is not responding")
+            return task.result()
+        finally:
+            task.cancel()
 
     async def find(self, job_id: str) -> PastJob | None:
         """Return a job that has ended, with all its tasks."""
         tasks: list[EndedTask] = []
         while True:
             first = tasks[-1].index + 1 if tasks else 0
-            found: FoundJob | None = await self._ask(READER, FindJob(job_id, first), None)
+            found: FoundJob | None = await self._look(FindJob(job_id, first), None, job_id)
             if found is None:
                 return None
             tasks += found.tasks
@@ -83,17 +117,18 @@ class NodeHistory:
 
     async def list(self, query: ListJobs) -> JobPage:
         """Return jobs that have ended, the newest first."""
-        page: JobPage = await self._ask(READER, query, JobPage((), False))
+        # The jobs of a run stay as long as the run.
+        page: JobPage = await self._look(query, JobPage((), False), query.oldest, query.run)
         return page
 
     async def first_jobs(self, query: FindFirstJobs) -> dict[str, str]:
         """Return the id of the first job that has ended, for each of some maps."""
-        firsts: dict[str, str] = await self._ask(READER, query, {})
+        firsts: dict[str, str] = await self._look(query, {}, query.wanted.oldest)
         return firsts
 
     async def list_map(self, query: ListMapJobs) -> MapJobPage:
         """Return the jobs of a map that have ended, oldest first."""
-        page: MapJobPage = await self._ask(READER, query, MapJobPage((), False))
+        page: MapJobPage = await self._look(query, MapJobPage((), False))
         return page
 
     async def reached(self) -> int:
@@ -108,12 +143,12 @@ class NodeHistory:
 
     async def find_run(self, run_id: str) -> RunSummary | None:
         """Return a run that has ended."""
-        found: RunSummary | None = await self._ask(READER, FindRun(run_id), None)
+        found: RunSummary | None = await self._look(FindRun(run_id), None, run_id)
         return found
 
     async def list_runs(self, query: ListRuns) -> RunPage:
         """Return runs that have ended, the newest first."""
-        page: RunPage = await self._ask(READER, query, RunPage((), False))
+        page: RunPage = await self._look(query, RunPage((), False), query.prefix, query.of_run)
         return page
 
     async def events(
@@ -172,6 +207,10 @@ class NodeHistory:
         except TypeError as error:  # a parameter of any kind that JSON has
             raise InvalidInput(f"a parameter can't be used: {error}") from None
         return result
+
+    async def _look(self, query: Any, nothing: Any, *lower_bounds: str) -> Any:
+        is_needed = self.has_evicted(*lower_bounds)
+        return await self._ask(READER, query, nothing) if is_needed else nothing
 
     async def _ask(
         self, address: str, message: Any, nothing: Any, *, timeout_s: float = _LOOK_S

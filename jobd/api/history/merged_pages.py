@@ -8,7 +8,6 @@ evicted record, and is served while the history is slow or unavailable.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import aclosing
 from typing import Annotated, Final, Generic, NamedTuple, TypeVar
@@ -18,8 +17,8 @@ import msgspec
 from actors.core.history.list_order import ENDLESS_MS, NEWEST_FIRST, Order, Rank, Sort
 from actors.errors import InvalidInput, Unavailable
 
-PROMPT_S: Final = 2.0  # how long a page waits for the history if it has items of the store
 _T = TypeVar("_T")
+_Past = tuple[list[tuple[Rank, _T | None]], bool]
 _TEXT_RANK: Final = msgspec.json.Decoder(tuple[str, str])
 _NUMBER_RANK: Final = msgspec.json.Decoder(
     tuple[Annotated[int, msgspec.Meta(ge=-ENDLESS_MS, le=ENDLESS_MS)], str]
@@ -43,21 +42,14 @@ class Merged(msgspec.Struct, Generic[_T], frozen=True):
     is_partial: bool = False
 
 
-async def promptly(asking: Awaitable[_T]) -> _T:
-    """Return the history's answer for a list that can do without it. Raises Unavailable."""
-    try:
-        return await asyncio.wait_for(asking, PROMPT_S)
-    except TimeoutError:
-        raise Unavailable("the history is not responding") from None
-
-
 async def merged_page(
     sort: Sort,
     start: str,
     limit: int,
     *,
     in_store: Callable[[str], AsyncGenerator[Rank, None]],
-    in_history: Callable[[Order], Awaitable[tuple[list[tuple[Rank, _T | None]], bool]]],
+    in_history: Callable[[Order], Awaitable[_Past[_T]]],
+    promptly: Callable[[Awaitable[_Past[_T]]], Awaitable[_Past[_T]]],
     from_store: Callable[[str], _T | None],
     evicted_below: Callable[[], str],
 ) -> Merged[_T]:
@@ -65,7 +57,8 @@ async def merged_page(
 
     `in_store` yields the ranks of the items below an id, newest first. `in_history` returns the
     history's page and whether it has more. An item of that page is None if the store still has it.
-    `evicted_below` returns an id above all that have left the store, or "" if none has.
+    `promptly` gives up on a slow history. `evicted_below` returns an id above all that have left
+    the store, or "" if none has.
     Raises InvalidInput, Unavailable.
     """
     place = _read_place(sort, start)

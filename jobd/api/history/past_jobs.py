@@ -91,6 +91,7 @@ async def merged_jobs(
             job_rank(asked.order, i, e.record) async for i, e in present(before)
         ),
         in_history=in_history,
+        promptly=gateway.past.promptly,
         from_store=from_store,
         evicted_below=gateway.cluster.evicted_below,
     )

@@ -74,6 +74,7 @@ async def merged_runs(
             run_rank(asked.order, i, e.record) async for i, e in present(before)
         ),
         in_history=in_history,
+        promptly=gateway.past.promptly,
         from_store=from_store,
         evicted_below=gateway.cluster.evicted_below,
     )

@@ -18,7 +18,6 @@ from actors.errors import Unavailable
 from actors.model import keys
 from actors.model.job import TERMINAL, JobState
 from jobd.api.history.callers import own_steps
-from jobd.api.history.merged_pages import promptly
 from jobd.api.history.past_jobs import past_job_view
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
 from jobd.api.jobs.jobs import as_listed
@@ -133,7 +132,7 @@ class _Reading:
     async def read_history(self, groups: list[list[JobState]]) -> None:
         """Add a page of evicted jobs for each group of states, if they could get a row."""
         query, horizon = self._query, self._gateway.cluster.evicted_below()
-        if not groups or (not horizon and self.total.total() >= query.limit):
+        if not groups or not horizon:
             return
         rows = self.rows.first(query.limit)
         if len(rows) == query.limit and rows[-1].state in TERMINAL and rows[-1].id >= horizon:
@@ -141,16 +140,16 @@ class _Reading:
             return
         for states in groups:
             asked = past_filter(replace(query, state=states), self._now_ms, query.limit)
-            before = min(filter(None, (asked.before, horizon)), default="")
+            before = min(asked.before or horizon, horizon)
             asking = self._gateway.past.list(
                 replace(asked, before=before, folds_maps=query.fold_maps)
             )
             try:
-                page = await (promptly(asking) if rows or not horizon else asking)
+                page = await (self._gateway.past.promptly(asking) if rows else asking)
             except Unavailable:
-                if horizon and not rows:
+                if not rows:
                     raise
-                self.is_partial = bool(horizon)
+                self.is_partial = True
                 return
             self.is_counted &= not page.more
             for ended in page.jobs:

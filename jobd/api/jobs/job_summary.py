@@ -49,15 +49,15 @@ async def summarize_jobs(call: Call[SummaryQuery, None]) -> Reply:
     query, past, now_ms = call.query, call.gateway.past, call.clock()
     step_ms = _step_ms(query, now_ms)
     filters = msgspec.structs.replace(query, step=None)  # in a list it is a pipeline's step
+    wanted = past_filter(filters, now_ms, query.limit + 1)
     try:
-        reached, partial = await past.reached(), False
+        reached, partial = await past.reached() if past.has_evicted(wanted.oldest) else 0, False
     except Unavailable:
         reached, partial = 0, True
     tally = await _count_store(call, filters, reached, step_ms)
     newest = tuple(islice(tally.groups, query.limit))
     candidates = set(newest)
     if reached:
-        wanted = past_filter(filters, now_ms, query.limit + 1)
         older = await past.count(CountJobs(wanted, reached, query.by, step_ms, newest))
         tally.merge(older)
         candidates.update(older.groups)

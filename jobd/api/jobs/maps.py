@@ -19,7 +19,6 @@ from actors.model.ids import is_id
 from actors.model.job import TERMINAL, Job
 from jobd.api.base.reading import beside_loop
 from jobd.api.base.stamp import stamp
-from jobd.api.history.merged_pages import promptly
 from jobd.api.jobs.job_filter import SCAN_CHUNK, JobList, matching_jobs, with_label
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
@@ -136,10 +135,12 @@ class Folding:
         return _later(maps, {map_of(entry.record): job_id async for job_id, entry in jobs})
 
     async def _later_in_history(self, maps: dict[str, str]) -> set[str]:
-        if maps and self._asks_history and self._gateway.cluster.evicted_below():
+        if maps and self._asks_history:
             try:
                 wanted = FindFirstJobs(self._asked, tuple(maps.values()))
-                return _later(maps, await promptly(self._gateway.past.first_jobs(wanted)))
+                return _later(
+                    maps, await self._gateway.past.promptly(self._gateway.past.first_jobs(wanted))
+                )
             except Unavailable:  # the list decides whether it can do without the history
                 self._asks_history = False
         return set()

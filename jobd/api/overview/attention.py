@@ -31,7 +31,6 @@ from actors.model.run import RUN_SUCCEEDED
 from jobd.api.base.pacing import paced
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.gateway.gateway import Gateway
-from jobd.api.history.merged_pages import promptly
 from jobd.api.jobs.job_filter import JobList
 from jobd.api.overview import live_problems as live
 from jobd.api.overview.unread_partitions import of_groups
@@ -153,17 +152,15 @@ async def _read_health(
 async def _read_history(gateway: Gateway, failures: PastFailures, from_ms: int) -> bool:
     """Read the recent jobs that have left the store. Return whether the history had all of them."""
     oldest = make_id(max(from_ms, 0), 0)
-    if gateway.cluster.evicted_below() <= oldest:
-        return True
     try:
         wanted = ListJobs(oldest=oldest, limit=limits.LIST_ITEMS, states=tuple(_FAILED.state))
-        page = await promptly(gateway.past.list(wanted))
+        page = await gateway.past.promptly(gateway.past.list(wanted))
         async for each in paced(page.jobs):
             if gateway.view.get(keys.job(each.id)) is None:
                 failures.add_failure(keys.job(each.id), each.job, each.spec)
         if names := tuple(failures.job_names):
             wanted = replace(wanted, states=("succeeded",), names=names)
-            async for each in paced((await promptly(gateway.past.list(wanted))).jobs):
+            async for each in paced((await gateway.past.promptly(gateway.past.list(wanted))).jobs):
                 failures.add_success(keys.job(each.id), each.job, each.spec)
     except Unavailable:
         return False

@@ -22,7 +22,7 @@ from typing import Final
 import msgspec
 
 from actors import addresses, limits
-from actors.core.history.history_port import CopyHistory
+from actors.core.history.history_port import CatchUp, CopyHistory
 from actors.errors import Conflict, NotFound, ReadOnly
 from actors.folders.windows_drive import real_free_bytes
 from actors.history.store import WRITER
@@ -151,6 +151,7 @@ class Backups:
 
     async def _copy_history(self, into: Path) -> None:
         """Have history copied, if there is any: a node of which nothing has ended has none."""
+        await self._host.ask(addresses.HISTORY, CatchUp(if_used=True), timeout_s=_COPY_S)
         if (self._directory.path / "history").exists():
             message = CopyHistory(str(into / "history"))
             await self._history.ask(WRITER, message, timeout_s=_COPY_S)

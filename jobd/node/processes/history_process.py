@@ -9,8 +9,10 @@ the node. Rules:
   delay that doubles as long as the processes are short-lived.
 - Only the process knows which rows it has stored, so the history actor asks again after an error.
 - A process that had no room to open the history gets no successor while the disk is full.
-- A process that has had no request for `HISTORY_IDLE_S` is dismissed, which is no failure. It gets
-  no more requests: they wait until it has exited, and then start its successor.
+- An idle process is dismissed, which is no failure. That happens soon after a batch, but only
+  `HISTORY_IDLE_S` after a lookup, since more lookups tend to follow. It gets no more requests: they
+  wait until it has exited, and then start its successor.
+- Requests that wait for the process keep their order, so a batch can't undo a later deletion.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import logging
+import math
 import os
 import signal
 import socket
@@ -46,6 +49,7 @@ _START_S: Final = 15.0  # for which a request waits for the process
 _SLOW_START_S: Final = 60.0  # a process that is younger may still be starting, so the wait goes on
 _LONGEST_START_S: Final = 480.0
 _STOP_S: Final = 2.0
+_AFTER_BATCH_S: Final = 20.0
 _LOOK_S: Final = 0.02
 _FIRST_PAUSE_S: Final = 0.2
 _LONGEST_PAUSE_S: Final = 30.0
@@ -81,7 +85,10 @@ class HistoryProcess:
         self._is_replacing = False
         self._requests = 0  # under way
         self._dismissal: asyncio.TimerHandle | None = None
+        self._idle_at_s = 0.0
         self._is_dismissed = False
+        self._is_waking = False
+        self._turns = asyncio.Lock()
         self._status = 0  # with which the last process exited
         self._start_at_s = 0.0
         self._patience_s = _START_S
@@ -92,6 +99,12 @@ class HistoryProcess:
     def exists(self) -> bool:
         """Whether there is a history: without one there is nothing to look for in it."""
         return self._pid is not None or (self._directory.path / "history" / "jobd.duckdb").exists()
+
+    @property
+    def is_waking(self) -> bool:
+        """Whether a process is starting after a rest, rather than after a failure."""
+        is_young = self._loop.time() < self._began_s + _START_S
+        return self._is_waking and is_young
 
     # -- asking
 
@@ -142,17 +155,22 @@ class HistoryProcess:
 
     async def ask(self, address: str, message: Any, *, timeout_s: float) -> Any:
         """Return the answer of one of its actors. Raises what that says, Unavailable."""
-        with self._in_use():
-            await self._up()
+        is_batch = isinstance(message, Where | Write)
+        with self._in_use(min(_AFTER_BATCH_S if is_batch else math.inf, limits.HISTORY_IDLE_S)):
+            deadline = self._loop.time() + _START_S
+            async with self._turns:
+                await self._up(deadline)
             try:
                 return await self._host.ask(address, message, timeout_s=timeout_s)
             except ActorUnavailable as error:
                 self._kill_at_s = self._loop.time() + self._patience_s - _START_S
                 raise Unavailable(f"the history process has stopped: {error}") from error
+            finally:
+                self._is_waking = False
 
     @contextmanager
-    def _in_use(self) -> Iterator[None]:
-        """Keep the process during a request, and for `HISTORY_IDLE_S` after the last one."""
+    def _in_use(self, idle_s: float) -> Iterator[None]:
+        """Keep the process during a request, and for some time after it."""
         self._requests += 1
         if self._dismissal is not None:
             self._dismissal.cancel()
@@ -160,14 +178,14 @@ class HistoryProcess:
             yield
         finally:
             self._requests -= 1
+            self._idle_at_s = max(self._idle_at_s, self._loop.time() + idle_s)
             if not self._requests and self._pid is not None:
-                self._dismissal = self._loop.call_later(limits.HISTORY_IDLE_S, self._dismiss)
+                self._dismissal = self._loop.call_at(self._idle_at_s, self._dismiss)
 
     # -- starting
 
-    async def _up(self) -> None:
+    async def _up(self, deadline: float) -> None:
         """Return when there is a process and a link to it. Raises Unavailable."""
-        deadline = self._loop.time() + _START_S
         while self._is_dismissed or NODE not in self._host.routes:
             now_s = self._loop.time()
             if self._pid is not None:
@@ -203,6 +221,7 @@ class HistoryProcess:
             self._link = self._bind()
         self._starts += 1
         self.restarts += self._is_replacing
+        self._is_waking = not self._is_replacing
         self._is_replacing = True  # unless this process is dismissed
         self._began_s = self._loop.time()
         self._kill_at_s = self._began_s + _SLOW_START_S + self._patience_s - _START_S
@@ -251,7 +270,7 @@ class HistoryProcess:
         self._let_go()
         status = os.waitstatus_to_exitcode(os.waitpid(self._pid, 0)[1])
         self._pid = None
-        self._status = status
+        self._status, self._is_waking = status, False
         self._link.lose(NODE, "its process ended")
         if self._is_dismissed:
             self._is_dismissed, self._pause_s = False, 0.0

@@ -33,7 +33,7 @@ class HistoryMetrics(Collector):
         history = self._history()
         yield GaugeMetricFamily(
             "jobd_history_lag_seconds",
-            "How long the oldest finished job or run has waited to be recorded in the history",
+            "How long recording in the history has been overdue",
             history.lag_s(self._clock.now_ms()),
         )
         yield CounterMetricFamily("jobd_history_rows", "Records sent to the history", history.rows)

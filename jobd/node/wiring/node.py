@@ -17,6 +17,7 @@ from actors import addresses
 from actors.cluster.certificates import Certificates
 from actors.cluster.peer_door import PeerDoor
 from actors.cluster.seal_keys import SealKeys
+from actors.core.history.history_port import CatchUp
 from actors.core.ownership.homes import Homes
 from actors.core.store.state import State
 from actors.core.timing.ageing import Ageing
@@ -74,6 +75,7 @@ from jobd.upgrade.machine import LocalMachine
 _log: Final = logging.getLogger(__name__)
 _TASK_SET_IDLE_S: Final = 60.0
 _SETTLE_S: Final = 2.0
+_RECORD_S: Final = 5.0
 _LEAVE_S: Final = 1.0
 _SHUTDOWN_S: Final = 2.0
 
@@ -311,6 +313,8 @@ class Node(NodeParts):
         await self.readying
         await self.tls.close()
         await self.audit.close(_SETTLE_S)
+        with suppress(JobdError):  # the next start records the rest
+            await self.host.ask(addresses.HISTORY, CatchUp(if_used=True), timeout_s=_RECORD_S)
         try:
             await self.host.ask(addresses.REPLICA, Settle(), timeout_s=_SETTLE_S)
         except JobdError as error:

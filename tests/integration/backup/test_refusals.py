@@ -18,8 +18,8 @@ import pytest
 from actors.errors import JobdError
 from jobd.node.backup.backup_files import check_files, holding, read_manifest
 from jobd.node.wiring.backup import restore
-from tests.integration.backup.conftest import Source, fill, lag_of, made
-from tests.integration.node_process import NodeProcess, running, until
+from tests.integration.backup.conftest import Source, fill, made
+from tests.integration.node_process import NodeProcess, running
 from tests.support.forking.commands import forked
 from tests.support.jobctl import Jobctl
 from tests.support.small_disk import mounted_disk
@@ -90,7 +90,6 @@ def test_a_node_works_without_any_part_but_its_state_and_keys(tmp_path) -> None:
         jobs = fill(old)
         old.call("PUT", "/streams/t", {})
         old.call("POST", "/streams/t/records", {"records": [{"data": 1}]})
-        until(lambda: (old.data / "history").exists() and lag_of(old) == 0)
         path = made(old.data, tmp_path / "backups")
     for part in "artifacts", "audit", "events", "history", "joblogs", "topics":
         flip(max(filter(Path.is_file, (path / part).rglob("*")), key=os.path.getsize))

@@ -10,7 +10,7 @@ import duckdb
 import pytest
 
 from actors.core.cluster.restore import LEAP
-from tests.integration.backup.conftest import Source, fill, lag_of, made
+from tests.integration.backup.conftest import Source, fill, made
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.support.jobctl import MODULE, Jobctl
 
@@ -73,7 +73,6 @@ def test_history_has_every_end_once_from_both_lives(source: Source, tmp_path: Pa
         new = node.submit(cmd="true")
         for job_id in (source.jobs["running"], source.jobs["again"], new):
             node.ended(job_id)
-        until(lambda: lag_of(node) == 0)
         node.stop()
     with duckdb.connect(str(data / "history" / "jobd.duckdb"), read_only=True) as history:
         found = history.execute("select id, count(*) from jobs group by id").fetchall()

@@ -29,6 +29,7 @@ def node(tmp_path: Path) -> Iterator[NodeProcess]:
     unshare = shutil.which("unshare")
     need("root", os.geteuid() == 0 and unshare is not None, "only root makes a pid namespace")
     node = NodeProcess(tmp_path / "data")
+    node.lower(HISTORY_DUE_RECORDS=1)
     node.prefix = ("unshare", "--pid", "--fork", "--kill-child", "--mount-proc")
     try:
         yield node.start()

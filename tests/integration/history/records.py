@@ -19,7 +19,7 @@ def rows(data: Path, sql: str) -> list[tuple[Any, ...]]:
 
 
 def recorded(node: NodeProcess) -> bool:
-    """Whether history has caught up with what has ended."""
+    """Return whether no recording is overdue."""
     found = json.loads((node.data / "run" / "node.json").read_text())
     text = urllib.request.urlopen(f"http://{found['metrics']}/metrics", timeout=5).read()
     return b"jobd_history_lag_seconds 0.0\n" in text

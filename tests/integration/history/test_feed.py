@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.history.records import assert_once, recorded, rows
-from tests.integration.node_process import NodeProcess, until
+from tests.integration.history.records import assert_once, rows
+from tests.integration.node_process import NodeProcess
 
 
 @pytest.fixture
@@ -29,7 +29,6 @@ def test_ended_jobs_are_recorded_with_attempts_tasks_outputs_and_events(node: No
     bad = node.submit(shell="exit 3", retry={"max_attempts": 2, "delay": "10ms"})
     for job in (one, fan, bad):
         node.ended(job)
-    until(lambda: recorded(node))
     node.stop()
     found = {
         row[0]: row[1:]
@@ -63,7 +62,6 @@ def test_a_node_that_is_killed_again_and_again_doubles_nothing(node: NodeProcess
             node.kill()
     for job in jobs:
         node.ended(job)
-    until(lambda: recorded(node), 40)
     node.stop()
     assert_once(node.data, jobs)
 

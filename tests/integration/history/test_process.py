@@ -13,6 +13,7 @@ import pytest
 
 from tests.integration.history.records import assert_once, recorded
 from tests.integration.node_process import NodeProcess, until
+from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.real_starts
 
@@ -22,7 +23,7 @@ TITLE = "jobd: history"
 @pytest.fixture
 def node(tmp_path: Path) -> Iterator[NodeProcess]:
     """A node that is not started yet, and is ended whatever happens."""
-    made = NodeProcess(tmp_path / "data")
+    made = NodeProcess(tmp_path / "data").lower(HISTORY_DUE_RECORDS=1)
     try:
         yield made
     finally:
@@ -51,6 +52,8 @@ def test_a_history_that_is_killed_again_and_again_has_every_job_once(node: NodeP
         time.sleep(0.1 * len(killed))  # each has got further than the one before
         os.kill(pid, signal.SIGKILL)
         killed.add(pid)
+    for job in jobs:
+        node.ended(job)
     until(lambda: recorded(node), 40)
     node.kill()
     until(
@@ -92,3 +95,26 @@ def state_of(pid: int) -> str:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
     except FileNotFoundError:
         return "Z"
+
+
+def test_jobs_and_screens_leave_it_alone_until_a_query_needs_it(tmp_path: Path) -> None:
+    node = NodeProcess(tmp_path / "data")
+    try:
+        node.start().ended(job := node.submit(cmd="true", name="work"))
+        node.stop()
+        node.lower(HISTORY_IDLE_S=0.2).start()  # which asks how far the history is
+        until(lambda: recorded(node) and history_pid(node) is None)
+        written = (node.data / "history" / "jobd.duckdb").stat().st_mtime_ns
+        node.ended(node.submit(cmd="false", name="work"))
+        jobctl = Jobctl(node.data)
+        screens = ["status"], ["ps"], ["get", "work"], ["logs", job], ["runs", "list"]
+        for screen in (*screens, ["definitions"], ["get", "missing"]):
+            jobctl(*screen)
+            assert history_pid(node) is None, screen
+        assert node.call("GET", "/jobs/summary")["states"] == {"succeeded": 1, "failed": 1}
+        assert len(node.call("GET", "/jobs?sort=name")["items"]) == 2
+        assert history_pid(node) is None
+        assert (node.data / "history" / "jobd.duckdb").stat().st_mtime_ns == written
+        assert node.call("POST", "/query", {"sql": "select count(*) from jobs"})["rows"] == [[2]]
+    finally:
+        node.end()

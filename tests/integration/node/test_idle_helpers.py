@@ -75,7 +75,7 @@ def sockets_of(supervisor):
 
 def test_a_node_whose_helpers_keep_leaving_runs_and_records_every_job(tmp_path):
     node = NodeProcess(tmp_path / "data")
-    node.lower(SUPERVISOR_IDLE_S=0.3, HISTORY_IDLE_S=0.3)
+    node.lower(SUPERVISOR_IDLE_S=0.3, HISTORY_IDLE_S=0.3, HISTORY_DUE_RECORDS=1)
     try:
         node.start()
         for _ in range(2):

@@ -9,6 +9,7 @@ import random
 from collections.abc import Callable
 
 from actors import addresses
+from actors.core.history.history_port import CatchUp
 from actors.errors import StorageFailed, Unavailable
 from actors.runtime import Faults
 from tests.sim.node.disk import Killed
@@ -137,6 +138,7 @@ class Simulation:
         events = list(page.events)  # type: ignore[attr-defined]
         self.monitor.events(events)
         if self.monitor.has_ended:
+            self.machine.host.tell(addresses.HISTORY, CatchUp())
             self.run_until(self._is_recorded, 120.0)
             self.monitor.recorded(events)
 

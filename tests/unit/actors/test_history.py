@@ -8,7 +8,7 @@ import pytest
 
 from actors import addresses, limits
 from actors.core.history.history import Position
-from actors.core.history.history_port import HistoryLost, Stored
+from actors.core.history.history_port import CatchUp, HistoryLost, Stored
 from actors.model import keys
 from actors.model.job import TERMINAL
 from tests.sim.node import history as sim_history
@@ -31,6 +31,11 @@ def run_jobs(sim: Simulation, count: int) -> list[str]:
     return jobs
 
 
+def record(sim: Simulation) -> None:
+    sim.machine.host.tell(addresses.HISTORY, CatchUp())
+    sim.run_until(lambda: False, 5.0)
+
+
 def kept(sim: Simulation, jobs: list[str]) -> list[str]:
     return [job_id for job_id in jobs if sim.node.state.get(keys.job(job_id)) is not None]
 
@@ -43,7 +48,9 @@ def test_ended_jobs_wait_until_the_history_has_them(monkeypatch: pytest.MonkeyPa
     sim.run_until(lambda: False, LONG_S)
     assert kept(sim, jobs) == jobs
     history = sim.node.actor(addresses.HISTORY)
-    assert history.lag_s(sim.machine.host.clock.now_ms()) >= limits.TERMINAL_KEEP_S
+    assert history.lag_s(sim.machine.host.clock.now_ms()) == pytest.approx(
+        LONG_S - limits.TERMINAL_KEEP_S / 2, abs=5
+    )
     monkeypatch.setattr(sim_history, "_DEATHS", 0.0)
     assert sim.run_until(lambda: not kept(sim, jobs), 100.0)
     assert history.lag_s(sim.machine.host.clock.now_ms()) == 0.0
@@ -82,13 +89,13 @@ def test_a_history_that_begins_anew_gets_what_the_store_still_has(
     sim = started(3)
     monkeypatch.setattr(sim_history, "_DEATHS", 0.0)
     jobs = run_jobs(sim, 3)
-    sim.run_until(lambda: False, 5.0)
+    record(sim)
     moved_aside = sim.machine.history.has
     assert moved_aside["job", jobs[0]] == 1
     sim.machine.history.has = type(moved_aside)()
     sim.machine.history.position = Position()
     jobs += run_jobs(sim, 1)
-    sim.run_until(lambda: False, 5.0)
+    record(sim)
     assert [sim.machine.history.has["job", job_id] for job_id in jobs] == [1, 1, 1, 1]
 
 
@@ -101,7 +108,8 @@ def test_the_jobs_are_not_read_again_when_the_history_says_how_far_it_is(
     history, rescans = sim.node.actor(addresses.HISTORY), list[str]()
     monkeypatch.setattr(history, "rescan", lambda: rescans.append("all jobs"))
     (job_id,) = run_jobs(sim, 1)
-    assert sim.run_until(lambda: sim.machine.history.has["job", job_id] == 1, 5.0)
+    record(sim)
+    assert sim.machine.history.has["job", job_id] == 1
     assert rescans == []
 
 
@@ -111,7 +119,7 @@ def test_an_evictor_that_restarts_is_told_how_far_history_is(
     sim = started(3)
     monkeypatch.setattr(sim_history, "_DEATHS", 0.0)
     run_jobs(sim, 1)
-    sim.run_until(lambda: False, 5.0)
+    record(sim)
     before = sim.node.actor(addresses.EVICTOR)
     assert before.gates["job"].recorded > 0
     monkeypatch.setattr(sim.monitor, "derived", lambda: None)  # N-k: no actor crashes

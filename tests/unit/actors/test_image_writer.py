@@ -7,14 +7,22 @@ from pathlib import Path
 
 import pytest
 
-from actors import addresses
+from actors import addresses, limits
 from actors.backends.event_segments import EventSegments
 from actors.backends.state_memory import MemoryStateStore
 from actors.core.consensus.group import Imaged
+from actors.core.history.history_port import CatchUp
 from actors.core.storage.ports import Row
 from actors.model.event import Event
 from actors.runtime import Context, Effects, LoopActor, SimHost, Tell, handles
-from actors.store.image_writer import CopyImage, ImageCopied, ImageWriter, ImageWritten, WriteImage
+from actors.store.image_writer import (
+    CopyImage,
+    ImageCopied,
+    ImageWriter,
+    ImageWritten,
+    ReadEvents,
+    WriteImage,
+)
 from actors.store.log_writer import Truncate
 
 EVERY_S = 10.5
@@ -107,3 +115,33 @@ def test_a_copy_says_which_event_is_its_last(host: SimHost, tmp_path: Path) -> N
     assert (copied.revision, copied.last_event) == (7, (7, 2))
     copy = MemoryStateStore.open(tmp_path / "copy")
     assert (copy.digest(), copy.load().position) == (copied.digest, b"p")
+
+
+class Recorder(LoopActor):
+    """Responds only when the test says so."""
+
+    def __init__(self, asked) -> None:
+        super().__init__()
+        self._asked = asked
+
+    @handles(CatchUp)
+    def catch_up(self, message: CatchUp, context: Context) -> Effects:
+        self._asked.append(context.reply)
+        return None
+
+
+@pytest.mark.parametrize("responds", [True, False])
+def test_old_events_are_pruned_only_after_the_history_has_had_its_turn(host, responds) -> None:
+    asked = []
+    host.spawn(lambda: Recorder(asked), addresses.HISTORY)
+    host.run_for(130)
+    assert not asked
+    old_ms = host.clock.now_ms() - 2000 * limits.EVENT_LOG_AGE_S
+    write(host, WriteImage((), (Event(1, 0, old_ms, "a", "", {}),), 1, 1, b"", b"p", 1))
+    host.run_for(130)
+    assert len(asked) == 1
+    assert not host.call(addresses.IMAGE, ReadEvents((0, 0), 10)).gap
+    if responds:
+        asked[0].set(None)
+    host.run_for(1 if responds else 300)
+    assert host.call(addresses.IMAGE, ReadEvents((0, 0), 10)).gap

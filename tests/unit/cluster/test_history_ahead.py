@@ -9,8 +9,8 @@ from actors import addresses
 from actors.backends.history.file import HistoryFile
 from actors.backends.history.store import HistoryStore
 from actors.core.history.history import Batch, Position
-from actors.core.history.history_port import Stored, Where
-from actors.history.recorder import CatchUp, History
+from actors.core.history.history_port import CatchUp, Stored, Where
+from actors.history.recorder import History
 from tests.unit.cluster.doors import run
 
 pytestmark = pytest.mark.slow

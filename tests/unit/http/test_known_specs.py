@@ -10,12 +10,11 @@ import pytest
 from actors import limits
 from actors.core.history.history import EndedJob, Position, read_items
 from actors.core.history.history_source import next_batch
-from actors.core.store.txn import Txn
 from actors.model import keys
 from jobd.client import Client
 from jobd.client.repeated_spec import RepeatedSpec
 from tests.unit.http.facade import Answer, Facade
-from tests.unit.http.jobs import SPEC
+from tests.unit.http.jobs import SPEC, evict_keys
 from tests.unit.http.members import set_level
 
 TYPED = SPEC | {"input_schema": {"items": {"type": "integer"}}}
@@ -116,6 +115,6 @@ def test_the_history_keeps_shared_code(served):
     (ended,) = read_items(next_batch(state, Position(), finished, [], state.revision + 1))
     assert isinstance(ended, EndedJob) and 0 < len(ended.code) < 1000
     served.node.past.jobs[job_id] = ended
-    served.do(served.node.commit, Txn((), ((keys.job(job_id), None),)))
+    evict_keys(served, job_id, [keys.job(job_id)])
     assert stored(served, answer) == before
     assert "def f()" in served.api("GET", f"/jobs/{job_id}/source").json["source"]

@@ -11,7 +11,6 @@ from actors import limits
 from actors.core.history.list_order import Sort
 from actors.core.records.buckets import FINE_MS, HOUR_MS
 from actors.core.store.txn import Txn
-from jobd.api.history import merged_pages
 from jobd.api.jobs.job_filter import SortedJobList
 from jobd.api.pipelines.run_list import RunList
 from jobd.api.routing.cursor import make_cursor
@@ -154,7 +153,7 @@ def test_the_history_is_asked_when_the_store_has_forgotten_its_evictions(records
 
 
 def test_a_page_does_not_wait_for_a_slow_history_unless_it_would_be_empty(records, monkeypatch):
-    monkeypatch.setattr(merged_pages, "PROMPT_S", 0.01)
+    monkeypatch.setattr("jobd.api.gateway.past.PROMPT_S", 0.01)
     ids, past = records.ids, records.served.node.past
     records.evict(ids[0])
     past.delay_s = 3600

@@ -36,6 +36,7 @@ async def whole_list(sort, store, history, chance):
             limit,
             in_store=in_store,
             in_history=in_history,
+            promptly=lambda asking: asking,
             from_store=str,
             evicted_below=lambda: max(rank[1] for rank in history if rank not in store) + "0",
         )

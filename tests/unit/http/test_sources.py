@@ -12,7 +12,6 @@ from actors.core.history.history import EndedJob, Position, read_items
 from actors.core.history.history_source import next_batch
 from actors.core.spec import parse_job
 from actors.core.spec.yaml_writer import as_yaml
-from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.pipeline import Pipeline
@@ -21,7 +20,7 @@ from jobd.api.jobs.written_job import written_job
 from jobd.api.pipelines.pipelines import EXAMPLE
 from jobd.api.view_builders.jobs import normal_form
 from tests.unit.http.facade import Answer, Facade
-from tests.unit.http.jobs import submit
+from tests.unit.http.jobs import evict_keys, submit
 from tests.unit.http.members import set_level
 from tests.unit.memory.node import NOW_MS
 
@@ -109,7 +108,7 @@ def test_the_history_keeps_no_environment_values_in_a_text(served: Facade) -> No
     (ended,) = read_items(batch)
     assert isinstance(ended, EndedJob) and "hunter2" not in repr(ended)
     served.node.past.jobs[job_id] = ended
-    served.do(served.node.commit, Txn((), ((key, None),)))
+    evict_keys(served, job_id, [key])
     text = source(served, f"/jobs/{job_id}")
     assert "Fill them in" in text
     assert send(served, "POST", "/jobs", text).status == 422

@@ -7,8 +7,9 @@ from collections.abc import Callable
 from typing import Any
 
 from actors import addresses
+from actors.core.history.history_port import CatchUp
 from actors.core.ownership.homes import Homes
-from actors.history.recorder import CatchUp, GetRecorded, Recorded
+from actors.history.recorder import GetRecorded, Recorded
 from actors.homes.broadcasts import BroadcastHome
 from actors.homes.deploys import DeployHome
 from actors.homes.expiry import ExpiryHome

@@ -36,6 +36,7 @@ class MemoryPast:
     """A history process in memory; its lists are sorted, but not filtered."""
 
     exists = True
+    is_waking = False
 
     def __init__(self) -> None:
         self.jobs: dict[str, EndedJob] = {}
