@@ -30,6 +30,7 @@ from tests.cluster.cluster import Cluster
 from tests.cluster.network import Direct
 from tests.cluster.taps import Taps
 from tests.integration.node_process import Refused, until
+from tests.integration.screens.pseudo_terminal import on_terminal
 from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import RTX_4090, Machine
 from tests.support.parts import need
@@ -290,7 +291,7 @@ def test_the_owner_of_a_partition_knows_how_far_a_follower_lags(cluster, n1):
             owner, "partition/orders/0", lambda r: max(f["silent_s"] for f in r["followers"]) > 1
         )
         (partition,) = owner.call("GET", "/streams/orders")["partitions"]
-        shown = Jobctl(owner.data)("stream", "get", "orders").text
+        shown = on_terminal(owner, "stream get orders", 160).text
     lagging = f"{slow.name}: end 1, 2 behind, silent for "
     assert sum(line.startswith(lagging) for line in late["details"]["Followers"]) == 1
     assert sorted(partition["replica_ends"].values()) == [1, 3, 3]

@@ -180,7 +180,7 @@ def show(session: Session, topic: str, *, form: str) -> None:
         known = item.get("replica_ends", {})  # an older node does not report them
         return ",".join(f"{named([n])}={known.get(n, '?')}" for n in item["copies"] if known)
 
-    if form == "wide" or any(map(_has_lagging_replica, partitions)):
+    if is_screen(form) and any(map(_has_lagging_replica, partitions)):
         columns.append(("REPLICA ENDS", ends))
     heading = _heading(body) if is_screen(form) else field_lines(form, body)
     layout = _LAYOUT._replace(drop=("COPIES", "START", "END"), shorten=("COPIES", "IN SYNC"))
