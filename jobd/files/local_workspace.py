@@ -11,7 +11,6 @@ This isn't kept in the user's cache, because a download that is forgotten looks 
 from __future__ import annotations
 
 import os
-import platform
 import shutil
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
@@ -30,6 +29,7 @@ from actors.folders.packing import split
 from actors.folders.resuming import Version, status_of, version_of
 from actors.model.ids import is_id
 from actors.system.replace_file import replace_file
+from jobd.system.machine import this_machine
 
 T = TypeVar("T")
 _MARK: Final = "workspace.json"
@@ -87,7 +87,7 @@ class LocalWorkspace:
 
     def own_mark(self, workspace_id: str) -> Mark:
         """Return the mark that this machine would write here."""
-        return Mark(workspace_id, _machine(), os.fsencode(self.folder).decode(errors="replace"))
+        return Mark(workspace_id, this_machine(), os.fsencode(self.folder).decode(errors="replace"))
 
     def adopt(self, workspace_id: str) -> None:
         """Make a workspace that of this folder."""
@@ -189,11 +189,3 @@ class LocalWorkspace:
                 f"a workspace needs to write to {self._state}: {error.strerror}",
                 remedy="Make that folder writable, or use --project.",
             ) from error
-
-
-def _machine() -> str:
-    """Identify this machine. A laptop's host name may change with its network."""
-    with suppress(OSError):
-        if machine_id := Path("/etc/machine-id").read_bytes().strip():
-            return digest_of(b"jobd" + machine_id)[:16]
-    return platform.node().partition(".")[0]
