@@ -42,6 +42,7 @@ AFTER_AN_UPGRADE = {
     "reworded text": "/jobs/*/explain:*:message /schedules/*:reasons:*:message",
     "a spec spells out the old default of kill_grace": "/jobs/*/source:source",
     "0.5.0 knows the health of hooks": "/hooks*:health",
+    "0.8.0 reports dead letters": "/triggers*picky:health:state /triggers*picky:health:problem",
     "a restart names the admin token after its node": "*by_name /tokens:*:name /tokens:*:revision",
 }
 AFTER_A_RECOVERY = {
@@ -52,7 +53,8 @@ AFTER_A_RECOVERY = {
     "only voters have the records of topics": "/streams* /triggers*:last_at",
     "definitions include these fields of their triggers": "/definitions*:trigger:after "
     "/definitions*:trigger:revision /definitions*:trigger:last_at",
-    "the dead letters are gone with those records": "/attention*",
+    "the dead letters are gone with those records": "/attention* *picky*:health:state "
+    "*picky*:health:problem",
     "invites are withdrawn": "/invites:items:-* /cluster/join-tokens:items:-*",
     "the lost machine could decrypt the secrets": "/secrets:*:exposed",
 }
