@@ -23,6 +23,7 @@ from actors.core.define.define import define
 from actors.core.define.request import DefineRequest, Script
 from actors.core.job.files import drop_files
 from actors.core.job.modules import with_module
+from actors.core.places.saving import saver_in
 from actors.core.records.content import Change, hold, release
 from actors.core.spec.job_types.js import JS
 from actors.core.spec.registration import RegistrationSpec
@@ -69,7 +70,9 @@ def register(
     )
     spec = replace(template, trigger=_trigger(wanted, record))
     owner = Script(starts_over=is_finished(view, name, now_ms))
-    request = DefineRequest.of_job(spec, principal, owner)._replace(starts=starts)
+    request = DefineRequest.of_job(spec, principal, owner)._replace(
+        starts=starts, saver=saver_in(view, wanted.job)
+    )
     defined = define(view, request, now_ms)
     registered = Txn((), ((keys.registration(name), encode(record)),))
     unpinned = _unpin(view, name, keep=template.module_digest)

@@ -46,6 +46,7 @@ from actors.files.keeper import RunFileTask
 from actors.model import keys
 from actors.model.node import WINDOWS_DRIVE_SCHEMA, NodeProfile, NodeRecord
 from actors.model.spec import KILL_GRACE_MS, pool_executor
+from actors.model.usual_node import SAVING_SCHEMA
 from actors.runtime import (
     After,
     Answered,
@@ -485,6 +486,8 @@ class NodeAgent(StoreActor):
                 profile = msgspec.structs.replace(profile, pools=places, devices=devices)
                 if level_of(self.view) < WINDOWS_DRIVE_SCHEMA:
                     profile = msgspec.structs.replace(profile, is_on_windows_drive=False)
+                if level_of(self.view) < SAVING_SCHEMA:
+                    profile = msgspec.structs.replace(profile, machine="")
                 if self.clock.monotonic_s() - self._started_s < _STARTING_S:
                     profile = node_state.starting_profile(self.view, self._node, profile)
             said = msgspec.structs.replace(said, profile=profile)

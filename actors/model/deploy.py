@@ -8,6 +8,7 @@ import msgspec
 
 from actors.model.app import Version
 from actors.model.notice import StoredNotice
+from actors.model.usual_node import Saver
 
 IMPORTS_SCHEMA: Final = 10
 
@@ -49,3 +50,4 @@ class Deploy(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     missing_imports: tuple[tuple[str, str], ...] = ()
     found_imports: tuple[str, ...] = ()
     ignored_warnings: tuple[StoredNotice, ...] = ()
+    saver: Saver | None = None  # of its classes and schedules

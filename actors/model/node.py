@@ -26,6 +26,7 @@ class NodeProfile(msgspec.Struct, frozen=True, array_like=True):
     pools: dict[str, str] = {}  # the place of each pool in its configuration, held or not
     devices: tuple[str, ...] = ()  # as listed, connected or not
     is_on_windows_drive: bool = False  # its data directory, under WSL
+    machine: str = ""  # as the clients on its machine state it when they save a definition
 
 
 class EndedChange(msgspec.Struct, frozen=True, array_like=True):

@@ -75,7 +75,7 @@ from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRecord
 from actors.model.unprocessed import UNPROCESSED_SCHEMA
 from actors.model.used_image import USED_IMAGE_SCHEMA
-from actors.model.usual_node import USUAL_SCHEMA, UsualNode
+from actors.model.usual_node import SAVING_SCHEMA, USUAL_SCHEMA, UsualNode
 from actors.model.worker_starts import WORKER_STARTS_SCHEMA, WorkerStarts
 from actors.model.workspace import WORKSPACE_SCHEMA, Workspace
 
@@ -189,6 +189,8 @@ def _of_delivery(delivery: Delivery) -> int:
 
 
 def _of_deploy(deploy: Deploy) -> int:
+    if deploy.saver:
+        return SAVING_SCHEMA
     if deploy.ignored_warnings or any(not isinstance(each, str) for each in deploy.warnings):
         return NOTICES_SCHEMA
     if deploy.missing_imports or deploy.found_imports:
@@ -270,6 +272,8 @@ def _of_artifacts(record: ArtifactRecord) -> int:
 
 
 def _of_node(node: NodeRecord) -> int:
+    if node.profile and node.profile.machine:
+        return SAVING_SCHEMA
     if node.profile and node.profile.is_on_windows_drive:
         return WINDOWS_DRIVE_SCHEMA
     if node.settings:
@@ -426,7 +430,9 @@ NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Topic: lambda _: 4,
     TriggerRecord: _of_trigger,
     Uptime: lambda _: KEEPING_SCHEMA,
-    UsualNode: lambda _: USUAL_SCHEMA,
+    UsualNode: lambda usual: (
+        SAVING_SCHEMA if usual.waits_for_worker or usual.doubt else USUAL_SCHEMA
+    ),
     WorkerStarts: lambda _: WORKER_STARTS_SCHEMA,
     Workspace: lambda _: WORKSPACE_SCHEMA,
 }

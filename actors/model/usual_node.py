@@ -1,4 +1,4 @@
-"""The node on which saved work runs if it names its machine (`actors/core/job/usual_node`)."""
+"""The node on which saved work stays (`actors/core/job/usual_node`)."""
 
 from __future__ import annotations
 
@@ -10,14 +10,15 @@ from actors.model.health import HealthFinding
 
 USUAL_SCHEMA: Final = 10
 CONSUMER_SCHEMA: Final = 11  # an older node would delete the record of a consumer
+SAVING_SCHEMA: Final = 11  # an older node would let a command without a sign run anywhere
 
 
 class UsualNode(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """usual/<definition>: `node` is empty before the first success, and if there are `rivals`."""
+    """usual/<definition>: `node` is empty while the definition may run on any node."""
 
     node: str = ""
     name: str = ""  # of that node, which outlasts its removal or a restore
-    has_succeeded: bool = False  # until then, `node` is merely where the definition was saved
+    is_settled: bool = False  # or else a success elsewhere replaces `node`, unless it is a failover
     was_alone: bool = False  # the cluster had no other node when the definition was saved
     joined_ms: int = 0  # when a second node joined
     rivals: tuple[str, ...] = ()  # the nodes on which it had succeeded before it had this record
@@ -25,3 +26,12 @@ class UsualNode(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     absent: tuple[str, ...] = ()  # the nodes whose current absence has had its alert
     unfit: tuple[str, ...] = ()  # likewise, the names of the jobs that don't fit their node
     is_retired: bool = False  # after an edit, it applies only to the work that is still unfinished
+    waits_for_worker: bool = False  # false if an older release has saved it
+    doubt: str = ""  # why the saving chose a node that may not be on the saving machine
+
+
+class Saver(msgspec.Struct, frozen=True, array_like=True):
+    """The node on the machine that saves a definition, or else the node that got the request."""
+
+    node: str
+    is_on_machine: bool

@@ -18,6 +18,7 @@ from actors import limits
 from jobd.api.base.exchange import PATH_PARAMETER, ClientRequest
 from jobd.client.job_context import headers_of
 from jobd.client.operation import Operation, json_body, mint_key, query_pairs
+from jobd.system.machine import MACHINE_HEADER, this_machine
 
 _YAML: Final = "application/yaml"  # which includes JSON
 _BYTES: Final = "application/octet-stream"
@@ -41,12 +42,14 @@ class Endpoint:
         *,
         takes_s: float = 0.0,
         probes_node: bool = False,
+        saves: bool = False,
     ) -> None:
         self.method, _, self.path = route.partition(" ")
         self.repetition = repetition
         self.media_type = media_type
         self.takes_s = takes_s
         self.probes_node = probes_node
+        self.saves = saves  # it may save a definition, so it states the machine that it comes from
 
     def __set_name__(self, owner: type, name: str) -> None:
         self.name = name
@@ -78,7 +81,10 @@ class Endpoint:
         if not isinstance(body, bytes):
             raise TypeError(f"a value must be bytes, not {type(body).__name__}: encode it first")
         route = self.method, self.path, self.media_type
-        return ClientRequest(name, params, query_pairs(query), headers_of(os.environ), body, *route)
+        headers = headers_of(os.environ)
+        if self.saves:
+            headers[MACHINE_HEADER] = this_machine()
+        return ClientRequest(name, params, query_pairs(query), headers, body, *route)
 
 
 def endpoint_named(name: str) -> Endpoint:
@@ -90,7 +96,7 @@ def endpoint_named(name: str) -> Endpoint:
 class Ops:
     """The endpoints, by the operation ids of `openapi.json`."""
 
-    submit_job = Endpoint("POST /jobs", "keyed", _YAML)
+    submit_job = Endpoint("POST /jobs", "keyed", _YAML, saves=True)
     submit_batch = Endpoint("POST /jobs/batch", "keyed")
     list_jobs = Endpoint("GET /jobs", "read")
     get_job = Endpoint("GET /jobs/{id}", "read")
@@ -141,7 +147,7 @@ class Ops:
     why_job = Endpoint("GET /jobs/{id}/why", "read")
     why_run = Endpoint("GET /runs/{id}/why", "read")
 
-    put_pipeline = Endpoint("PUT /pipelines/{name}", "safe", _YAML)
+    put_pipeline = Endpoint("PUT /pipelines/{name}", "safe", _YAML, saves=True)
     validate_pipeline = Endpoint("POST /pipelines/validate", "safe", _YAML)
     list_pipelines = Endpoint("GET /pipelines", "read")
     get_pipeline = Endpoint("GET /pipelines/{name}", "read")
@@ -198,7 +204,7 @@ class Ops:
     get_definition = Endpoint("GET /definitions/{name}", "read")
     list_triggers = Endpoint("GET /triggers", "read")
     get_trigger = Endpoint("GET /triggers/{name}", "read")
-    put_trigger = Endpoint("PUT /triggers/{name}", "once", _YAML)
+    put_trigger = Endpoint("PUT /triggers/{name}", "once", _YAML, saves=True)
     delete_trigger = Endpoint("DELETE /triggers/{name}", "once")
     list_servers = Endpoint("GET /servers", "read")
     get_server = Endpoint("GET /servers/{name}", "read")
@@ -210,7 +216,7 @@ class Ops:
     redrive_group = Endpoint("POST /streams/{topic}/groups/{group}/redrive", "once")
     list_hooks = Endpoint("GET /hooks", "read")
     get_hook = Endpoint("GET /hooks/{name}", "read")
-    put_hook = Endpoint("PUT /hooks/{name}", "once", _YAML)
+    put_hook = Endpoint("PUT /hooks/{name}", "once", _YAML, saves=True)
     delete_hook = Endpoint("DELETE /hooks/{name}", "once")
     list_deliveries = Endpoint("GET /hooks/{name}/deliveries", "read")
     send_hook_test = Endpoint("POST /hooks/{name}/test", "once")
@@ -225,9 +231,9 @@ class Ops:
     list_apps = Endpoint("GET /apps", "read")
     get_app = Endpoint("GET /apps/{name}", "read")
     put_app = Endpoint("PUT /apps/{name}", "safe")
-    deploy_app = Endpoint("PUT /apps/{name}/deploy", "safe")
+    deploy_app = Endpoint("PUT /apps/{name}/deploy", "safe", saves=True)
     get_deploy = Endpoint("GET /apps/{name}/deploy", "read")
-    roll_back_app = Endpoint("POST /apps/{name}/rollback", "safe")
+    roll_back_app = Endpoint("POST /apps/{name}/rollback", "safe", saves=True)
     delete_app = Endpoint("DELETE /apps/{name}", "once")
     call_function = Endpoint("POST /apps/{name}/functions/{function}", "keyed")
     call_and_wait = Endpoint("POST /apps/{name}/call/{function}", "keyed")
@@ -267,9 +273,9 @@ class Ops:
     preview_schedule = Endpoint("GET /schedules/{name}/preview", "read")
     list_schedules = Endpoint("GET /schedules", "read")
     get_schedule = Endpoint("GET /schedules/{name}", "read")
-    put_definition = Endpoint("PUT /definitions/{name}", "safe", _YAML)
-    plan_definition = Endpoint("POST /definitions/{name}/plan", "read", _YAML)
-    put_schedule = Endpoint("PUT /schedules/{name}", "safe", _YAML)
+    put_definition = Endpoint("PUT /definitions/{name}", "safe", _YAML, saves=True)
+    plan_definition = Endpoint("POST /definitions/{name}/plan", "read", _YAML, saves=True)
+    put_schedule = Endpoint("PUT /schedules/{name}", "safe", _YAML, saves=True)
     delete_schedule = Endpoint("DELETE /schedules/{name}", "once")
     pause_schedule = Endpoint("POST /schedules/{name}/pause", "safe")
     resume_schedule = Endpoint("POST /schedules/{name}/resume", "safe")

@@ -25,7 +25,7 @@ from actors.model.reports import (
     SlotHolder,
     SlotReport,
 )
-from actors.model.unpinned import Unpinned
+from actors.model.unpinned import RunsOn, Unpinned
 from actors.runtime.messages.actor_row import ActorRow
 from jobd.api.base.message import ApiReply
 from jobd.api.base.problem import Place, ProblemDetails
@@ -377,6 +377,7 @@ __all__ = [
     "RunReport",
     "RunStory",
     "RunView",
+    "RunsOn",
     "ScheduleDetail",
     "ScheduleView",
     "SchedulerHandle",

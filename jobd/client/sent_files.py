@@ -9,6 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
+from actors.core.text.placement_advice import Syntax
 from actors.errors import Conflict, Forbidden, InvalidSpec, TooLarge
 from actors.limits import SPEC_BYTES
 from actors.model.spec_warning import SpecWarning
@@ -18,7 +19,7 @@ from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Work
 from jobd.client.json_value import json_fields, json_of
 from jobd.client.operation import Operation, Spec
-from jobd.client.spec_warnings import log_spec_warnings
+from jobd.client.spec_warnings import log_spec_warnings, mention_place
 from jobd.files.local_paths import has_local_paths
 from jobd.files.spec_values import default_warnings, read_spec_values, with_whole_jobs
 
@@ -49,14 +50,18 @@ def with_spec(
 def _log_warnings(result: Any, spec: Spec) -> None:
     """Few programs read a result's warnings."""
     is_broadcast = hasattr(result, "spec_warnings")
-    if not (warnings := result.spec_warnings if is_broadcast else result.warnings):
+    warnings = result.spec_warnings if is_broadcast else result.warnings
+    runs_on = getattr(result, "runs_on", None)
+    if not (warnings or runs_on):
         return
     from actors.core.python.app_name import APP
 
     # The node's own advice on placement already suits a file or an app.
     is_plain_mapping = isinstance(spec, Mapping) and APP not in (spec.get("labels") or ())
     is_job = bool(getattr(result, "id", ""))
-    log_spec_warnings(warnings, is_job=is_job, syntax="mapping" if is_plain_mapping else None)
+    syntax: Syntax | None = "mapping" if is_plain_mapping else None
+    log_spec_warnings(warnings, is_job=is_job, syntax=syntax)
+    mention_place(runs_on, syntax)
 
 
 def check_takes_run_files() -> Flow[None]:

@@ -1,4 +1,4 @@
-"""Log the warnings with which a node has accepted a spec."""
+"""Log the warnings with which a node has accepted a spec, and where a definition will run."""
 
 from __future__ import annotations
 
@@ -6,9 +6,10 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from actors.core.text.placement_advice import Syntax, placement_advice
-from jobd.notices import report, report_about
+from jobd.notices import mention, report, report_about
 
 if TYPE_CHECKING:
+    from actors.model.unpinned import RunsOn
     from jobd.api.base.problem import Place
 
 
@@ -29,3 +30,11 @@ def log_spec_warnings(
             report(notice, once=is_job)
         else:
             report_about(subject, notice, once=is_job)
+
+
+def mention_place(runs_on: RunsOn | None, syntax: Syntax | None) -> None:
+    """Log where a definition that was saved will run."""
+    if runs_on is None:
+        return
+    unpinned = runs_on.unpinned
+    mention(placement_advice(unpinned, syntax).message if syntax and unpinned else runs_on.message)

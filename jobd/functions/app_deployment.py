@@ -101,8 +101,8 @@ def deploy_app(app: AppKeys, parts: Declared, options: DeployOptions) -> list[Ch
             server.deploy(check=options.check and version is None)
         note("server", name)
     for spec in specs:
-        if not is_whole:
-            client.schedules.put(spec)
+        if not is_whole and (runs_on := client.schedules.put(spec).runs_on):
+            say(app.name, runs_on.message)
         note("schedule", spec["name"])
     for kind, name in undeclared:
         if not options.prune:

@@ -38,6 +38,8 @@ def follow(client: Client, app: str, begun: DeployView, say: Callable[[str], Non
         raise
     for notice in notices_of(deploy):
         report_about(app, notice)
+    for runs_on in deploy.runs_on:
+        say(runs_on.message)
     if deploy.state == "waiting" and deploy.problem:
         notice = Notice(
             "no_fitting_node",

@@ -19,7 +19,7 @@ from jobd.client import Accepted, Client
 from jobd.client.durations import with_durations
 from jobd.client.repeated_spec import RepeatedSpec
 from jobd.client.sent_files import sent_values
-from jobd.client.spec_warnings import log_spec_warnings
+from jobd.client.spec_warnings import log_spec_warnings, mention_place
 from jobd.files.large_module import with_large_code, without_large_code
 from jobd.files.project import with_defaults, with_script_lock
 from jobd.files.sources import with_absolute_paths
@@ -130,6 +130,7 @@ class Definition:
             accepted = self._send(spec, key)
         is_job = not accepted.defined
         log_spec_warnings(accepted.warnings, is_job=is_job, about=self.name, syntax="decorator")
+        mention_place(accepted.runs_on, "decorator")
         return accepted
 
     def _send(self, spec: dict[str, Any], key: str | None) -> Accepted:

@@ -26,6 +26,7 @@ class Backups:
         }
         db = {"name": "db", "defaults": {"cwd": str(self.folder)} | more, "jobs": steps}
         replies = self.node.call("POST", "/jobs", www), self.node.call("PUT", "/pipelines/db", db)
+        self.places = [(reply.get("runs_on") or {}).get("message") for reply in replies]
         return [warning["message"] for reply in replies for warning in reply.get("warnings", ())]
 
     def run(self, times=1):
@@ -52,6 +53,23 @@ class Backups:
     def listed(self, problem):
         items = self.node.call("GET", "/attention")["items"]
         return sorted(item["name"] for item in items if item["problem"] == problem)
+
+
+class Certbot:
+    """A saved command without a sign of its machine."""
+
+    def __init__(self, node, name="certbot"):
+        self._node, self._name = node, name
+        spec = {"name": name, "type": "command", "shell": "sleep 0.3", "trigger": "manual"}
+        self.saved = node.call("POST", "/jobs", spec)
+
+    def run(self):
+        """Start more jobs than a node has slots, and return the nodes that have run them."""
+        call = self._node.call
+        ids = [call("POST", f"/triggers/{self._name}/fire", {})["id"] for _ in range(8)]
+        until(lambda: all(call("GET", f"/jobs/{id_}")["state"] == "succeeded" for id_ in ids))
+        names = {each["id"]: each["name"] for each in call("GET", "/nodes")["items"]}
+        return {names[call("GET", f"/jobs/{id_}")["node"]] for id_ in ids}
 
 
 class Archive:

@@ -28,7 +28,9 @@ def save(): app.deploy(now=True)
 PROGRAMS = {
     "deployed": APP.replace("DEPLOYED", "True"),
     "undeployed": APP.replace("DEPLOYED", "False"),
-    "library": """from jobd.client import Client
+    "library": """import logging
+from jobd.client import Client
+logging.basicConfig(level="INFO")
 spec = {"name": "NAME", "type": "command", "cmd": "ls", "cwd": "/srv", "trigger": "manual", ADVICE}
 def save():
     with Client() as client: client.submit(spec)
@@ -56,7 +58,7 @@ def check_advice(save):
     """`save` takes a setting, and returns the messages."""
     said = save("")
     found = re.findall(r"To pin it, [^`]*`(.+?)`.* To allow any node, add `(.+?)`", said)
-    assert len(found) == 1, said
+    assert len(found) == 1 and "runs on its usual node" in said, said
     pin, spread = found[0]
     assert "n1" in pin or "pc" in pin
     assert "To pin it" not in save(pin) + save(spread)

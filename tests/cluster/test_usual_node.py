@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.cluster.backups import RUNS, Archive, Backups
+from tests.cluster.backups import RUNS, Archive, Backups, Certbot
 from tests.cluster.cluster import running
 from tests.integration.node_process import until
 from tests.integration.screens.pseudo_terminal import on_terminal
@@ -49,10 +49,11 @@ def test_backups_stay_on_their_node(backups):
 
 def test_status_and_saving_ask_for_a_placement(backups):
     until(lambda: backups.listed("isn't pinned") == BOTH)
-    of_schedule, of_pipeline = backups.save()
-    for warning in (of_schedule, of_pipeline):
-        assert "`placement: {node: n1}`" in warning
-        assert "`placement: {spread: true}`" in warning
+    assert backups.save() == []
+    for message in backups.places:
+        assert "runs on its usual node n1" in message
+        assert "`placement: {node: n1}`" in message
+        assert "`placement: {spread: true}`" in message
 
 
 def test_event_jobs_without_paths_use_all_nodes(backups):
@@ -82,6 +83,20 @@ def test_a_backup_waits_for_its_node_until_any_node_is_allowed(backups):
     assert backups.run() == {"pc"}
     assert backups.listed("isn't pinned") == []
     jobctl(backups, "node", "uncordon", "n1")
+
+
+def test_a_command_stays_on_its_lone_node_and_saving_chooses_a_node_of_this_machine(tmp_path):
+    with running([tmp_path / "n1"], "--slots=2") as cluster:
+        certbot = Certbot(cluster.nodes[0])
+        with cluster.worker("pc", "--slots=2") as pc:
+            assert certbot.run() == {"n1"}
+            line = "job", "create", "www", "--every", "24h", "ls /srv"
+            (admin := tmp_path / "pc/admin.token").write_text(cluster.token)
+            said = Jobctl(admin.parent)(*line, code=0).err
+            assert "runs on its usual node pc" in said and "warning" not in said
+            pc.call("POST", "/schedules/www/fire", {})
+            (job,) = succeeded(pc, "www", 1)
+            assert job["node"] == pc.call("GET", "/status")["node"]
 
 
 def test_a_consumer_that_names_its_machine_stays_on_one_node_unless_it_may_spread(tmp_path):

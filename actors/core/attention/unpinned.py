@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from actors.core.attention.item import Item
-from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
-from actors.core.health.usual_nodes import sign_of_definition
-from actors.core.job.usual_node.nodes import usual_of
+from actors.core.job.usual_node.nodes import current_node, usual_of
+from actors.core.places.parts import parts_of, sign_of_definition
 from actors.core.python.app_name import APP
 from actors.core.store.view import View
 from actors.core.text.placement_advice import Syntax, placement_advice
@@ -16,29 +15,33 @@ from actors.model.unpinned import Unpinned
 from actors.model.usual_node import UsualNode
 
 
-def find_unpinned(view: View, subject: str, sign: str) -> Unpinned | None:
-    """Describe a definition with this sign of its machine, if it could run on another."""
-    if not sign or view.count("node") < 2:
+def find_unpinned(view: View, subject: str) -> Unpinned | None:
+    """Describe a stored definition that may run on the wrong machine, so that you should act."""
+    if view.count("node") < 2:
         return None
-    usual = usual_of(view, subject) or UsualNode()
-    if is_member(view, usual.node):
-        nodes = [usual.node]
-        fate = f"runs on another node if {usual.name} is unavailable"
+    name, usual = keys.last(subject), usual_of(view, subject) or UsualNode()
+    sign, node = sign_of_definition(view, subject), current_node(view, usual)
+    nodes = [keys.last(key) for key, _ in view.scan(keys.NODES)]
+    if node and (misfit := _misfit(view, subject, node)):
+        problem = f"{misfit} doesn't fit on its usual node {usual.name}, so each run will move"
+        return Unpinned(problem, keys.kind(subject), _other(view, nodes, node), is_example=True)
+    if not sign or (node and not usual.doubt):
+        return None
+    if node:
+        nodes, fate = [node], f"{usual.doubt}, {usual.name}"
     elif usual.rivals:
         nodes = list(usual.rivals)
         past = "has had the choice of" if _is_consumer(view, subject) else "has succeeded on"
         fate = f"{past} several nodes ({_names(view, nodes)}), so it runs on any node"
     else:
-        nodes = [keys.last(key) for key, _ in view.scan(keys.NODES)]
         fate = f"may have its first run on any node ({_names(view, nodes)})"
-    problem = f"{keys.last(subject)} names {sign}, but {fate}"
-    node = name_of(view, nodes[0])
-    return Unpinned(problem, keys.kind(subject), node, is_example=len(nodes) > 1)
+    problem = f"{name} names {sign}, but {fate}"
+    return Unpinned(problem, keys.kind(subject), name_of(view, nodes[0]), is_example=True)
 
 
 def advice_for(view: View, subject: str) -> Notice | None:
     """Return the warning about a stored definition's placement, if it needs one."""
-    unpinned = find_unpinned(view, subject, sign_of_definition(view, subject))
+    unpinned = find_unpinned(view, subject)
     return placement_advice(unpinned, syntax_of(view, subject)) if unpinned else None
 
 
@@ -67,9 +70,34 @@ def placement_item(view: View, subject: str, usual: UsualNode, from_ms: int) -> 
         return Item(subject, name, "ran elsewhere", move.detail, move.at_ms, "warning", move.work)
     if not usual.rivals and usual.joined_ms <= max(from_ms, 0):
         return None
-    if advice := advice_for(view, subject):
+    if advice := advice_for(view, subject) or _reminder(view, subject, usual):
         return Item(subject, name, "isn't pinned", advice.message, usual.joined_ms, "warning")
     return None
+
+
+def _reminder(view: View, subject: str, usual: UsualNode) -> Notice | None:
+    stays = any(part.stays for part in parts_of(view, subject))
+    if not stays or not current_node(view, usual) or view.count("node") < 2:
+        return None
+    problem = (
+        f"{keys.last(subject)} was saved while {usual.name} was the only node, so it runs on "
+        f"another node only if {usual.name} is unavailable"
+    )
+    unpinned = Unpinned(problem, keys.kind(subject), usual.name, is_example=False)
+    return placement_advice(unpinned, syntax_of(view, subject))
+
+
+def _misfit(view: View, subject: str, node: str) -> str:
+    """Name the first part that must leave its node. A step without a sign is free to do so."""
+    name, is_pipeline = keys.last(subject), keys.kind(subject) == "pipeline"
+    for part in parts_of(view, subject):
+        if (part.sign if is_pipeline else part.stays) and not part.fits(view, node):
+            return f"the step {part.work.name} of {name}" if is_pipeline else name
+    return ""
+
+
+def _other(view: View, nodes: list[str], node: str) -> str:
+    return name_of(view, next(other for other in nodes if other != node))
 
 
 def _is_consumer(view: View, subject: str) -> bool:

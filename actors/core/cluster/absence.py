@@ -46,6 +46,7 @@ def profile_of(
     wait_ms: int,
     devices: tuple[str, ...] = (),
     is_on_windows_drive: bool = False,
+    machine: str = "",
 ) -> NodeProfile:
     """Return a node's profile. It leaves out all measurements, so that it rarely changes."""
     return NodeProfile(
@@ -58,6 +59,7 @@ def profile_of(
         wait_ms=wait_ms,
         devices=devices,
         is_on_windows_drive=is_on_windows_drive,
+        machine=machine,
     )
 
 

@@ -59,7 +59,7 @@ def define(view: View, request: DefineRequest, now_ms: int) -> Defined:
     after = ViewAfter(view, txn)
     mark = record_owner(view, after, request, replaced)
     namesakes = _namesakes(request, replaced)
-    usual = record_saved(view, after, request.key, namesakes) if txn.ops else None
+    usual = record_saved(view, after, request.key, namesakes, request.saver) if txn.ops else None
     return Defined(merged(now_ms, txn, mark, usual), replaced)
 
 

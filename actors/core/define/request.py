@@ -11,6 +11,7 @@ from actors.core.spec.trigger_document import TriggerSpec
 from actors.model import keys
 from actors.model.origin import Origin
 from actors.model.spec import JobSpec
+from actors.model.usual_node import Saver
 
 
 class Files(NamedTuple):
@@ -45,6 +46,7 @@ class DefineRequest(NamedTuple):
     owner: Owner = None
     may_replace: tuple[str, ...] = ()  # the keys of the definitions that the owner gives up
     starts: Starts | None = None  # where the new consumer group of a stream trigger starts
+    saver: Saver | None = None
     # A job has these two in its spec, so only a pipeline needs them.
     text: bytes = b""
     origin: Origin | None = None

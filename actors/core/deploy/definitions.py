@@ -16,12 +16,16 @@ from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.spec import JobSpec
+from actors.model.usual_node import Saver
 
 
-def store(view: View, app: str, spec: JobSpec, principal: str, now_ms: int) -> Txn:
+def store(
+    view: View, app: str, spec: JobSpec, principal: str, now_ms: int, saver: Saver | None = None
+) -> Txn:
     """Return the transaction that stores a class or a schedule. Raises Conflict, Busy, NotFound."""
     name, spec = spec.name, replace(spec, labels=spec.labels | {APP: app})
-    txn = define(view, DefineRequest.of_job(spec, principal, App(app)), now_ms).txn
+    request = DefineRequest.of_job(spec, principal, App(app))._replace(saver=saver)
+    txn = define(view, request, now_ms).txn
     server = find_server(view, name)
     has_same_job = keys.template(name) not in dict(txn.ops)
     if server is not None and server.source == spec.trigger.serve and has_same_job:

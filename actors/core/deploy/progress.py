@@ -184,7 +184,9 @@ def _store(view: View, name: str, deploy: Deploy, now_ms: int) -> Txn:
         spec = stored_spec(view, deploy.version, "", deploy.stored)
         deploy = replace(deploy, stored=deploy.stored + 1)
         try:
-            stored = definitions.store(view, name, spec, deploy.version.principal, now_ms)
+            stored = definitions.store(
+                view, name, spec, deploy.version.principal, now_ms, deploy.saver
+            )
         except JobdError as error:
             problem = brief(f"{spec.name} can't be stored: {error.message}")
             return write(view, name, app, replace(deploy, problem=problem), now_ms)

@@ -36,6 +36,7 @@ from actors.model.codec import SCHEMA
 from actors.model.deploy import Deploy
 from actors.model.notice import Notice
 from actors.model.origin import Origin
+from actors.model.usual_node import Saver
 
 
 class Wishes(NamedTuple):
@@ -46,6 +47,7 @@ class Wishes(NamedTuple):
     trial: str = ""
     python: str = ""
     origin: Origin | None = None
+    saver: Saver | None = None
 
 
 def put_app(
@@ -94,6 +96,7 @@ def begin_deploy(
         trial=wishes.trial,
         python=wishes.python,
         prune=wishes.prune,
+        saver=wishes.saver,
     )
     deploy = warned(view, deploy, [*contents.warnings, *unshared_workers(view, contents.functions)])
     return write(view, name, app, deploy, now_ms, held)
@@ -113,7 +116,14 @@ def kept_version(view: View, name: str, number: int) -> Version:
 
 
 def roll_back(
-    view: View, name: str, number: int, contents: Contents, *, principal: str, now_ms: int
+    view: View,
+    name: str,
+    number: int,
+    contents: Contents,
+    *,
+    principal: str,
+    now_ms: int,
+    saver: Saver | None = None,
 ) -> Txn:
     """Return the transaction that deploys a kept version again. Raises NotFound, Conflict, Busy."""
     old, kept = find_app(view, name).record, kept_version(view, name, number)
@@ -138,6 +148,7 @@ def roll_back(
         state="storing",
         since_ms=now_ms,
         undoes=old.digest,
+        saver=saver,
     )
     deploy = warned(view, deploy, (judged(contents.code, notice) for notice in warnings))
     return write(view, name, app, deploy, now_ms)

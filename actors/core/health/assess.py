@@ -321,7 +321,7 @@ def _unstarted(
         was_asleep = (
             late_ms > limits.SCHEDULE_ON_TIME_S * 1000  # the cluster itself slept
             or "catchup" in before.reason
-            or any(has_slept(view, rooms, key, before.at_ms) for key in work.open)
+            or any(has_slept(view, rooms, key, before.at_ms, fire.at_ms) for key in work.open)
         )
         if not was_asleep or _has_taken_a_day(work.open[running[fire.detail]], fire.at_ms):
             detail = "a run was skipped, because an earlier run has not finished"

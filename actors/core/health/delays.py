@@ -12,7 +12,7 @@ from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
 from actors.core.job.files import holders_for
 from actors.core.job.permits import first_full
-from actors.core.job.usual_node.choice import usual_wait
+from actors.core.job.usual_node.choice import awaited_worker_of, usual_wait
 from actors.core.job.usual_node.nodes import sole_node
 from actors.core.job.work import load_job, waits_since_ms
 from actors.core.placement import NodeRoom, feasible
@@ -39,7 +39,7 @@ def delay_of(
     spec = entry.record
     stuck_ms = work.since_ms + limits.HEALTH_UNPLACED_S * 1000
     if work.state in ("pending", "running") and not work.is_held and now_ms >= stuck_ms:
-        nodes = _nodes_for(view, rooms, keys.last(key), spec)
+        nodes = _nodes_for(view, rooms, keys.last(key), spec, now_ms)
         if not nodes and work.state == "pending":
             reasons = {each for room in rooms for each in _lasting(spec, room)}
             detail = f"no node can run it: {'; '.join(sorted(reasons))}"
@@ -82,10 +82,10 @@ def with_obstacle(
     return replace(delay, detail=f"{delay.detail}: {first['message']}")
 
 
-def has_slept(view: View, rooms: Sequence[NodeRoom], key: str, since_ms: int) -> bool:
+def has_slept(view: View, rooms: Sequence[NodeRoom], key: str, since_ms: int, now_ms: int) -> bool:
     """Return whether all nodes that a job depends on have been away since a time, if briefly."""
     work = load_job(view, keys.last(key))
-    nodes = _nodes_for(view, rooms, work.job_id, work.spec) if work else set()
+    nodes = _nodes_for(view, rooms, work.job_id, work.spec, now_ms) if work else set()
     return bool(nodes) and all(up_ms > since_ms for up_ms in _sessions_ms(view, nodes, is_up=True))
 
 
@@ -101,9 +101,14 @@ def _long_usual_wait(view: View, key: str, job: Job, now_ms: int) -> HealthFindi
     bound = usual_wait(view, work, now_ms)
     if bound is None:
         return None
+    if awaited_worker_of(view, work, now_ms):  # only the time since its return counts
+        up_ms = _sessions_ms(view, {bound.node}, is_up=True)
+        if not up_ms or now_ms < (stuck_ms := max(stuck_ms, up_ms[0] + limit_ms)):
+            return None
+    remedy = "make room there" if bound.until_ms is None else "let that node take work again"
     detail = (
         f"it has waited {duration_text(limit_ms)} for its usual node {name_of(view, bound.node)}; "
-        "make room there, or allow any node with `placement: {spread: true}`"
+        f"{remedy}, or allow any node with `placement: {{spread: true}}`"
     )
     return HealthFinding("stuck", stuck_ms, detail, key)
 
@@ -115,10 +120,15 @@ def _overdue(key: str, from_ms: int, limit_ms: int, now_ms: int) -> HealthFindin
     return HealthFinding("overdue", from_ms + limit_ms, detail, key)
 
 
-def _nodes_for(view: View, rooms: Sequence[NodeRoom], job_id: str, spec: JobSpec) -> set[str]:
+def _nodes_for(
+    view: View, rooms: Sequence[NodeRoom], job_id: str, spec: JobSpec, now_ms: int
+) -> set[str]:
     """Return the nodes that run a job, or else those that it waits for."""
     if running := {entry.record.node for _, entry in view.scan(keys.attempts_of(job_id))}:
         return running
+    work = load_job(view, job_id)
+    if work and (choice := awaited_worker_of(view, work, now_ms)):
+        return {choice.usual.node}
     if away_with_files := holders_for(view, spec).away:
         return set(away_with_files)
     known = (keys.last(key) for key, _ in view.scan(keys.NODES))

@@ -2,57 +2,45 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 
 from msgspec.structs import replace
 
 from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
 from actors.core.consumer.consumer import consumers_of
-from actors.core.dag.definition import plan_of
-from actors.core.job.deployed import find_function
-from actors.core.job.usual_node.choice import misfit_of
-from actors.core.job.usual_node.learning import first_record, late_record
-from actors.core.job.usual_node.nodes import absence_of, members_at, usual_of
-from actors.core.spec.machine_signs import is_unplaced, is_unplaced_step, sign_in, sign_of
+from actors.core.job.usual_node.learning import first_record, late_record, lone_node_of
+from actors.core.job.usual_node.nodes import absence_of, members_at, misfit_of, sole_node, usual_of
+from actors.core.places.parts import fits_on, parts_of, sign_of_definition
+from actors.core.places.saving import with_chosen_node
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
-from actors.errors import JobdError
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.health import HealthRecord
-from actors.model.hook import HookRecord
-from actors.model.pipeline import Pipeline, PipelineSpec
-from actors.model.schedule import Schedule
-from actors.model.spec import JobSpec
 from actors.model.trigger import TriggerRecord
-from actors.model.usual_node import CONSUMER_SCHEMA, USUAL_SCHEMA, UsualNode
+from actors.model.usual_node import SAVING_SCHEMA, USUAL_SCHEMA, Saver, UsualNode
 
 
-def sign_of_definition(view: View, subject: str) -> str:
-    """Return the first path or address that ties a stored definition to its machine, or ""."""
-    return next(filter(None, _signs(view, subject)), "")
-
-
-def signs_of_steps(spec: PipelineSpec) -> Iterator[str]:
-    """Yield the sign of each step that has no placement, or "" for a step without a sign."""
-    return (sign_in(step.job) for step in spec.steps if is_unplaced_step(step))
-
-
-def record_saved(before: View, after: View, subject: str, namesakes: Sequence[str]) -> Txn | None:
+def record_saved(
+    before: View, after: View, subject: str, namesakes: Sequence[str], saver: Saver | None
+) -> Txn | None:
     """Return the change for a saved definition, which inherits from the namesake it replaces."""
     if level_of(before) < USUAL_SCHEMA:
         return None
     has_sign = bool(sign_of_definition(after, subject))
-    for key in namesakes:
-        if before.get(key) and (usual := usual_of(before, key)):
-            # If it never had a sign, its paths come from its inputs, and may still do so.
-            had_sign = usual.is_retired or bool(sign_of_definition(before, key))
-            usual = replace(usual, unfit=(), is_retired=had_sign and not has_sign)
-            return put_usual(before, subject, usual)
-    return put_usual(before, subject, first_record(before, subject) if has_sign else None)
+    can_choose = level_of(before) >= SAVING_SCHEMA
+    usual = _inherited(before, after, subject, namesakes)
+    is_free_but_alone = usual and not (usual.node or has_sign) and sole_node(after)
+    if usual is None or is_free_but_alone:
+        usual = first_record(before, subject) if has_sign else _record_of_commands(after, subject)
+        usual = usual and replace(usual, waits_for_worker=can_choose)
+    is_open = usual and not usual.rivals and not (usual.is_settled and is_member(after, usual.node))
+    if usual and is_open and has_sign and can_choose:
+        own = Saver(usual.node, is_on_machine=True) if is_member(after, usual.node) else saver
+        usual = with_chosen_node(after, subject, usual, own)
+    return put_usual(before, subject, usual)
 
 
 def refreshed(
@@ -64,9 +52,9 @@ def refreshed(
     usual = usual_of(view, subject)
     if usual is None:  # an earlier release may have saved it
         if not sign_of_definition(view, subject):
-            return None
-        return _of_spread_consumer(view, subject) or late_record(view, subject, health)
-    is_placed_or_deleted = next(_signs(view, subject), None) is None
+            return _record_of_commands(view, subject, health)
+        return _of_spread_consumer(view, subject) or _record_of_signs(view, subject, health)
+    is_placed_or_deleted = not any(part.may_stay for part in parts_of(view, subject))
     if usual.is_retired or is_placed_or_deleted:
         return replace(usual, is_retired=True) if has_work else None
     rivals = [node for node in usual.rivals if is_member(view, node)]
@@ -88,6 +76,48 @@ def put_usual(view: View, subject: str, usual: UsualNode | None) -> Txn | None:
     return Txn((as_read(view, key),), ((key, encode(usual) if usual else None),))
 
 
+def _inherited(
+    before: View, after: View, subject: str, namesakes: Sequence[str]
+) -> UsualNode | None:
+    for key in namesakes:
+        if before.get(key) and (usual := usual_of(before, key)):
+            # If nothing ever stayed, its paths come from its inputs, and may still do so.
+            has_stayed = usual.is_retired or any(part.stays for part in parts_of(before, key))
+            stays = any(part.stays for part in parts_of(after, subject))
+            return replace(usual, unfit=(), is_retired=has_stayed and not stays)
+    return None
+
+
+def _record_of_signs(view: View, subject: str, health: HealthRecord | None) -> UsualNode:
+    """Return the first record of a definition with a sign that got none when it was saved."""
+    usual, lone = late_record(view, subject, health), lone_node_of(view, subject)
+    if usual.was_alone and level_of(view) >= SAVING_SCHEMA and fits_on(view, subject, lone):
+        return replace(usual, node=lone, name=name_of(view, lone), is_settled=True)
+    return usual
+
+
+def _record_of_commands(
+    view: View, subject: str, health: HealthRecord | None = None
+) -> UsualNode | None:
+    """Return the first record of a definition without a sign, if it has commands.
+
+    Those of a cluster get a record without a node, because a restored cluster looks like a lone
+    node for a while.
+    """
+    if not any(part.is_command for part in parts_of(view, subject)):
+        return None
+    lone = lone_node_of(view, subject)
+    entry = view.get(keys.node(lone)) if lone else None
+    if entry is None or entry.record.worker:
+        return UsualNode() if view.count("node") > 1 else None
+    if not fits_on(view, subject, lone):
+        return None
+    usual = first_record(view, subject, health, has_sign=False)
+    if usual.rivals or usual.node not in ("", lone):
+        return UsualNode()
+    return UsualNode(node=lone, name=name_of(view, lone), is_settled=True, was_alone=True)
+
+
 def _of_spread_consumer(view: View, subject: str) -> UsualNode | None:
     """Return the record of a consumer whose batches have had the choice among several nodes.
 
@@ -101,32 +131,3 @@ def _of_spread_consumer(view: View, subject: str) -> UsualNode | None:
     members = members_at(view, max(cursor.updated_ms for cursor in cursors))
     nodes = tuple(node for node in members if not misfit_of(view, node, template.record))
     return UsualNode(rivals=nodes) if len(nodes) > 1 else None
-
-
-def _signs(view: View, subject: str) -> Iterator[str]:
-    entry = view.get(subject)
-    record = entry.record if entry else None
-    if isinstance(record, Pipeline) and (plan := plan_of(view, record.definition)):
-        yield from signs_of_steps(plan.spec)
-    if not isinstance(record, Schedule | TriggerRecord | HookRecord):
-        return
-    is_consumer = isinstance(record, TriggerRecord) and record.stream is not None
-    if is_consumer and level_of(view) < CONSUMER_SCHEMA:
-        return
-    if record.target is None or record.target.kind != "job":
-        return
-    template = view.get(keys.template(record.target.name))
-    if template is None:
-        return
-    spec = _with_function(view, template.record)
-    if is_unplaced(spec):
-        is_server = isinstance(record, TriggerRecord) and record.serve is not None
-        yield sign_of(spec, is_server=is_server)
-
-
-def _with_function(view: View, template: JobSpec) -> JobSpec:
-    """A call by name gets its variables and its placement from the app's current version."""
-    if template.app_call is not None:
-        with suppress(JobdError):  # the function is gone, which its jobs will report
-            return find_function(view, template.app_call).template
-    return template

@@ -65,8 +65,8 @@ CODES: Final[dict[str, str]] = {
         "versions."
     ),
     "machine_in_script": (
-        "A script of saved work names its machine. Nodes don't read sent files, so the work gets "
-        "no [usual node](usual-node.md)."
+        "A script of saved work names its machine. Nodes don't read sent files, so in a cluster "
+        "the work gets no [usual node](usual-node.md)."
     ),
     "map_sends_local_code": (
         "`map` on a function of a deployed app runs your local code, and not the deployed version."

@@ -105,8 +105,7 @@ CODES: Final[dict[str, str]] = {
         "only its own node has its files."
     ),
     "unpinned": (
-        "A definition seems to need one machine, for example because it names a local path, but "
-        "has no placement."
+        "A definition seems to need one machine, but its [usual node](usual-node.md) is in doubt."
     ),
     "unread_batch": (
         "A stream trigger's command has no `stdin: input`, and neither it nor its sent files "

@@ -124,7 +124,9 @@ def _with_usual_node(
     if others == reasons or sole_node(view):
         return reasons
     name, sign = name_of(view, bound.node), sign_of(work.spec)
-    text = f"waiting for its usual node {name}, because the job names {sign}"
+    text = f"waiting for its usual node {name}"
+    if sign:
+        text += f", because the job names {sign}"
     if bound.until_ms is None:
         return [new_reason("usual_node", text, node=bound.node), *others]
     text += "; if the wait times out, the job runs on another node"

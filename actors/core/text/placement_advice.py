@@ -34,5 +34,7 @@ def placement_advice(unpinned: Unpinned, syntax: Syntax) -> Notice:
     if unpinned.is_example:
         setting = f"a setting like {setting}"
     place = _PLACE_BY_KIND.get(unpinned.kind) or _PLACE_BY_SYNTAX.get(syntax, "")
-    remedy = f"To pin it, add {setting}{place}. To allow any node, add `{spread}`"
+    remedy = f"To pin it, add {setting}{place}"
+    if not unpinned.is_spread:
+        remedy += f". To allow any node, add `{spread}`"
     return Notice("unpinned", unpinned.problem, remedy)

@@ -6,6 +6,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from actors.core.attention.runs_on import runs_on
 from actors.core.define.define import Defined
 from actors.core.define.marks import mark_of
 from actors.core.define.request import DefineRequest
@@ -47,6 +48,7 @@ def effect_of(view: View, request: DefineRequest, defined: Defined) -> Definitio
         before=before,
         after=after,
         applied_from=AppliedFrom(mark.set, mark.shown_file) if mark else None,
+        runs_on=runs_on(later, key),
     )
 
 

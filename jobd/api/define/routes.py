@@ -30,7 +30,7 @@ from jobd.api.define.effect import effect_of
 from jobd.api.gateway.definitions import Expected
 from jobd.api.jobs.code_check import check_code
 from jobd.api.jobs.consumer_warnings import consumer_warnings
-from jobd.api.jobs.fit import fit_warnings
+from jobd.api.jobs.fit import fit_warnings, unpinned_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.jobs.references import definition_warnings
 from jobd.api.pipelines.pipelines import pipeline_request, pipeline_warnings
@@ -38,7 +38,7 @@ from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import with_origin
+from jobd.api.routing.submitter import saver_of, with_origin
 from jobd.api.schedules.schedules import EXAMPLE
 from jobd.api.triggers.hooks import check_may_put_hook, read_hook, warnings_of_hook
 from jobd.api.triggers.source_warnings import with_pipeline_warnings
@@ -112,7 +112,9 @@ async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
         effects.append(effect_of(view, request, defined))
 
     revision = await call.gateway.definitions.put(request, _expected(call, request), observe)
-    if not isinstance(request.spec, ReadPipeline):  # its own warnings name the missing objects
+    if isinstance(request.spec, ReadPipeline):  # its own warnings name the missing objects
+        warnings += unpinned_warnings(view, request.key)
+    else:
         warnings += definition_warnings(view, request.key)
     effect = replace(
         effects[-1], revision=revision, warnings=places_of(warnings, _ignored(request))
@@ -158,7 +160,7 @@ async def _read(call: Call[Any, bytes]) -> tuple[DefineRequest, list[SpecWarning
     """Return the request that a call makes, and the warnings about its spec."""
     owner = _owner_in(call.query)
     request, warnings = await _read_spec(call, name_of(call.path("name")))
-    request = request._replace(owner=owner, may_replace=call.query.replace)
+    request = request._replace(owner=owner, may_replace=call.query.replace, saver=saver_of(call))
     if _changes_trigger(call.gateway.view, request):
         source = request.spec.stream if isinstance(request.spec, TriggerSpec) else None
         warnings += await consumer_warnings(call.gateway, request.name, source, request.job)

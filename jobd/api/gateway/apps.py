@@ -17,6 +17,7 @@ from actors.core.job.deployed import code_of, find_app
 from actors.core.placement import NodeRoom
 from actors.core.store.txn import Check, Txn, with_checks
 from actors.model import keys
+from actors.model.usual_node import Saver
 from jobd.api.gateway.repeats import Repeats
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_place
@@ -80,13 +81,17 @@ class Apps:
 
         return await self._writer.write(decide)
 
-    async def roll_back(self, name: str, number: int, *, principal: str) -> int:
+    async def roll_back(
+        self, name: str, number: int, *, principal: str, saver: Saver | None
+    ) -> int:
         """Deploy a kept version again. Raises InvalidSpec, NotFound, Conflict and Busy."""
 
         def decide() -> Txn:
             code = code_of(self._state, kept_version(self._state, name, number))
             contents, now_ms = contents_of(code, is_stored=True), self._clock.now_ms()
-            txn = roll_back(self._state, name, number, contents, principal=principal, now_ms=now_ms)
+            txn = roll_back(
+                self._state, name, number, contents, principal=principal, now_ms=now_ms, saver=saver
+            )
             return with_checks(txn, self._checks(contents))
 
         return await self._writer.write(decide)

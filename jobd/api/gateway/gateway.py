@@ -120,7 +120,7 @@ class Gateway:
         self.topics = Topics(repeats, host, peers, contact)
         self.groups = Groups(repeats, host, self.topics, contact, peers.node)
         self.consumers = Consumers(repeats, self.topics, self.groups)
-        self.hooks = Hooks(repeats)
+        self.hooks, self.node_id = Hooks(repeats), peers.node
         self.definitions = Definitions(repeats, self._check_spec, self.consumers)
         self.registrations = Registrations(state, writer, self.consumers, clock=clock)
         self.webhooks = Webhooks(repeats, vault)

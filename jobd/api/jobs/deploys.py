@@ -19,6 +19,7 @@ from jobd.api.base.reading import read_text
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
+from jobd.api.routing.submitter import saver_of
 from jobd.api.view_builders.deploys import deploy_view
 from jobd.api.views.deploy_views import DeployView
 
@@ -91,7 +92,7 @@ async def deploy_app(call: Call[ChangeQuery, DeployBody]) -> Reply:
     revision = await call.gateway.apps.deploy(
         name,
         await read_text(lambda: contents_of(code), len(call.raw)),
-        Wishes(body.now, body.prune, body.trial, body.python, origin),
+        Wishes(body.now, body.prune, body.trial, body.python, origin, saver_of(call)),
         principal=call.principal.token_id,
     )
     return Reply(_latest(call), revision=revision)
@@ -123,7 +124,9 @@ async def roll_back_app(call: Call[ChangeQuery, RollbackBody]) -> Reply:
     """
     call.principal.check_defines()
     name, principal = call.path("name"), call.principal.token_id
-    revision = await call.gateway.apps.roll_back(name, call.body.version, principal=principal)
+    revision = await call.gateway.apps.roll_back(
+        name, call.body.version, principal=principal, saver=saver_of(call)
+    )
     return Reply(_latest(call), revision=revision)
 
 

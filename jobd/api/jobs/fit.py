@@ -10,6 +10,7 @@ from actors.core.attention.unpinned import find_unpinned, syntax_of
 from actors.core.cluster.absence import recorded_room
 from actors.core.cluster.node_names import is_known
 from actors.core.gpu.admission import lack
+from actors.core.places.parts import parts_of
 from actors.core.python.variables import PROJECT_PYTHON, PYLOCK, SETTINGS
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.store.view import View
@@ -39,12 +40,15 @@ def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     return found
 
 
-def unpinned_warnings(view: View, key: str, sign: str) -> list[SpecWarning]:
-    """Return a warning if a definition with this sign of its machine could run on another."""
-    unpinned = find_unpinned(view, key, sign)
+def unpinned_warnings(view: View, key: str) -> list[SpecWarning]:
+    """Return the advice on a stored definition's placement, which each of its signs may ignore."""
+    unpinned = find_unpinned(view, key)
     if unpinned is None:
         return []
-    return [SpecWarning("$", placement_advice(unpinned, syntax_of(view, key)), unpinned=unpinned)]
+    notice = placement_advice(unpinned, syntax_of(view, key))
+    signed = [part for part in parts_of(view, key) if part.sign]
+    is_ignored = bool(signed) and all(part.ignores(notice.code) for part in signed)
+    return [SpecWarning("$", notice, is_ignored=is_ignored, unpinned=unpinned)]
 
 
 def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:

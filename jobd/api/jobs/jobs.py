@@ -14,6 +14,7 @@ from msgspec import Meta
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.attention.runs_on import runs_on
 from actors.core.define.request import DefineRequest
 from actors.core.history.list_order import Order
 from actors.core.job.latest import is_outdated
@@ -63,7 +64,13 @@ from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import claiming_attempt, permitted, submitter_of, with_origin
+from jobd.api.routing.submitter import (
+    claiming_attempt,
+    permitted,
+    saver_of,
+    submitter_of,
+    with_origin,
+)
 from jobd.api.routing.waiter import wait_for_job
 from jobd.api.view_builders.jobs import detail_of, find_job
 from jobd.api.view_builders.kept import with_kept
@@ -461,10 +468,10 @@ async def _define(
     warnings = [*warnings, *replacement_warnings(gateway.view, spec, noun)]
     warnings += await check_code(gateway, spec)
     warnings += await consumer_warnings(gateway, spec.name, spec.trigger.stream, spec)
-    request = DefineRequest.of_job(spec, call.principal.token_id)
+    request = DefineRequest.of_job(spec, call.principal.token_id)._replace(saver=saver_of(call))
     written = await gateway.definitions.put_once(request, call.request_key("submit_job"))
-    warnings += definition_warnings(gateway.view, f"{noun}/{spec.name}")
-    defined = Accepted("", written.key, f"{noun}/{spec.name}", places_of(warnings, spec.ignore))
+    found = places_of([*warnings, *definition_warnings(gateway.view, request.key)], spec.ignore)
+    defined = Accepted("", written.key, request.key, found, runs_on(gateway.view, request.key))
     headers = {"Location": f"/api/v1/{noun}s/{spec.name}"}
     reply = once(written, defined, headers=headers)
     return reply if written.replayed else replace(reply, status=201)

@@ -7,7 +7,6 @@ from typing import Final
 
 from actors import limits
 from actors.core.health.references import Reference, missing, references_of
-from actors.core.health.usual_nodes import sign_of_definition
 from actors.core.records.names import missing_reference
 from actors.core.store.view import View
 from actors.core.trigger.health_subject import subject_of
@@ -46,8 +45,7 @@ def reference_warnings(view: View, references: Iterable[Reference]) -> list[Spec
 
 def definition_warnings(view: View, key: str) -> list[SpecWarning]:
     """Return the warnings about the references and the placement of a stored definition."""
-    unplaced = unpinned_warnings(view, key, sign_of_definition(view, key))
-    return reference_warnings(view, references_of(view, key)) + unplaced
+    return reference_warnings(view, references_of(view, key)) + unpinned_warnings(view, key)
 
 
 @ROUTES.add(

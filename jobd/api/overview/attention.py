@@ -20,8 +20,11 @@ from actors.core.attention.standing import (
     standing_items,
 )
 from actors.core.attention.unpinned import placement_item
+from actors.core.attention.usual_waits import wait_item
 from actors.core.health.nodes import DISK_PROBLEMS
 from actors.core.history.history_port import ListJobs
+from actors.core.job.usual_node.nodes import absence_of
+from actors.core.job.work import load_job
 from actors.core.store.view import walk
 from actors.errors import Unavailable
 from actors.model import keys
@@ -76,6 +79,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += [each async for each in _of_webhooks(gateway, from_ms)]
     items += [each async for each in _of_artifacts(gateway, from_ms)]
     items += [each async for each in _of_usual_nodes(gateway, from_ms)]
+    items += await _of_usual_waits(gateway, now_ms)
     items += [each async for each in live.of_topics(gateway)]
     items += [each async for each in of_groups(gateway, now_ms)]
     items = [each for each in items if not is_paused(view, each)]
@@ -193,6 +197,19 @@ async def _of_usual_nodes(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]
         subject = key.removeprefix(keys.USUAL_NODES)
         if item := placement_item(gateway.view, subject, entry.record, from_ms):
             yield item
+
+
+async def _of_usual_waits(gateway: Gateway, now_ms: int) -> Iterable[Item]:
+    """Return an item for the oldest job of each definition that waits for an absent worker."""
+    view, items = gateway.view, dict[str, Item]()
+    if not view.count("usual") or not any(
+        absence_of(view, keys.last(key)) for key, _ in view.scan(keys.NODES)
+    ):
+        return ()
+    async for key, _ in paced(await live.newest_jobs(gateway, JobList(state=["pending"]), now_ms)):
+        if (work := load_job(view, keys.last(key))) and (item := wait_item(view, work, now_ms)):
+            items[item.subject] = item
+    return items.values()
 
 
 async def _of_deletions(gateway: Gateway, from_ms: int) -> Iterable[Item]:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from msgspec.structs import asdict
 
 from actors.core import dag
+from actors.core.attention.runs_on import runs_on
 from actors.core.dag.trigger import defaults_of
 from actors.core.define.marks import mark_of
 from actors.core.define.stored import starters_of
@@ -124,7 +125,8 @@ def definition_view(gateway: Gateway, stored: Stored) -> DefinitionView:
 def definition_detail(gateway: Gateway, stored: Stored) -> DefinitionDetail:
     """Return a definition with its saved values."""
     listed = definition_view(gateway, stored)
-    return DefinitionDetail(**asdict(listed), **_saved(gateway.view, stored)._asdict())
+    saved = _saved(gateway.view, stored)._asdict()
+    return DefinitionDetail(**asdict(listed), **saved, runs_on=runs_on(gateway.view, stored.key))
 
 
 def _schedule(view: View, stored: Stored) -> ScheduleView | None:

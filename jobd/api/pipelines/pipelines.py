@@ -11,17 +11,16 @@ import msgspec
 
 from actors.core import dag
 from actors.core.alert.announce import destinations
+from actors.core.attention.runs_on import runs_on
 from actors.core.dag import narrow
 from actors.core.dag.limit import sharing_warning
 from actors.core.dag.risky_templates import risky_templates
 from actors.core.define.request import DefineRequest
 from actors.core.health.references import references_of_filter, references_of_steps
-from actors.core.health.usual_nodes import signs_of_steps
 from actors.core.job.run_date import date_of
 from actors.core.pipeline_spec import ReadPipeline, parse_pipeline, pipeline_schema, written_form
 from actors.core.pipeline_spec.ignoring import marked_in_pipeline
 from actors.core.records.names import check_known
-from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.spec.job import readable_part
 from actors.core.spec.problems import TooManyProblemsError, format_path
 from actors.core.store.view import View
@@ -30,7 +29,7 @@ from actors.model import keys
 from actors.model.cause import retried
 from actors.model.pipeline import PipelineSpec
 from actors.model.run import Run
-from actors.model.spec_warning import SpecWarning
+from actors.model.spec_warning import SpecWarning, marked
 from actors.model.token import granted
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.problem import places_of
@@ -46,7 +45,7 @@ from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import forbidden, named
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import origin_in, submitter_of
+from jobd.api.routing.submitter import origin_in, saver_of, submitter_of
 from jobd.api.view_builders.fires import cron_preview
 from jobd.api.view_builders.runs import find_pipeline, pipeline_detail, pipeline_view
 from jobd.api.view_builders.used_values import used_values
@@ -111,11 +110,15 @@ async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
     revision = await call.gateway.definitions.put(
         request, Expected(call.if_match, call.if_none_match)
     )
+    view = call.gateway.view
+    warnings = await pipeline_warnings(view, read)
+    warnings += marked(unpinned_warnings(view, request.key), read.spec.ignore)
     body = PipelinePut(
         name=request.name,
         revision=revision,
         steps=len(read.spec.steps),
-        warnings=places_of(await pipeline_warnings(call.gateway.view, read)),
+        warnings=places_of(warnings),
+        runs_on=runs_on(view, request.key),
     )
     return Reply(body, revision=revision, etag=revision)
 
@@ -132,7 +135,8 @@ async def pipeline_request(call: Call[Any, bytes]) -> tuple[DefineRequest, ReadP
     _check_names(call.gateway.view, read)
     await _check_pools(call, read.spec)
     principal = call.principal.token_id
-    return DefineRequest(name, read, principal, text=call.body, origin=origin_in(call)), read
+    request = DefineRequest(name, read, principal, text=call.body, origin=origin_in(call))
+    return request._replace(saver=saver_of(call)), read
 
 
 @ROUTES.add(
@@ -286,7 +290,7 @@ async def pipeline_warnings(view: View, read: ReadPipeline) -> list[SpecWarning]
     events = read.source.events if read.source else None
     named = *references_of_steps(read.spec), *references_of_filter(events)
     lines = {child.path: (child.line, child.column) for child in read.children}
-    added = [*_unheard(view, read.spec), *_unpinned(view, read.spec)]
+    added = _unheard(view, read.spec)
     for warning in reference_warnings(view, named):
         line, column = lines.get(warning.path, (0, 0))
         added.append(warning._replace(line=line, column=column))
@@ -301,15 +305,6 @@ def _unheard(view: View, spec: PipelineSpec) -> list[SpecWarning]:
         return []
     owner = () if spec.notify else gates[0].path
     return [SpecWarning(format_path((*owner, "notify")), NO_ALERTS)]
-
-
-def _unpinned(view: View, spec: PipelineSpec) -> list[SpecWarning]:
-    """Return the advice on placement. It is ignored if each step that causes it ignores it."""
-    sign = next(filter(None, signs_of_steps(spec)), "")
-    warnings = unpinned_warnings(view, keys.pipeline(spec.name), sign)
-    heeding = tuple(step for step in spec.steps if "unpinned" not in ignored_codes(step.job))
-    is_ignored = not any(signs_of_steps(msgspec.structs.replace(spec, steps=heeding)))
-    return [warning._replace(is_ignored=is_ignored) for warning in warnings]
 
 
 async def _unshared_key(view: View, spec: PipelineSpec) -> list[SpecWarning]:

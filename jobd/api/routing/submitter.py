@@ -2,7 +2,8 @@
 
 A process inside a job names that job in the `JobD-Job` header, which `jobctl` and the client
 library set automatically. Like `traceparent`, the header is taken on trust and grants no access.
-The same holds for `JobD-Origin`, and for `JobD-Attempt`, with which a job claims a call as its own.
+The same holds for `JobD-Origin` and `JobD-Machine`, and for `JobD-Attempt`, with which a job claims
+a call as its own.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from msgspec.structs import replace
 
 from actors.core.job import job_span, within
 from actors.core.job.isolated_children import as_isolated_child
+from actors.core.places.saving import saver_on
 from actors.core.store.level import level_of
 from actors.errors import JobdError
 from actors.model import keys
@@ -22,10 +24,12 @@ from actors.model.cause import Cause
 from actors.model.ids import is_id
 from actors.model.origin import ORIGIN_SCHEMA, Origin
 from actors.model.spec import JobSpec
+from actors.model.usual_node import SAVING_SCHEMA, Saver
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.origin_header import ORIGIN_HEADER, read_origin
 from jobd.api.routing.call import Call
+from jobd.system.machine import MACHINE_HEADER
 
 _NUMBER: Final = re.compile("[0-9]{1,9}")
 
@@ -57,6 +61,13 @@ def origin_in(call: Call[Any, Any]) -> Origin | None:
     """Return a request's origin, if the cluster can store it. Raises InvalidInput."""
     text = call.headers.get(ORIGIN_HEADER)
     return read_origin(text) if text and level_of(call.gateway.view) >= ORIGIN_SCHEMA else None
+
+
+def saver_of(call: Call[Any, Any]) -> Saver | None:
+    """Return the node from which a request saves a definition, if the cluster can use that."""
+    gateway, machine = call.gateway, call.headers.get(MACHINE_HEADER, "")
+    can_store = level_of(gateway.view) >= SAVING_SCHEMA
+    return saver_on(gateway.view, machine, gateway.node_id) if can_store else None
 
 
 def with_origin(call: Call[Any, Any], spec: JobSpec) -> JobSpec:

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import msgspec
 
+from actors.core.attention.runs_on import runs_on
 from actors.core.define.request import DefineRequest
 from actors.core.records.source_text import with_source
 from actors.core.spec import job_schema
@@ -26,7 +27,7 @@ from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import with_origin
+from jobd.api.routing.submitter import saver_of, with_origin
 from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.schedules.schedule_views import detail_of, view_of
 from jobd.api.views.schedule_views import ScheduleDetail, SchedulePage
@@ -89,7 +90,7 @@ async def put_schedule(call: Call[ChangeQuery, bytes]) -> Reply:
     call.principal.check_defines()
     found += await check_code(call.gateway, spec)
     spec = with_origin(call, with_source(call.gateway.view, spec, call.body))
-    request = DefineRequest.of_job(spec, call.principal.token_id)
+    request = DefineRequest.of_job(spec, call.principal.token_id)._replace(saver=saver_of(call))
     revision = await call.gateway.definitions.put(
         request, Expected(call.if_match, call.if_none_match)
     )
@@ -166,7 +167,8 @@ def _detail(
     missing = definition_warnings(call.gateway.view, keys.schedule(name)) if revision else []
     template = call.gateway.view.get(keys.template(name))
     warnings = places_of([*found, *missing], template.record.ignore if template else ())
-    detail = msgspec.structs.replace(detail, warnings=warnings)
+    place = runs_on(call.gateway.view, keys.schedule(name))
+    detail = msgspec.structs.replace(detail, warnings=warnings, runs_on=place)
     return Reply(detail, revision=revision, etag=entry.revision)
 
 

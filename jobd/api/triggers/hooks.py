@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
+from actors.core.attention.runs_on import runs_on
 from actors.core.attention.standing import last_failure
 from actors.core.define.request import DefineRequest
 from actors.core.spec.hook import HookSpec, hook_schema, hook_warnings, ignored_by_hook, parse_hook
@@ -28,6 +29,7 @@ from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
+from jobd.api.routing.submitter import saver_of
 from jobd.api.triggers.source_warnings import with_pipeline_warnings
 from jobd.api.triggers.triggers import name_of, shown
 from jobd.api.view_builders.health import health_view
@@ -68,7 +70,12 @@ async def get_hook(call: Call[ReadQuery, None]) -> Reply:
     found = hook_warnings(hook.spec)
     found = await with_pipeline_warnings(view, found, hook.target, hook.events)
     warnings = places_of(found, ignored_by_hook(hook.spec))
-    detail = HookDetail(**_fields(view, name, entry), spec=hook.spec, warnings=warnings)
+    detail = HookDetail(
+        **_fields(view, name, entry),
+        spec=hook.spec,
+        warnings=warnings,
+        runs_on=runs_on(view, keys.hook(name)),
+    )
     return Reply(detail, etag=entry.revision)
 
 
@@ -94,13 +101,14 @@ async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
     name = name_of(call.path("name"))
     spec = await read_hook(call)
     check_may_put_hook(call, spec)
-    request = DefineRequest(name, spec, call.principal.token_id)
+    request = DefineRequest(name, spec, call.principal.token_id, saver=saver_of(call))
     revision = await call.gateway.definitions.put(
         request, Expected(call.if_match, call.if_none_match)
     )
     warnings = await warnings_of_hook(call.gateway.view, spec)
     warnings += definition_warnings(call.gateway.view, keys.hook(name))
-    stored = HookPut(name, revision, places_of(warnings, ignored_by_hook(spec.written)))
+    found = places_of(warnings, ignored_by_hook(spec.written))
+    stored = HookPut(name, revision, found, runs_on(call.gateway.view, request.key))
     return Reply(stored, revision=revision, etag=revision)
 
 

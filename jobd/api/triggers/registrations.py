@@ -6,10 +6,12 @@ from typing import Final
 
 import msgspec
 
+from actors.core.attention.runs_on import runs_on
 from actors.core.attention.unpinned import advice_for
 from actors.core.registration import is_finished
 from actors.core.spec.registration import parse_registration, registration_schema
 from actors.model import keys
+from actors.model.unpinned import RunsOn
 from jobd.api.base.reading import read_text
 from jobd.api.jobs.consumer_warnings import consumer_warnings
 from jobd.api.routing.call import Call, Reply
@@ -29,6 +31,7 @@ class Registered(msgspec.Struct, frozen=True):
     finished: bool
     warnings: tuple[str, ...] = ()
     notices: tuple[NoticeView, ...] = ()
+    runs_on: RunsOn | None = None
 
 
 @ROUTES.add(
@@ -62,7 +65,8 @@ async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
     ignore = template.record.ignore if template else ()
     messages = tuple(notice.message for notice in notices)
     views = tuple(NoticeView(*notice, ignored=notice.code in ignore) for notice in notices)
-    return Reply(Registered(name, finished, messages, views), revision=revision)
+    registered = Registered(name, finished, messages, views, runs_on(call.gateway.view, key))
+    return Reply(registered, revision=revision)
 
 
 @ROUTES.add(

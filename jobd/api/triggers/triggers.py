@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
+from actors.core.attention.runs_on import runs_on
 from actors.core.consumer.consumer import consumers_of
 from actors.core.consumer.definition import waits_for
 from actors.core.dag.definition import current_plan
@@ -36,7 +37,7 @@ from jobd.api.routing.declaration import Routes
 from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import with_origin
+from jobd.api.routing.submitter import saver_of, with_origin
 from jobd.api.triggers.servers import server_view
 from jobd.api.triggers.source_warnings import source_warnings, with_pipeline_warnings
 from jobd.api.view_builders.health import health_view
@@ -113,7 +114,7 @@ async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
     spec = await read_trigger(call)
     if spec.target is not None:
         call.principal.check_defines()
-    request = DefineRequest(name, spec, call.principal.token_id)
+    request = DefineRequest(name, spec, call.principal.token_id, saver=saver_of(call))
     warnings = await consumer_warnings(call.gateway, name, spec.stream, spec.template)
     revision = await call.gateway.definitions.put(
         request, Expected(call.if_match, call.if_none_match)
@@ -122,7 +123,8 @@ async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
         call.gateway.view, spec.warnings, spec.target, spec.events
     )
     warnings += definition_warnings(call.gateway.view, keys.trigger(name))
-    stored = TriggerPut(name, revision, places_of(warnings, spec.ignore))
+    place = runs_on(call.gateway.view, request.key)
+    stored = TriggerPut(name, revision, places_of(warnings, spec.ignore), place)
     return Reply(stored, revision=revision, etag=revision)
 
 

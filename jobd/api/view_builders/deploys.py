@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace
 
+from actors.core.attention.runs_on import runs_on
 from actors.core.attention.unpinned import advice_for
 from actors.core.deploy.definitions import key_of, owned
 from actors.core.deploy.notices import judged
@@ -56,6 +57,7 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
     ]
     job = next((check.job for check in deploy.checks if check.job), deploy.failed_job)
     notices = [NoticeView.of(group) for group in _notices(view, app, deploy)]
+    stored = owned(view, app) if deploy.state == "done" else ()
     return DeployView(
         version=version,
         state="waiting" if is_waiting else deploy.state,
@@ -66,6 +68,7 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
         warnings=[each.notice.message for each in notices],
         notices=notices,
         discarded=deploy.discarded or None,
+        runs_on=list(filter(None, (runs_on(view, key_of(view, name)) for name in stored))),
     )
 
 

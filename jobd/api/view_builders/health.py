@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from actors.core.job.usual_node.nodes import usual_of
+from actors.core.job.usual_node.nodes import sole_node, usual_of
+from actors.core.places.parts import sign_of_definition
 from actors.core.store.view import View
 from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
@@ -51,6 +52,8 @@ def _usual_node(view: View, subject: str) -> tuple[str | None, str | None]:
     usual = usual_of(view, subject)
     if usual is None or usual.is_retired:
         return None, None
+    if sole_node(view) and not sign_of_definition(view, subject):
+        return None, None  # every saved command has one, which matters only once a node joins
     is_elsewhere = usual.node in usual.absent or usual.unfit
     moved = usual.move.detail if usual.move and is_elsewhere else None
     return usual.name or None, moved

@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 import msgspec
 
+from actors.model.unpinned import RunsOn
 from jobd.api.base.problem import Place
 
 DefineResult = Literal["created", "updated", "unchanged"]
@@ -36,3 +37,4 @@ class DefinitionPut(msgspec.Struct, frozen=True, kw_only=True):
     applied_from: AppliedFrom | None
     revision: int = 0
     warnings: list[Place] = []
+    runs_on: RunsOn | None = None

@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 import msgspec
 
+from actors.model.unpinned import RunsOn
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.health_views import WorkHealth
 from jobd.api.views.page import Page
@@ -71,6 +72,7 @@ class DefinitionDetail(DefinitionView, frozen=True, kw_only=True):
     spec: dict[str, Any] | None
     input: Any
     input_schema: dict[str, Any] | None
+    runs_on: RunsOn | None = None
 
 
 class DefinitionPage(Page[DefinitionView], frozen=True):

@@ -6,6 +6,7 @@ from typing import Literal
 
 import msgspec
 
+from actors.model.unpinned import RunsOn
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.notice_views import NoticeView
 
@@ -48,3 +49,4 @@ class DeployView(msgspec.Struct, frozen=True, kw_only=True):
     warnings: list[str] = []
     discarded: int | None = None
     notices: list[NoticeView] = []
+    runs_on: list[RunsOn] = []

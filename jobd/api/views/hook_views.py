@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 import msgspec
 
+from actors.model.unpinned import RunsOn
 from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.health_views import WorkHealth
@@ -45,6 +46,7 @@ class HookDetail(HookView, frozen=True, kw_only=True):
 
     spec: dict[str, Any]
     warnings: list[Place] = []
+    runs_on: RunsOn | None = None
 
 
 class HookPage(Page[HookView], frozen=True):
@@ -57,6 +59,7 @@ class HookPut(msgspec.Struct, frozen=True):
     name: str
     revision: int
     warnings: list[Place] = []
+    runs_on: RunsOn | None = None
 
 
 class DeliveryView(msgspec.Struct, frozen=True, kw_only=True):

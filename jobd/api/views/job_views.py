@@ -10,6 +10,7 @@ from actors.model.cause import CauseKind
 from actors.model.gpu import GpuUse
 from actors.model.job import JobState, Outcome, Standing
 from actors.model.metric import Resource
+from actors.model.unpinned import RunsOn
 from jobd.api.base.problem import Place, ProblemDetails
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.fire_views import CronPreview
@@ -317,6 +318,7 @@ class Accepted(msgspec.Struct, frozen=True, omit_defaults=True):
     idempotency_key: str
     defined: str = ""
     warnings: list[Place] = []
+    runs_on: RunsOn | None = None
 
 
 class CallOutcome(msgspec.Struct, frozen=True, omit_defaults=True):

@@ -7,6 +7,7 @@ from typing import Any, Literal
 import msgspec
 
 from actors.model.run import RunState, StepKind
+from actors.model.unpinned import RunsOn
 from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.fire_views import CronPreview
@@ -153,6 +154,7 @@ class PipelinePut(msgspec.Struct, frozen=True, kw_only=True):
     revision: int
     steps: int
     warnings: list[Place]
+    runs_on: RunsOn | None = None
 
 
 class GraphStep(msgspec.Struct, frozen=True):

@@ -7,6 +7,7 @@ from typing import Any, Literal
 import msgspec
 
 from actors.model.schedule import FireOutcome
+from actors.model.unpinned import RunsOn
 from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.health_views import WorkHealth
@@ -89,6 +90,7 @@ class ScheduleDetail(ScheduleView, frozen=True, kw_only=True):
     reasons: list[dict[str, str]]
     warnings: list[Place] = []
     registered_by: str | None = None
+    runs_on: RunsOn | None = None
 
 
 class SchedulePage(Page[ScheduleView], frozen=True):

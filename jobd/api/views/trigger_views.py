@@ -7,6 +7,7 @@ from typing import Any, Literal
 import msgspec
 
 from actors.model.trigger import ServerState
+from actors.model.unpinned import RunsOn
 from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.health_views import WorkHealth
@@ -133,6 +134,7 @@ class TriggerPut(msgspec.Struct, frozen=True):
     name: str
     revision: int
     warnings: list[Place] = []
+    runs_on: RunsOn | None = None
 
 
 class ServerPage(Page[ServerView], frozen=True):

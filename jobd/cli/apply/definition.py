@@ -21,7 +21,7 @@ from jobd.cli.apply.leftovers import deleted_row
 from jobd.cli.base.client import Client
 from jobd.cli.base.deletion import warn_about_referrers
 from jobd.cli.base.output import note, note_warnings
-from jobd.cli.base.remarks import say_next_run
+from jobd.cli.base.remarks import say_next_run, say_place
 from jobd.cli.specs.documents import (
     Document,
     findings,
@@ -49,6 +49,7 @@ def apply_definition(
     name = values_of(document)["name"]
     effect = _put(client, marks, document, may_prune) or older_node.put(client, marks, document)
     note_node_warnings(document, effect["warnings"])
+    say_place(effect)
     _note_owner(marks, document, effect)
     for id_ in effect["replaced"]:
         marks.note_deletion(id_)

@@ -10,6 +10,7 @@ from typing import Any, Final
 import click
 
 from actors.errors import JobdError
+from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.display import legible
 from jobd.cli.base.drawing.words import as_sentence, capitalized, dim, mark, relative, when
@@ -37,6 +38,30 @@ def say_done(text: str, *, plain: str = "") -> None:
         note(f"{mark('succeeded', err=True)} {legible(text)}")
     elif plain:
         note(plain)
+
+
+def say_place(saved: dict[str, Any], *, with_flags: bool = False) -> None:
+    """Say where a definition will run, and take that out of the node's response.
+
+    Output for scripts thus keeps its shape. A pipe gets no line for an unchanged definition.
+    """
+    runs_on = saved.pop("runs_on", None)
+    if not runs_on or (saved.get("result") == "unchanged" and not is_watched()):
+        return
+    message = runs_on["message"]
+    if with_flags and runs_on["unpinned"]:
+        message = advice_with_flags(runs_on["unpinned"]).message
+    note(legible(as_sentence(message)))
+
+
+def advice_with_flags(unpinned: dict[str, Any]) -> Notice:
+    """Reword a node's advice on placement for a definition that has no spec file."""
+    import msgspec  # which most commands needn't load
+
+    from actors.core.text.placement_advice import placement_advice
+    from actors.model.unpinned import Unpinned
+
+    return placement_advice(msgspec.convert(unpinned, Unpinned), "flags")
 
 
 def say_changed(key: str, verb: str, effect: str = "") -> None:

@@ -11,7 +11,7 @@ from jobd.cli.base.deletion import note_deleted
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.options import create_option, cursor_option, if_match_option, limit_option
 from jobd.cli.base.output import note_warnings, output_option, print_items
-from jobd.cli.base.remarks import say_done
+from jobd.cli.base.remarks import say_done, say_place
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Endpoint
 from jobd.client.left_records import deleting
@@ -54,6 +54,7 @@ class ResourceCommands:
             change = put(name, body=document.text).only_if(if_match, is_new=create)
             stored = session.client.call(change)
             note_warnings(file, document.placed_in_file(stored.get("warnings", ())))
+            say_place(stored)
             click.echo(stored["revision"])
             say_done(f"Saved the {kind} {name} at this revision.")
 

@@ -17,7 +17,7 @@ from jobd.cli.base.output import (
     note_warnings,
     print_one,
 )
-from jobd.cli.base.remarks import is_watched, say_done, say_next_run
+from jobd.cli.base.remarks import advice_with_flags, is_watched, say_done, say_next_run, say_place
 from jobd.cli.base.session import Session, without_short_id
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.fetching import before_get, get_artifacts
@@ -190,6 +190,7 @@ def _start(
             request.resume,
         )
         note_warnings(None, _warnings_of(made, request))
+        say_place(made, with_flags=request.file is None)
         if request.resume and request.file is None:
             check_files(session.client, "job", made["id"], "resume")
         if made.get("defined") or not request.stays:
@@ -213,13 +214,7 @@ def _warnings_of(made: dict[str, Any], request: Request) -> Iterator[dict[str, A
     """Yield the node's warnings. Without a spec file, the advice about placement names flags."""
     for warning in made.get("warnings", ()):
         if request.file is None and "unpinned" in warning:
-            import msgspec  # which most commands needn't load
-
-            from actors.core.text.placement_advice import placement_advice
-            from actors.model.unpinned import Unpinned
-
-            unpinned = msgspec.convert(warning["unpinned"], Unpinned)
-            yield warning | placement_advice(unpinned, "flags")._asdict()
+            yield warning | advice_with_flags(warning["unpinned"])._asdict()
         else:
             yield warning
 

@@ -24,6 +24,7 @@ from jobd.cli.base.options import (
     wait_option,
 )
 from jobd.cli.base.output import age, output_option, print_items
+from jobd.cli.base.remarks import say_place
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.pipelines.run import print_runs, state_option
@@ -127,10 +128,11 @@ def apply(session: Session, files: tuple[str, ...], form: str) -> None:
         before = session.client.find(Ops.get_pipeline(name))
         after = session.client.call(Ops.put_pipeline(name, body=settled.text))
         note_node_warnings(settled, after["warnings"])
-        if before is None:
-            return row_of(settled, "created")
-        is_same = before["revision"] == after["revision"]
-        return row_of(settled, "unchanged" if is_same else "updated")
+        result = "created"
+        if before is not None:
+            result = "unchanged" if before["revision"] == after["revision"] else "updated"
+        say_place(after | {"result": result})
+        return row_of(settled, result)
 
     applied: list[dict[str, Any]] = []
     try:

@@ -83,6 +83,8 @@ _common.add_list(Ops.list_hooks, _HOOKS, HOOKS, "List hooks.")
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a hook."""
     body = session.client.call(Ops.get_hook(name))
+    if form == "table":
+        body.pop("runs_on", None)  # its health has the usual node
     if is_screen(form):
         print_lines(hook_screen(body))
     else:

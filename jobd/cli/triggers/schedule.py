@@ -36,7 +36,7 @@ from jobd.cli.base.output import (
     table_lines,
     time_until,
 )
-from jobd.cli.base.remarks import remark, say_done, say_next_run
+from jobd.cli.base.remarks import remark, say_done, say_next_run, say_place
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.starting import print_started
@@ -171,6 +171,8 @@ def upcoming(session: Session, limit: int, form: str) -> None:
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a schedule, what it is waiting for, and the results of its recent runs."""
     body = session.client.call(Ops.get_schedule(name))
+    if form == "table":
+        body.pop("runs_on", None)  # its health has the usual node
     if form not in ("table", "wide"):
         print_one(form, body, name=f"schedule/{name}")
         return
@@ -225,6 +227,7 @@ def put_schedule(
     change = Ops.put_schedule(name, body=document.text).only_if(if_match, is_new=create)
     answer = session.client.call(change)
     note_warnings(file, document.placed_in_file(answer.get("warnings", ())))
+    say_place(answer)
     click.echo(answer["revision"])
     say_done(f"Saved the schedule {name} at this revision.")
     say_next_run(session.client, name)

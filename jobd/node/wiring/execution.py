@@ -61,6 +61,7 @@ from jobd.node.wiring.extras import ExtraClient
 from jobd.node.wiring.gpus import start_gpus
 from jobd.node.wiring.local_stops import local_stops, start_local_stops
 from jobd.node.wiring.working_directories import start_working_directories
+from jobd.system.machine import this_machine
 
 _log: Final = logging.getLogger(__name__)
 _POOL_RUNNER: Final = "actors.backends.job_supervisor.pools.runner:Pools"
@@ -142,6 +143,7 @@ def start_agent(
     if devices := settings.container.devices:
         actors.spawn(addresses.DEVICES, lambda: DeviceWatch(partial(find_devices, devices)))
     actors.spawn(addresses.WORKER_COUNTER, lambda: WorkerCounter(state))
+    machine = this_machine()
     wait_ms, is_on_windows_drive = own.away_wait_ms, windows_drive(directory.path) is not None
     actors.spawn(
         addresses.AGENT,
@@ -154,7 +156,7 @@ def start_agent(
             open_secret=vault.open,
             pools=settings.pools,
             profile=lambda types: profile_of(
-                capacity, offers, cards(), types, wait_ms, devices, is_on_windows_drive
+                capacity, offers, cards(), types, wait_ms, devices, is_on_windows_drive, machine
             ),
             keep_folder=folders.leave_without_slot,
         ),

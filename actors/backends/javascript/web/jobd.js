@@ -257,6 +257,7 @@
       host.notice("finished_registration", `${name} has reached its limit`, "deregister it to start over");
     for (const warning of made.warnings ?? [])
       host.notice("doubtful_registration", `${name}: ${warning}`, "check what the script registers");
+    if (made.runs_on) host.note(made.runs_on.message);
     unchecked.push({ name, wanted });
     if (host.lookUp !== undefined) checkFunctions();
   };

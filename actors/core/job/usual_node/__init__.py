@@ -1,6 +1,7 @@
-"""Keep saved work that names its machine on one node, and report each move.
+"""Keep saved work on one node, and report each move.
 
-`spec/machine_signs.py` recognizes such work. `learning.py` chooses the usual node in the
-transaction of the first success, and `choice.py` makes later jobs wait for it. A claim by another
-node records its move (`moving.py`), so no crash can separate a move from its warning and its alert.
+`core/places` chooses the usual node, and `learning.py` finds one for the definitions that lack it.
+`ties.py` decides whether a queued job stays there, and `choice.py` makes it wait. A claim by
+another node records its move (`moving.py`), so no crash can separate a move from its warning and
+its alert.
 """

@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from actors import limits
-from actors.core.cluster.absence import obstacles
+from actors.core.cluster.absence import patience_ms
 from actors.core.cluster.adoption import is_member
 from actors.core.job.checkpoint_wait import Bound, bound_to
 from actors.core.job.starter import runs_around
-from actors.core.job.usual_node.nodes import absence_of, keys_of_node, usual_of
+from actors.core.job.usual_node.nodes import absence_of, keys_of_node, misfit_of, usual_of
 from actors.core.job.usual_node.ties import tie_of
-from actors.core.job.work import Work, waits_since_ms
+from actors.core.job.work import Work, is_queued, waits_since_ms
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import Job
@@ -33,7 +33,7 @@ class Choice(NamedTuple):
 
 
 def choose(view: View, job: Job, spec: JobSpec, now_ms: int) -> Choice | None:
-    """Return the choice for a queued job, or None unless it is saved and names its machine."""
+    """Return the choice for a queued job, or None if it has no usual node to consider."""
     subject = tie_of(view, job, spec)
     if not subject:
         return None
@@ -58,10 +58,13 @@ def usual_wait(view: View, work: Work, now_ms: int) -> Bound | None:
     return None if saved is not None and saved.holds(now_ms) else choice.bound
 
 
-def misfit_of(view: View, node: str, spec: JobSpec) -> str:
-    """Return why a node couldn't run a job even while idle, or ""."""
-    reasons = obstacles(view, node, spec) or ()
-    return next((reason.message for reason in reasons if reason.code != "cordoned"), "")
+def awaited_worker_of(view: View, work: Work, now_ms: int) -> Choice | None:
+    """Return a queued job's choice if the job waits for a worker that may be off for a while."""
+    if not is_queued(work.job) or work.job.is_held or not usual_wait(view, work, now_ms):
+        return None
+    choice = choose(view, work.job, work.spec, now_ms)
+    assert choice is not None and choice.bound is not None, "the job has a usual wait"
+    return choice if _patience_ms(view, choice.bound.node, choice.usual) else None
 
 
 def _nodes_for(view: View, job: Job, usual: UsualNode) -> tuple[str, ...]:
@@ -78,10 +81,17 @@ def _wait_for(view: View, node: str, usual: UsualNode, job: Job, spec: JobSpec) 
         return Bound(node, 0)
     if not absence_of(view, node):
         return Bound(node, None)
-    if not usual.was_alone or node != usual.node or node in usual.absent:
+    # The author of a lone node's definition had no failover in mind, so a reboot must not move it.
+    own_ms = limits.USUAL_NODE_WAIT_S * 1000 if usual.was_alone else 0
+    wait_ms = max(own_ms, _patience_ms(view, node, usual))
+    if not wait_ms or node != usual.node or node in usual.absent:
         return Bound(node, 0)
-    # Its author had no failover in mind, so a reboot must not move it.
     since_ms, session = waits_since_ms(job, job) or job.since_ms, view.get(keys.session(node))
     if session is not None and session.record.state != "up":
         since_ms = session.record.since_ms
-    return Bound(node, since_ms + limits.USUAL_NODE_WAIT_S * 1000)
+    return Bound(node, since_ms + wait_ms)
+
+
+def _patience_ms(view: View, node: str, usual: UsualNode) -> int:
+    entry = view.get(keys.node(node)) if usual.waits_for_worker else None
+    return patience_ms(view, node) if entry is not None and entry.record.worker else 0

@@ -1,4 +1,4 @@
-"""Learn a definition's usual node from its successes."""
+"""Learn a usual node from successes, if no saving has chosen one or that node was removed."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
 from actors.core.job.usual_node.nodes import absence_of, members_at, sole_node, usual_of
-from actors.core.job.usual_node.ties import tie_of
+from actors.core.job.usual_node.ties import definition_of, is_command, tie_of
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
 from actors.core.spec.machine_signs import sign_of
@@ -33,7 +33,7 @@ def record_job_success(view: View, work: Work, node: str) -> Change:
 
 
 def record_success(view: View, subject: str, node: str) -> Change:
-    """Return the change that goes with the success of a job or a run that names its machine."""
+    """Return the change that goes with the success of a job or a run that has a usual node."""
     if level_of(view) < USUAL_SCHEMA or view.get(subject) is None:
         return Change()
     stored = usual_of(view, subject)
@@ -44,7 +44,9 @@ def record_success(view: View, subject: str, node: str) -> Change:
     return Change((as_read(view, key),), (put(key, usual),))
 
 
-def first_record(view: View, subject: str, health: HealthRecord | None = None) -> UsualNode:
+def first_record(
+    view: View, subject: str, health: HealthRecord | None = None, *, has_sign: bool = True
+) -> UsualNode:
     """Return the record of a definition that has none, judging by its recent successes.
 
     `health` may have results that aren't stored yet.
@@ -52,31 +54,30 @@ def first_record(view: View, subject: str, health: HealthRecord | None = None) -
     recent = (health or _stored_health(view, subject)).recent
     successes = [result.work for result in recent if result.state == "succeeded"]
     job_ids = [job_id for work in successes for job_id in _jobs_of(view, work)]
-    nodes = sorted({node for node in _nodes_of(view, job_ids) if is_member(view, node)})
+    used = _nodes_of(view, job_ids, with_commands=not has_sign)
+    nodes = sorted({node for node in used if is_member(view, node)})
     if len(nodes) > 1:
         return UsualNode(rivals=tuple(nodes))
     sole = sole_node(view)
     node = nodes[0] if nodes else sole
     return UsualNode(
-        node=node, name=name_of(view, node), has_succeeded=bool(nodes), was_alone=bool(sole)
+        node=node, name=name_of(view, node), is_settled=bool(nodes), was_alone=bool(sole)
     )
 
 
 def late_record(view: View, subject: str, health: HealthRecord | None = None) -> UsualNode:
-    """Return the first record of a definition that got none when it was saved.
+    """Return the first record of a definition with a sign that got none when it was saved.
 
     Nodes may have joined since then.
     """
-    usual, defined = first_record(view, subject, health), view.get(subject)
-    saved_ms = getattr(defined.record, "created_ms", 0) if defined else 0
-    older = members_at(view, saved_ms)
-    was_alone = len(older) == 1 and usual.node in ("", *older)
-    return replace(usual, was_alone=True) if was_alone and not usual.rivals else usual
+    usual, lone = first_record(view, subject, health), lone_node_of(view, subject)
+    was_alone = lone and not usual.rivals and usual.node in ("", lone)
+    return replace(usual, was_alone=True) if was_alone else usual
 
 
 def beside_reused_steps(view: View, run: Run, reused: Iterable[Step]) -> Run:
     """Keep a rerun on the node on which the steps that it reuses have left their files."""
-    nodes = list(_nodes_of(view, (step.job for step in reused)))
+    nodes = list(_nodes_of(view, (step.job for step in reused), with_commands=False))
     if not nodes or level_of(view) < USUAL_SCHEMA:
         return run
     earlier = view.get(keys.run(run.parent_run))
@@ -89,11 +90,19 @@ def _after_success(view: View, usual: UsualNode, node: str) -> UsualNode:
     if usual.rivals or usual.is_retired:
         return usual
     if node == usual.node:
-        return replace(usual, has_succeeded=True)
+        return replace(usual, is_settled=True)
     is_failover = usual.node in usual.absent or absence_of(view, usual.node)
-    if is_member(view, usual.node) and (usual.has_succeeded or is_failover):
+    if is_member(view, usual.node) and (usual.is_settled or is_failover):
         return usual
-    return UsualNode(node=node, name=name_of(view, node), has_succeeded=True, move=usual.move)
+    chosen = UsualNode(node=node, name=name_of(view, node), is_settled=True, move=usual.move)
+    return replace(chosen, waits_for_worker=usual.waits_for_worker)
+
+
+def lone_node_of(view: View, subject: str) -> str:
+    """Return the node that is alone, or was alone when a definition was created, or ""."""
+    defined = view.get(subject)
+    older = members_at(view, getattr(defined.record, "created_ms", 0) if defined else 0)
+    return older[0] if len(older) == 1 else sole_node(view)
 
 
 def _stored_health(view: View, subject: str) -> HealthRecord:
@@ -111,13 +120,16 @@ def _jobs_of(view: View, key: str) -> list[str]:
     return [step.record.job for _, step in steps]
 
 
-def _nodes_of(view: View, job_ids: Iterable[str]) -> Iterator[str]:
-    """Yield the nodes on which these jobs have succeeded, if they name their machine."""
+def _nodes_of(view: View, job_ids: Iterable[str], *, with_commands: bool) -> Iterator[str]:
+    """Yield the nodes on which these jobs have succeeded, if they would stay on a usual node."""
     for job_id in job_ids:
         work = load_job(view, job_id)
         if work is None or work.job.state != "succeeded" or not work.job.last:
             continue
+        job, spec = work.job, work.spec
         # A job's former pin shows its machine, but a pinned step says nothing about other steps.
-        counts = tie_of(view, work.job, work.spec) if work.job.run else sign_of(work.spec)
-        if counts:
-            yield work.job.last[-1].node
+        if job.run and not definition_of(view, job, spec):
+            continue
+        is_tied = sign_of(spec) or (job.run and tie_of(view, job, spec))
+        if is_tied or (with_commands and is_command(view, spec)):
+            yield job.last[-1].node

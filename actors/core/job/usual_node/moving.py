@@ -7,8 +7,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import name_of
-from actors.core.job.usual_node.choice import Choice, misfit_of
-from actors.core.job.usual_node.nodes import absence_of
+from actors.core.job.usual_node.choice import Choice
+from actors.core.job.usual_node.nodes import absence_of, misfit_of
 from actors.core.job.work import Work, put
 from actors.core.records.content import Change
 from actors.core.spec.machine_signs import sign_of
@@ -50,7 +50,8 @@ def move_warning(view: View, work: Work, choice: Choice, node: str) -> str:
     else:
         why = "to stay with its checkpoint"
     ran = f"ran on node {name_of(view, node)} instead of {place}"
-    return f"the job names {sign_of(work.spec)}, but {ran}, {why}"
+    names = f"names {sign}, but " if (sign := sign_of(work.spec)) else ""
+    return f"the job {names}{ran}, {why}"
 
 
 def _run_ops(view: View, work: Work, choice: Choice, node: str) -> tuple[Op, ...]:

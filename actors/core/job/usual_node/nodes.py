@@ -6,6 +6,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from actors.core.cluster.absence import obstacles
 from actors.core.cluster.adoption import is_member
 from actors.core.placement import DISK_FULL, READ_ONLY
 from actors.core.store.view import View
@@ -13,6 +14,7 @@ from actors.model import keys
 from actors.model.health import HealthRecord
 from actors.model.ids import id_time_ms, is_id
 from actors.model.keys import Key
+from actors.model.spec import JobSpec
 from actors.model.usual_node import UsualNode
 
 _DISK_PROBLEMS: Final = (DISK_FULL, READ_ONLY)
@@ -29,6 +31,17 @@ def usual_of(view: View, subject: str) -> UsualNode | None:
             if node.record.name == usual.name:
                 return replace(usual, node=keys.last(key))
     return usual
+
+
+def current_node(view: View, usual: UsualNode | None) -> str:
+    """Return the node on which a definition's new work stays, or ""."""
+    return usual.node if usual and not usual.is_retired and is_member(view, usual.node) else ""
+
+
+def misfit_of(view: View, node: str, spec: JobSpec) -> str:
+    """Return why a node couldn't run a job even while idle, or ""."""
+    reasons = obstacles(view, node, spec) or ()
+    return next((reason.message for reason in reasons if reason.code != "cordoned"), "")
 
 
 def members_at(view: View, time_ms: int) -> list[str]:

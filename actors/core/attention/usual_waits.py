@@ -1,0 +1,39 @@
+"""List the work that waits for an absent worker. A PC is off every night, so this is no alert."""
+
+from __future__ import annotations
+
+from actors.core.attention.item import Item
+from actors.core.cluster.node_names import name_of
+from actors.core.health.assess import schedule_of
+from actors.core.job.usual_node.choice import awaited_worker_of
+from actors.core.job.work import Work, waits_since_ms
+from actors.core.spec.quantity import duration_text
+from actors.core.store.view import View
+from actors.model import keys
+
+
+def wait_item(view: View, work: Work, now_ms: int) -> Item | None:
+    """Return an item for the definition of a job that waits for its worker to return."""
+    choice = awaited_worker_of(view, work, now_ms)
+    if choice is None or choice.bound is None or choice.bound.until_ms is None:
+        return None
+    since_ms = waits_since_ms(work.job, work.job)
+    left = duration_text(max(1, (choice.bound.until_ms - now_ms) // 60_000) * 60_000)
+    detail = (
+        f"its usual node {name_of(view, choice.bound.node)} is unavailable, and it waits {left} "
+        f"more before it runs elsewhere{_skipped(view, choice.subject, since_ms)}. "
+        "To allow any node, add `placement: {spread: true}`"
+    )
+    name = keys.last(choice.subject)
+    return Item(choice.subject, name, "is waiting", detail, since_ms, "warning", work.key)
+
+
+def _skipped(view: View, subject: str, since_ms: int) -> str:
+    schedule = schedule_of(view, subject)
+    recent = schedule.recent if schedule else ()
+    fires = [each for each in recent if each.outcome == "skipped_overlap" and each.at_ms > since_ms]
+    if not fires:
+        return ""
+    count = sum(max(each.count, 1) for each in fires)
+    at_least = "at least " if len(fires) == len(recent) else ""
+    return f"; meanwhile it has skipped {at_least}{count} run{'s' if count > 1 else ''}"
