@@ -16,13 +16,13 @@ from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import Call
 from jobd.client.ignored_lock import warn_of_ignored_lock
 from jobd.client.operation import body_of
+from jobd.client.sent_scripts import warn_of_scripts
 from jobd.client.workspace_runs import Sender, with_all_sets
 from jobd.files.env_files import with_env_files
 from jobd.files.ignore import CREDENTIALS
 from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Pushed
 from jobd.files.outputs import EarlierJobs
-from jobd.files.sent_scripts import warn_of_scripts
 from jobd.files.sizes import some_of
 from jobd.files.sources import Source, prepare
 from jobd.files.transfer import Progress
@@ -38,8 +38,8 @@ def with_uploaded_sets(
         values = with_env_files(values, start, report_once)
         sender = Sender(call, partial(_send, call, uploads), is_dry_run=not uploads)
         sent = with_all_sets(values, start, earlier_jobs(call, resumed), sender)
-        warn_of_scripts(values, start, "mapping")
         if uploads:
+            warn_of_scripts(values, start, "mapping", call)
             warn_of_ignored_lock(sent, call)
     return sent
 

@@ -18,12 +18,12 @@ from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.cli.specs.file_notes import note_files
 from jobd.client.ignored_lock import warn_of_ignored_lock
+from jobd.client.sent_scripts import warn_of_scripts
 from jobd.client.transfers import SetUploads, earlier_jobs
 from jobd.client.workspace_runs import Sender, with_all_sets
 from jobd.files.env_files import with_env_files
 from jobd.files.local_paths import has_local_paths
 from jobd.files.origin import origin_of, sending_folder
-from jobd.files.sent_scripts import warn_of_scripts
 from jobd.files.sizes import files_text
 from jobd.files.sources import Prepared, Source, prepare
 from jobd.files.upload import upload
@@ -54,8 +54,8 @@ def send_files(session: Session, spec: Any, start: Path, syntax: Syntax) -> Any:
             )
             sent = with_all_sets(spec, start, earlier_jobs(sender.call, session.resumed), sender)
         _report(uploads, list(dict.fromkeys(facts)), is_dry_run=session.is_dry_run)
-        warn_of_scripts(spec, start, syntax)
         if not session.is_dry_run:
+            warn_of_scripts(spec, start, syntax, session.client.call)
             warn_of_ignored_lock(sent, session.client.call)
     return sent
 

@@ -44,7 +44,7 @@ ONLY_IN_LIBRARY = {
 }
 ONLY_IN_JOBCTL = {
     "tunnels": "exec_in_job forward_port forward_server list_live_folder",
-    "for people": "get_definition list_attention list_referrers mark_job_seen mark_run_seen",
+    "for people": "list_attention list_referrers mark_job_seen mark_run_seen",
     "for screens": "get_job_overview",
     "for `apply`": "plan_definition put_definition",
     "logging in": "accept_invite sign_in start_sign_in",

@@ -2,7 +2,7 @@
 
 import pytest
 
-from jobd.files.sent_scripts import warn_of_scripts
+from jobd.client.sent_scripts import warn_of_scripts
 
 JOB = {"type": "command", "cmd": "./bin/backup", "files": ["bin/backup"]}
 SAVED = JOB | {"trigger": {"cron": "@daily"}}
@@ -21,6 +21,7 @@ SAVED = JOB | {"trigger": {"cron": "@daily"}}
         (JOB | {"trigger": {"delay": "1h"}}, False),
         (SAVED | {"placement": {"spread": True}}, False),
         (SAVED | {"args": ["/srv"]}, False),  # it has a usual node
+        ({"name": "a", "jobs": {"a": JOB, "b": JOB | {"cwd": "/srv"}}}, False),  # likewise
         (SAVED | {"tasks": 2}, False),
         (SAVED | {"cmd": "./routes.py", "files": ["."]}, False),
         (SAVED | {"cmd": "a" * 5000 + ".sh", "files": ["."]}, False),
@@ -30,5 +31,5 @@ def test_only_saved_work_that_could_move_in_silence_gets_a_warning(tmp_path, cap
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin/backup").write_text("#!/usr/bin/env bash\nrsync -a /srv/www nas:")
     (tmp_path / "routes.py").write_text("#!/usr/bin/python3\nget('/users')")
-    warn_of_scripts(spec, tmp_path, "yaml")
+    warn_of_scripts(spec, tmp_path, "yaml", lambda _: {"items": ["n1", "pc"]})
     assert ("names /srv/www" in caplog.text) == warns

@@ -1,6 +1,7 @@
 """Warn if saved work names its machine only inside a shell script that is sent with it.
 
-Nodes place a job by its spec and never read its files, so such work gets no usual node.
+Nodes place a job by its spec and never read its files, so in a cluster such work gets no usual
+node.
 """
 
 from __future__ import annotations
@@ -12,9 +13,12 @@ from pathlib import Path, PurePosixPath
 from typing import Any, Final
 
 from actors.core.text.placement_advice import Syntax, placement_advice
+from actors.errors import JobdError
 from actors.folders.first_line import SHELL_SUFFIXES, interpreter_line
 from actors.model.notice import Notice
 from actors.model.unpinned import Unpinned
+from jobd.client.endpoints import Ops
+from jobd.client.flow import Call
 from jobd.files.local_paths import has_project, jobs_in
 from jobd.files.sources import located
 from jobd.notices import ignoring, report_once
@@ -25,26 +29,42 @@ _SHELL: Final = re.compile(rb"\b(?:ba|da|k|z)?sh\b")
 _READ_CHARS: Final = 64 * 1024
 
 
-def warn_of_scripts(spec: Any, start: Path, syntax: Syntax) -> None:
+def warn_of_scripts(spec: Any, start: Path, syntax: Syntax, call: Call) -> None:
     """Warn at most once about a spec whose local paths exist, and begin at `start`."""
     if not (kind := _saved_kind(spec)):
         return
     from actors.core.spec.machine_signs import is_unplaced_job, sign_in  # slow to import
 
-    for job in jobs_in(spec):
-        if job.get("type") != "command" or not is_unplaced_job(job) or sign_in(job):
+    unplaced = [job for job in jobs_in(spec) if is_unplaced_job(job)]
+    if any(map(sign_in, unplaced)):  # so all of its commands get a usual node
+        return
+    for job in unplaced:
+        if job["type"] != "command":
             continue
         for name, file in _named_files(job, spec, start):
             if sign := sign_in({"type": "command", "shell": _shell_code(file)}):
+                if _has_usual_node(kind, spec.get("name"), call):
+                    return
                 problem = (
                     f"{name} names {sign}, but a sent script doesn't keep its job on one machine, "
-                    "so the job can run on any node that your cluster has or gets"
+                    "so the job can run on any node"
                 )
                 unpinned = Unpinned(problem, kind, "NAME", is_example=False)
                 remedy = placement_advice(unpinned, syntax).remedy
                 with ignoring(spec), ignoring(job):
                     report_once(Notice("machine_in_script", problem, remedy))
                 return
+
+
+def _has_usual_node(kind: str, name: Any, call: Call) -> bool:
+    """A definition keeps its usual node, and the commands of a lone node get one."""
+    with suppress(JobdError):  # the definition is new, or the token may not read
+        if len(call(Ops.list_nodes())["items"]) < 2:
+            return True
+        if name and isinstance(name, str):
+            stored = call((Ops.get_hook if kind == "hook" else Ops.get_definition)(name))
+            return bool((stored.get("runs_on") or {}).get("usual_node"))
+    return False
 
 
 def _saved_kind(spec: Any) -> str:
