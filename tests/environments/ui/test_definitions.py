@@ -6,6 +6,10 @@ import sys
 
 from playwright.sync_api import expect
 
+from actors.core.job.work import put
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.node import NodeRecord
 from tests.environments.ui.tab import Tab
 
 REPORT = {"name": "report", "type": "command", "cmd": "python3", "args": ["report.py"]}
@@ -199,3 +203,15 @@ def test_the_webhook_of_a_step_keeps_its_page(tab):
     tab.sees("/api/v1/webhooks/paid")
     tab.button("Definition").click()
     tab.sees("a step of pipeline order")
+
+
+def test_a_definition_and_a_hook_say_where_they_run(memory_tab):
+    tab, served = memory_tab, memory_tab.node
+    nodes = tuple(put(keys.node(name), NodeRecord(name)) for name in ("n1", "pc"))
+    served.do(served.node.commit, Txn((), nodes))
+    served.call("POST", "/jobs", REPORT | {"trigger": "manual", "placement": {"node": "pc"}})
+    served.call("PUT", "/hooks/mail", {"on": "tick", "job": REPORT})
+    tab.log_in("/definition?name=report")
+    tab.sees("runs on node pc")
+    tab.page.goto(f"{served.url}/hook?name=mail")
+    tab.sees("runs on any node. To pin it, add a setting like placement: {node: n1}")

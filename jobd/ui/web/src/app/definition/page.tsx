@@ -9,7 +9,7 @@ import { More } from "@/components/more";
 import { Facts, ObjectPage, Page } from "@/components/page";
 import { reactionFacts } from "@/components/reaction";
 import { serverFacts } from "@/components/server";
-import { Time, Value } from "@/components/text";
+import { prose, Time, Value } from "@/components/text";
 import { LeftRecords, streamFacts } from "@/components/topic/consumer";
 import { useParams } from "@/lib/address";
 import { API } from "@/lib/api";
@@ -48,12 +48,12 @@ function Actions(definition: DefinitionDetail) {
 }
 
 function commonFacts(definition: DefinitionDetail) {
-  const { kind, starts, runs, started_by, schedule, next_at, results } = definition;
+  const { kind, starts, runs, started_by, schedule, next_at, results, runs_on } = definition;
   const startsAnother = kind !== "pipeline" && workOf(definition) === "run";
   return {
     Runs: starts && startsAnother ? <Subject of={starts} /> : <Value mono text={runs} />,
     "Started by": started_by,
-    "Usual node": definition.health?.usual_node ?? undefined,
+    Place: runs_on && prose(runs_on.message),
     "Next run": schedule && <Time at={next_at} />,
     "Latest results": results.length > 0 && <LatestResults {...definition} />,
   };

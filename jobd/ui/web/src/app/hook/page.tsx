@@ -11,7 +11,7 @@ import { Facts, ObjectPage, Page, Tabs } from "@/components/page";
 import { reactionFacts, reactionSummary } from "@/components/reaction";
 import { State } from "@/components/state";
 import { actionColumn, ListTable, numberColumn, timeColumn } from "@/components/table";
-import { Time, Value } from "@/components/text";
+import { prose, Time, Value } from "@/components/text";
 import { useParams } from "@/lib/address";
 import { url } from "@/lib/api";
 import type { Command } from "@/lib/command";
@@ -95,7 +95,13 @@ export default function Hook() {
             </>
           }
         >
-          <Facts facts={{ ...reactionFacts(hook), Pending: hook.pending }} />
+          <Facts
+            facts={{
+              ...reactionFacts(hook),
+              Place: hook.runs_on && prose(hook.runs_on.message),
+              Pending: hook.pending,
+            }}
+          />
           <SpecWarnings warnings={hook.warnings} />
           {hook.disabled && (
             <div className="notice bad">
