@@ -77,6 +77,7 @@ class Machine:
     """What outlives the processes of a node. `process` is the present one."""
 
     level = 1  # the value schema that its node says it reads
+    is_worker = False  # only by its record, since the shared order has no learners
 
     def __init__(self, host: ClusterHost, order: SharedOrder, name: str, seed: int) -> None:
         self.host = host
@@ -335,12 +336,19 @@ class Process:
                 state,
                 peers=self.peers,
                 describe=lambda: NodeRecord(
-                    self.name, level=SCHEMA if self._cards() else self.machine.level
+                    self.name,
+                    level=SCHEMA if self._cards() else self.machine.level,
+                    worker=self.machine.is_worker,
                 ),
                 job_types=("command",),
                 next_incarnation=self.machine.next_incarnation,
                 profile=lambda types: profile_of(
-                    total, {}, self._cards(), types, self.machine.wait_when_away_ms
+                    total,
+                    {},
+                    self._cards(),
+                    types,
+                    self.machine.wait_when_away_ms,
+                    machine=self.name,
                 ),
             ),
             parent,

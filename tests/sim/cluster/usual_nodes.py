@@ -1,8 +1,9 @@
-"""Saved work that names its machine, while nodes join, fill up, drain, fail and return.
+"""No definition runs anywhere but where its saving said, unless there is an alert.
 
 python -m tests.sim.cluster.usual_nodes --seeds 100 --seed 0        # exit code 1 on a violation
 
-The oracle reads only claims, sessions and the alert's deliveries, and never the stored usual node.
+Nodes join, fill up, drain, fail and return, and the definitions are saved again. The oracle reads
+only the line that each saving printed, claims, sessions and the alert's deliveries.
 """
 
 from __future__ import annotations
@@ -12,11 +13,19 @@ import logging
 import random
 import sys
 from collections import Counter
+from functools import partial
+from itertools import filterfalse
 from multiprocessing import get_context
+from unittest import mock
 
-from actors import addresses
+from actors import addresses, limits
+from actors.core.attention.runs_on import runs_on
+from actors.core.define.define import define
 from actors.core.define.request import DefineRequest
+from actors.core.pipeline_spec import pipeline_from_mapping
+from actors.core.places.saving import saver_on
 from actors.core.spec.job import job_from_mapping
+from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -35,26 +44,25 @@ from tests.sim.node.receiver import SimReceiver
 from tests.sim.outcome import Outcome, broken_by, report
 from tests.sim.violation import need
 
-_STEP = {"type": "command", "cmd": "300:0", "cwd": "/srv/backups", "node_lost": "requeue"}
-_BACKUP = _STEP | {"name": "www", "trigger": {"every": "3s"}}
-_PIPELINE = {
-    "name": "db",
-    "schedule": {"every": "4s"},
-    "jobs": {"dump": _STEP, "logs": _STEP, "upload": _STEP | {"needs": ["dump", "logs"]}},
-}
-_SUBJECTS = ("schedule/www", "pipeline/db")
+_COMMAND = {"type": "command", "cmd": "300:0", "node_lost": "requeue"}
+_SIGN = {"cwd": "/srv/backups"}
+_PLAIN = {"dump": _COMMAND, "logs": _COMMAND, "upload": _COMMAND | {"needs": ["dump", "logs"]}}
+_LONE = "schedule/certbot"  # it names no path, and was saved while a was the only node
+_SUBJECTS = ("schedule/www", "pipeline/db", _LONE)
+_WAIT_S, _WORKER_WAIT_S = 6, 12
+_SKEW_MS = 1000
 
 
 class MoveMonitor(Monitor):
-    """Also checks each claim of the two definitions."""
+    """Also checks each claim of the definitions."""
 
-    def __init__(self, order, machines):
+    def __init__(self, host, order, machines):
         super().__init__(order, machines)
-        self.usual = {}  # the node of each definition's first success
+        self.usual = {}  # the node that each definition's saving has named
         self.absences = Counter()  # by node
         self.moves = {subject: set() for subject in _SUBJECTS}  # the absences that moved it
         self.deliveries = {}
-        self._run_nodes = {}
+        self._host, self._left_ms, self._run_nodes = host, {}, {}
 
     def takes_jobs(self, node):
         record = self.truth.get(keys.node(node))
@@ -67,7 +75,9 @@ class MoveMonitor(Monitor):
     def _commit(self, node, txn):
         present, revision = list(filter(self.takes_jobs, self._machines)), self.truth.revision
         super()._commit(node, txn)
-        self.absences.update(name for name in present if not self.takes_jobs(name))
+        for name in filterfalse(self.takes_jobs, present):
+            self.absences[name] += 1
+            self._left_ms[name] = self._host.true_ms
         for key, _ in txn.ops:
             entry = self.truth.get(key)
             if entry is not None and entry.revision > revision:
@@ -79,17 +89,13 @@ class MoveMonitor(Monitor):
             self._check_claim(keys.attempt_parts(key)[0], record.node)
         elif kind == "delivery":
             self.deliveries[key] = record.event.data["notices"]
-        elif kind == "run" and record.state == "succeeded":
-            self.usual.setdefault("pipeline/db", self._run_nodes[keys.last(key)])
-        elif kind == "job" and (record.name, record.state) == ("www", "succeeded"):
-            self.usual.setdefault("schedule/www", record.last[-1].node)
 
     def _check_claim(self, job_id, node):
         entry = self.truth.get(keys.job(job_id))
         job = entry.record
         if job.name == "filler":
             return
-        subject = "pipeline/db" if job.run else "schedule/www"
+        subject = "pipeline/db" if job.run else keys.schedule(job.name)
         usual, of_run = self.usual.get(subject), self._run_nodes.get(job.run)
         if job.run:
             self._run_nodes[job.run] = node
@@ -100,6 +106,8 @@ class MoveMonitor(Monitor):
             need(not self.takes_jobs(expected), "stays", text)
         left = of_run or usual
         if left not in (None, node):
+            if left == usual:
+                self._check_wait(subject, usual)
             self.moves[subject].add((left, self.absences[left]))
             self.coverage["moved"] += 1
         is_elsewhere = bool({usual, of_run} - {None, node})
@@ -107,21 +115,34 @@ class MoveMonitor(Monitor):
         if is_elsewhere or job.n == 1:
             need(bool(warning) == is_elsewhere, "warns", f"{subject} on {node}: {warning}")
 
+    def _check_wait(self, subject, usual):
+        """A wait counts from the start of an absence, or from that of a job if the node is up."""
+        wait_s = _WAIT_S if subject == _LONE else 0
+        is_requeuing = self.truth.get(keys.node(usual)).record.drain == "requeue"
+        if self._machines[usual].is_worker and not is_requeuing:
+            wait_s = _WORKER_WAIT_S
+        if not self._session_of(usual) and (usual, self.absences[usual]) not in self.moves[subject]:
+            waited_ms = self._host.true_ms - self._left_ms[usual]
+            need(waited_ms + _SKEW_MS >= wait_s * 1000, "waits", f"{subject} after {waited_ms} ms")
+
 
 class Backups(Simulation):
-    """Two nodes with an alert and both definitions. The third node joins later."""
+    """Two nodes with an alert and the definitions. The third node joins later."""
 
     def __init__(self, seed):
         super().__init__(seed, faults=random.Random(seed).choice((None, LOSSY)))
-        self.monitor = MoveMonitor(self.order, self.machines)
+        self.monitor = MoveMonitor(self.host, self.order, self.machines)
         self.clients = Clients(self.host, self.machines, self.monitor, self.rng)
         receiver = SimReceiver(self.host, self.rng)
         for machine in self.machines.values():
             machine.receiver, machine.level, machine.schedules = receiver, SCHEMA, True
+            machine.wait_when_away_ms = _WORKER_WAIT_S * 1000
+        self.machines["b"].is_worker = self.rng.random() < 0.5
+        self._signed_step = self.rng.choice(list(_PLAIN))
 
     def run(self):
         self._set_up()
-        troubles = [self._fill, self._drain, self._fail, self._cut_off]
+        troubles = [self._fill, self._drain, self._fail, self._cut_off, self._save]
         for trouble in self.rng.sample(troubles, len(troubles)):
             trouble(self.rng.choice([*self.monitor.usual.values(), self.rng.choice(self.names)]))
             self._await(lambda: self.is_ready and all(map(self.monitor.takes_jobs, self.names)))
@@ -147,12 +168,44 @@ class Backups(Simulation):
             put = SubmitTxn(Txn((), ((key, encode(record)),)))
             self.host.ask(at("a", addresses.REPLICA), put)
             self.run_for(1)
-        backup = DefineRequest.of_job(job_from_mapping(_BACKUP, now_ms=self.host.true_ms), "me")
-        self.clients.ask(lambda gateway: gateway.definitions.put(backup))
-        self.clients.put_pipeline(_PIPELINE)
-        self._await(lambda: len(self.monitor.usual) == len(_SUBJECTS))
+        self._await(
+            lambda: all(self.monitor.truth.get(keys.node(n)).record.profile.machine for n in "ab")
+        )
+        self._save_alone()
+        self._save(self.rng.choice(("a", "b", "laptop")))
+        self.run_for(self.rng.uniform(0, 6))
         self.boot()
         self._await(lambda: self.is_ready)
+
+    def _schedule(self, name, **more):
+        job = _COMMAND | {"name": name, "trigger": {"every": "3s"}} | more
+        return DefineRequest.of_job(job_from_mapping(job, now_ms=self.host.true_ms), "me")
+
+    def _save_alone(self):
+        """No node commits by itself here, so this decides from a view that lacks the second."""
+        alone = ViewAfter(self.monitor.truth, Txn((), ((keys.node("b"), None),)))
+        defined = define(alone, self._schedule("certbot"), self.host.true_ms)
+        self.host.ask(at("a", addresses.REPLICA), SubmitTxn(defined.txn))
+        self.monitor.usual[_LONE] = "a"
+
+    def _save(self, machine):
+        """Save a new version of the other definitions from a machine, through any node."""
+        edit = {"environment": {"VERSION": str(self.steps)}}
+        steps = _PLAIN | {self._signed_step: _PLAIN[self._signed_step] | _SIGN | edit}
+        pipeline = {"name": "db", "schedule": {"every": "4s"}, "jobs": steps}
+        read = pipeline_from_mapping(pipeline, now_ms=0)
+        for request in (self._schedule("www", **_SIGN, **edit), DefineRequest("db", read, "me")):
+            self.clients.ask(partial(self._put, request, machine))
+        self._await(lambda: not self.clients.waiting)
+
+    async def _put(self, request, machine, gateway):
+        saver = saver_on(gateway.view, machine, gateway.node_id)
+        await gateway.definitions.put(request._replace(saver=saver))
+        line = runs_on(gateway.view, request.key).text
+        node = line.removeprefix(f"{request.name} runs on its usual node ")
+        is_first = request.key not in self.monitor.usual
+        expected = self.monitor.usual.setdefault(request.key, node)
+        need(node == (machine if is_first and machine in self.names else expected), "says", line)
 
     def _await(self, condition):
         need(self.run_until(condition, 60), "progress", "the cluster doesn't recover")
@@ -182,13 +235,14 @@ class Backups(Simulation):
 def live(seed: int) -> Outcome:
     """Run a seed to its end or its first violation."""
     sim = Backups(seed)
-    letter, text = broken_by(sim.run)
+    with mock.patch.object(limits, "USUAL_NODE_WAIT_S", _WAIT_S):
+        letter, text = broken_by(sim.run)
     jobs, coverage = sim.monitor.truth.count("job"), dict(sim.monitor.coverage)
     return Outcome(seed, letter, text, sim.host.trace_hash, sim.steps, sim.crashes, jobs, coverage)
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description="Simulate work that names its machine.")
+    parser = argparse.ArgumentParser(description="Simulate definitions with a usual node.")
     parser.add_argument("--seeds", type=int, default=100, help="how many runs")
     parser.add_argument("--seed", type=int, default=0, help="the first seed")
     options = parser.parse_args()
