@@ -62,11 +62,14 @@ def headings(text: str) -> list[str]:
     return HEADING.findall(FENCE.sub("", text))
 
 
+def anchor(heading: str) -> str:
+    """Return the fragment that a heading makes: lower case, words joined by dashes."""
+    return re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
+
+
 def anchors(text: str) -> set[str]:
-    """Return the fragments that a page's headings make: lower case, words joined by dashes."""
-    return {
-        re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings(text)
-    }
+    """Return the fragments of a page's headings."""
+    return set(map(anchor, headings(text)))
 
 
 def table(page: str, title: str) -> list[list[str]]:

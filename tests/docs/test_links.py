@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.docs.pages import ROOT, anchors, headings, links, pages
+from tests.docs.pages import ROOT, anchor, anchors, headings, links, pages
 
 REPOSITORY_PATH = re.compile(r"`((?:\.ci|actors|docs|jobd|scripts|tests)/[^`\s:]*)")
 
@@ -37,7 +37,9 @@ def test_links_resolve(page: Path) -> None:
 
 
 def repeated_headings(text: str) -> list[str]:
-    return [heading for heading, count in Counter(headings(text)).items() if count > 1]
+    """Return the anchors that headings share. A constructor may share that of its class."""
+    counts = Counter(anchor(each) for each in headings(text) if not each.endswith("(...)"))
+    return [name for name, count in counts.items() if count > 1]
 
 
 def test_no_page_repeats_a_heading() -> None:
@@ -51,8 +53,8 @@ def test_no_page_repeats_a_heading() -> None:
 
 
 def test_a_repeated_heading_is_found() -> None:
-    text = "# Files\n## Copies\n## Limits\n```bash\n# Limits\n```\n## Copies\n"
-    assert repeated_headings(text) == ["Copies"]
+    text = "# Files\n## Copies\n## Limits\n```bash\n# Limits\n```\n## copies\n"
+    assert repeated_headings(text) == ["copies"]
 
 
 def missing_paths(text: str) -> list[str]:
