@@ -69,6 +69,17 @@ def test_the_setup_needs_no_sha256sum(tmp_path: Path) -> None:
     subprocess.run([tmp_path / "scripts" / "setup"], env={"PATH": str(tmp_path)}, check=True)
 
 
+def test_a_clone_keeps_its_line_ends_where_git_prefers_those_of_windows(tmp_path: Path) -> None:
+    shutil.copy(ROOT / ".gitattributes", tmp_path)
+    script = Path(shutil.copy(ROOT / "scripts" / "install", tmp_path))
+    git = ["git", "-C", str(tmp_path), "-c", "core.autocrlf=true"]
+    subprocess.run([*git, "init", "--quiet"], check=True)
+    subprocess.run([*git, "add", "."], check=True)
+    script.unlink()
+    subprocess.run([*git, "checkout", "--quiet", "--", script.name], check=True)
+    assert b"\r" not in script.read_bytes()
+
+
 def listed_in_test_script(pattern: str) -> list[str]:
     found = re.search(pattern, (ROOT / "scripts" / "test").read_text("utf-8"), re.MULTILINE)
     assert found
