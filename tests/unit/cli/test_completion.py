@@ -118,6 +118,15 @@ def test_a_node_that_does_not_answer_has_nothing_to_complete(shell: dict[str, st
         assert run([sys.executable, "-m", "jobd.cli"], env) == ([""], "")
 
 
+@pytest.mark.parametrize("before", ["", "autoload -U compinit; compinit -u -D; compdef _ls mine"])
+def test_zsh_needs_no_configuration(jobctl: InProcess, tmp_path: Path, before: str) -> None:
+    need("zsh", shutil.which("zsh") is not None, "zsh is not installed")
+    (tmp_path / "completion.zsh").write_bytes(jobctl("completion", "zsh", code=0).out)
+    script = f"{before}\nsource ~/completion.zsh; echo $_comps[jobctl] $_comps[mine]"
+    out, err = run(["zsh", "-f", "-c", script], {"PATH": os.environ["PATH"], "HOME": str(tmp_path)})
+    assert (out, err) == (["_jobctl_completion" + (" _ls" if before else "")], "")
+
+
 def test_fish_completes_live_names(served: Facade, shell: dict[str, str]) -> None:
     need("fish", shutil.which("fish") is not None, "fish is not installed")
     submit(served, "pack")
