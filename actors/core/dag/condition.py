@@ -1,6 +1,7 @@
 """Evaluate a step's `if`, and warn about the values that its author hardly expects.
 
 A warning changes no result. A comparison with `null` shows that the author expects a missing value.
+An output that a failure has prevented gets no warning, because the run already shows that failure.
 """
 
 from __future__ import annotations
@@ -50,7 +51,8 @@ class _Evaluation:
     def __init__(self, condition: Expression, values: Values) -> None:
         self.seen: dict[str, str] = {}
         self._values = values
-        self._optional = set(_tested_for_null(condition))
+        lost = (name for name in names_in(condition) if values.is_lost_to_failure(_ref(name)))
+        self._optional = {*_tested_for_null(condition), *lost}
         self._needed: set[str] = set()  # the names that get a warning if they are missing
         self._mismatches: list[Notice] = []
 

@@ -87,6 +87,13 @@ class Values:
             return str(error)
         return ""
 
+    def is_lost_to_failure(self, ref: Ref) -> bool:
+        """Return whether a name is an output of a failed step, or of a step omitted after one."""
+        step = self._steps.get(ref.name) if ref.part == "output" else None
+        if step is None or step.state not in ("failed", "omitted"):
+            return False
+        return any(each.state == "failed" for each in self._steps.values())
+
     def resolve(self, ref: Ref) -> Any:
         """Return the value of a reference in a template. Raises TemplateError."""
         match ref.root:

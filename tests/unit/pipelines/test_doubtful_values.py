@@ -58,6 +58,25 @@ def test_a_comparison_with_the_output_of_a_skipped_step() -> None:
     assert "is missing, because a was skipped" in messages(world.step("b"))[0]
 
 
+@pytest.mark.parametrize("source", ["a", "b"])
+@pytest.mark.parametrize("comparison", ["== true", "> 0"])
+def test_a_failure_is_not_repeated_as_a_missing_value(source: str, comparison: str) -> None:
+    name = f"steps.{source}.output.n"
+    last = JOB | {"depends": "a.failed && b.omitted", "if": f"{name} {comparison}"}
+    world = started({"a": JOB, "b": JOB | {"needs": "a"}, "c": last})
+    world.end_job("a", "failed")
+    world.go_on()
+    step = world.step("c")
+    assert (step.state, messages(step)) == ("skipped", ())
+    assert step.detail.endswith(f"({name} is null)")
+
+
+def test_a_comparison_with_the_output_of_a_step_that_is_omitted_without_a_failure() -> None:
+    last = JOB | {"depends": "b.omitted", "if": "steps.b.output.ok == true"}
+    world = started({"a": SKIPPED, "b": JOB | {"depends": "a.failed"}, "c": last})
+    assert "is missing, because b was omitted" in messages(world.step("c"))[0]
+
+
 def test_an_optional_input_may_be_a_flag_but_no_operand() -> None:
     jobs = {"a": JOB | {"if": "inputs.env"}, "b": JOB | {"if": "inputs.env == 'prod'"}}
     world = started(jobs, inputs={"type": "object", "properties": {"env": {"type": "string"}}})
