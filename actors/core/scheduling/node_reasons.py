@@ -151,7 +151,8 @@ def _gpu_holders(view: View, node: str) -> Iterator[Holder]:
         if entry.record.node == node and entry.record.gpus:
             job_id, _, _ = keys.attempt_parts(key)
             work = load_job(view, job_id)
-            limit_ms = work.timeout_ms if work is not None else 0
+            # A timeout begins after the build, whose duration is unknown.
+            limit_ms = work.timeout_ms if work is not None and work.spec.build is None else 0
             ends_ms = entry.record.started_ms + limit_ms if limit_ms else None
             yield Holder(job_id, entry.record.gpus, ends_ms)
 

@@ -12,7 +12,9 @@ import pytest
 from actors.core.cluster.node_state import describe
 from actors.core.gpu.measurement import Process, Reading
 from actors.core.gpu.owner import Running
+from actors.core.spec.job_types import JOB_TYPES
 from actors.core.supervisor.attempt_mark import mark_of
+from actors.core.supervisor.container_rules import IMAGE_BUILDS
 from actors.model import keys
 from actors.model.gpu import GpuGrant, GpuProcess
 from actors.model.node import NodeProfile, NodeRecord
@@ -122,6 +124,20 @@ def test_why_names_the_holder_and_the_end_of_its_time(
     told = jobctl("job", "why", "never").text
     assert "no node meets the job's requirements" in told
     assert "needs a GPU with 80 GiB: GPU 0 has only 24 GiB in total" in told
+
+
+def test_why_promises_no_time_for_a_holder_whose_timeout_begins_after_its_build(
+    served: Facade, jobctl: InProcess, tmp_path: Path
+) -> None:
+    served.node.cards = (card(0, 24),)
+    served.node.executors = (*JOB_TYPES, IMAGE_BUILDS)
+    (folder := tmp_path / "app").mkdir()
+    (folder / "Dockerfile").write_text("FROM scratch\n")
+    options = ("--build", folder, "--gpu", "1", "--timeout", "1m")
+    served.do(served.node.start, jobctl("job", "create", "built", *options, code=0).text.strip())
+    jobctl("job", "create", "waits", "--gpu", "1", "--", "train")
+    told = jobctl("job", "why", "waits").text
+    assert re.search(r"enough is freed when job built finishes$", told, re.MULTILINE), told
 
 
 def test_the_list_explains_the_decision_below_the_table(served: Facade, jobctl: InProcess) -> None:
