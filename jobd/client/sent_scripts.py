@@ -13,6 +13,7 @@ from pathlib import Path, PurePosixPath
 from typing import Any, Final
 
 from actors.core.text.placement_advice import Syntax, placement_advice
+from actors.core.text.shell_text import SHELLS, mentions_shell
 from actors.errors import JobdError
 from actors.folders.first_line import SHELL_SUFFIXES, interpreter_line
 from actors.model.notice import Notice
@@ -25,7 +26,7 @@ from jobd.notices import ignoring, report_once
 
 _SAVING_TRIGGERS: Final = ("cron", "every", "every_secs", "every_ms", "event", "webhook")
 _WORD: Final = re.compile(r"[\w./+-]+")
-_SHELL: Final = re.compile(rb"\b(?:ba|da|k|z)?sh\b")
+_SHELLS: Final = SHELLS - {"ash"}
 _READ_CHARS: Final = 64 * 1024
 
 
@@ -99,7 +100,8 @@ def _named_files(
 
 def _shell_code(file: Path) -> str:
     """Return the start of a shell script, or "" for any other path."""
-    is_shell_script = file.suffix in SHELL_SUFFIXES or _SHELL.search(interpreter_line(file))
+    first_line = interpreter_line(file).decode("ascii", "replace")
+    is_shell_script = file.suffix in SHELL_SUFFIXES or mentions_shell(first_line, _SHELLS)
     with suppress(OSError):
         if is_shell_script and file.is_file():
             with file.open(encoding="utf-8", errors="replace") as opened:
