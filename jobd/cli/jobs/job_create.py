@@ -20,11 +20,12 @@ from jobd.cli.base.output import (
 from jobd.cli.base.remarks import advice_with_flags, is_watched, say_done, say_next_run, say_place
 from jobd.cli.base.session import Session, without_short_id
 from jobd.cli.base.stdio import outlive_output
+from jobd.cli.jobs.advice.mistaken_verb import mistaken_verb_notice
+from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.cli.jobs.fetching import before_get, get_artifacts
 from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.job_forward import forwarding_to, listening
 from jobd.cli.jobs.leaving import cancelling_on_interrupt, staying_with
-from jobd.cli.jobs.mistaken_verb import mistaken_verb_notice
 from jobd.cli.jobs.run_flags import EVERYDAY, SECTIONS, Request, run_options, take_request
 from jobd.cli.jobs.run_spec import (
     created_noun,
@@ -39,7 +40,6 @@ from jobd.cli.jobs.run_spec import (
 from jobd.cli.jobs.seen import mark_seen
 from jobd.cli.jobs.starting import check_files, print_started, resuming, see_job_end
 from jobd.cli.jobs.submission import Spec, submit_spec
-from jobd.cli.jobs.typed_line import TypedLine
 from jobd.cli.specs.documents import (
     Document,
     values_of,
@@ -304,7 +304,7 @@ def _name_given(ctx: click.Context, name: str | None) -> str:
 
 def _report_made(client: Client, request: Request, made: dict[str, Any], typed: TypedLine) -> None:
     """Print a definition that was saved, or a job with which jobctl doesn't stay."""
-    from jobd.cli.jobs.missing_program import tagged_image_notice
+    from jobd.cli.jobs.advice.missing_program import tagged_image_notice
 
     if not (defined := made.get("defined")):
         print_started(client, request.form, made, "job", resuming(request.resume))
@@ -327,7 +327,7 @@ def _report_made(client: Client, request: Request, made: dict[str, Any], typed: 
 
 def _warn_of_missing_files(typed: TypedLine) -> None:
     """Warn at once, because jobctl won't be there to explain the failure."""
-    from jobd.cli.jobs.missing_files import missing_files_notice
+    from jobd.cli.jobs.advice.missing_files import missing_files_notice
 
     if notice := missing_files_notice(typed):
         report(notice)

@@ -16,10 +16,10 @@ from jobd.cli.base.ending import Advice, Ending, jobctl_line, write_ending
 from jobd.cli.base.job_text import sentence
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.screen_reads import hinted_id, last_lines
+from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.cli.jobs.follow import end_open_line
 from jobd.cli.jobs.left_files import folder_advice, left_files_advice, left_files_fact
 from jobd.cli.jobs.narrator import place_of, title_of
-from jobd.cli.jobs.typed_line import TypedLine
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 from jobd.client.work_notices import shown_notices
@@ -94,11 +94,11 @@ def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice 
     if has_succeeded and arrival.error:
         return  # the error follows, with its own remedy
     if not has_succeeded and job.get("spec"):
-        from jobd.cli.jobs.remedies import remedies
+        from jobd.cli.jobs.advice.remedies import remedies
 
         yield from remedies(client, job, stay.typed)
     if has_succeeded and arrival.unmatched and job.get("spec"):
-        from jobd.cli.jobs.old_paths import old_path_advice
+        from jobd.cli.jobs.advice.old_paths import old_path_advice
 
         yield old_path_advice(client, job)
     if job["reason"] == "install":

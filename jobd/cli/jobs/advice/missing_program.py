@@ -9,8 +9,8 @@ from typing import Any, Final
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, jobctl_line
-from jobd.cli.jobs.mistaken_verb import as_warning, mistaken_verb_notice, verb_advice
-from jobd.cli.jobs.typed_line import TypedLine
+from jobd.cli.jobs.advice.mistaken_verb import as_warning, mistaken_verb_notice, verb_advice
+from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.cli.verbs.definitions import split_kind
 from jobd.client.definition_names import visible_definitions
 

@@ -10,8 +10,8 @@ from actors.core.files.patterns import Patterns
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, shown_id
 from jobd.cli.base.screen_reads import hinted_id
-from jobd.cli.jobs.missing_packages import end_of_log
-from jobd.cli.jobs.typed_line import TypedLine
+from jobd.cli.jobs.advice.missing_packages import end_of_log
+from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.files.ignore import IgnoreRules
 from jobd.files.local_paths import artifact_paths
 from jobd.files.received import Received

@@ -10,12 +10,12 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, jobctl_line
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.screen_reads import hinted_id, needing_run_scope
-from jobd.cli.jobs.missing_files import missing_files_advice
-from jobd.cli.jobs.missing_packages import missing_packages_advice
-from jobd.cli.jobs.missing_program import missing_program_advice
-from jobd.cli.jobs.old_paths import old_path_advice
-from jobd.cli.jobs.typed_line import TypedLine
-from jobd.cli.jobs.unsent_download import unsent_download_advice
+from jobd.cli.jobs.advice.missing_files import missing_files_advice
+from jobd.cli.jobs.advice.missing_packages import missing_packages_advice
+from jobd.cli.jobs.advice.missing_program import missing_program_advice
+from jobd.cli.jobs.advice.old_paths import old_path_advice
+from jobd.cli.jobs.advice.typed_line import TypedLine
+from jobd.cli.jobs.advice.unsent_download import unsent_download_advice
 
 _OF_COMMAND: Final = ("exit", "fail_fast", "spawn", "tasks")  # the reasons that blame the command
 

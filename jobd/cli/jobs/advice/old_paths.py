@@ -10,7 +10,7 @@ from actors.model.ids import ID_RE
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, shown_id
 from jobd.cli.base.namesakes import peek
-from jobd.cli.jobs.missing_packages import end_of_log
+from jobd.cli.jobs.advice.missing_packages import end_of_log
 
 _FOLDER: Final = re.compile(rf"/{WORK_ROOT}/({ID_RE.pattern})\.[0-9]+\.([0-9]{{1,9}})/{FILES}\b")
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from actors.model.notice import Notice
 from jobd.cli.base.ending import Advice
-from jobd.cli.jobs.typed_line import TypedLine
+from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.cli.specs.documents import Document
 from jobd.cli.specs.unsent_files import (
     command_words,

@@ -12,7 +12,7 @@ from typing import Any, Final
 from actors.core.python.failures import library_remedy
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice
-from jobd.cli.jobs.typed_line import TypedLine
+from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.client.endpoints import Ops
 
 _LINES: Final = 40  # a launcher prints its own error after that of your script

@@ -1,0 +1,1 @@
+"""Explain why a job has failed, and recommend a better command line. Start at `remedies.py`."""
