@@ -5,7 +5,7 @@
             checkpoint/      $JOBD_CHECKPOINT
             files/           a resumable job's working directory, else the attempts' artifacts
             image            the image whose directory is in a container's `files/`
-            abandoned-*/     a state that a move has set aside (see `core/job/moves.py`)
+            abandoned-*/     a state that a move has set aside (see `core/job/files/moves.py`)
             stray-*/         files that other jobs wrote to its path while it was renamed
             sent, secrets/, *-until-*    as below
         workspace-<id>/      a job folder that no cleaner lists (`folder_store/workspaces.py`)

@@ -29,7 +29,7 @@ from actors.backends.sent_files import (
 from actors.core.files.sending import Sending
 from actors.core.files.work_port import FILES, Check
 from actors.core.files.workspace_update import REPLACED, Visit, is_deleted, replaces
-from actors.core.job.workspace_notices import missing_notice, moved_notice, replaced_notice
+from actors.core.job.files.workspace_notices import missing_notice, moved_notice, replaced_notice
 from actors.model.notice import Notice
 
 

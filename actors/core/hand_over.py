@@ -19,7 +19,7 @@ from typing import Final
 
 from actors.core.cluster.peers import Peers
 from actors.core.job.claim import can_claim_with_accept, only_new_job
-from actors.core.job.files import holders_for
+from actors.core.job.files.file_sets import holders_for
 from actors.core.job.work import is_queued, load_job
 from actors.core.ownership.homes import RANK_MS, ranks
 from actors.core.placement import Candidate

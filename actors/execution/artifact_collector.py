@@ -11,7 +11,9 @@ from msgspec.structs import replace
 from actors.core.files.kept import Selection, workspace_folder
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import Stage
-from actors.core.job.artifacts import (
+from actors.core.job.files.copies import copy_every_ms
+from actors.core.job.files.workspace_notices import lost_artifacts_notice
+from actors.core.job.kept_files.artifacts import (
     SKIPPED_TOLD,
     Collected,
     carries_artifacts,
@@ -21,9 +23,7 @@ from actors.core.job.artifacts import (
     secret_places,
     works_in_job_folder,
 )
-from actors.core.job.copies import copy_every_ms
 from actors.core.job.work import Work, brief
-from actors.core.job.workspace_notices import lost_artifacts_notice
 from actors.core.python.variables import RESULT_FILES
 from actors.core.text.artifact_paths import all_as_collected, as_collected, relative_only
 from actors.core.text.sizes import size_text

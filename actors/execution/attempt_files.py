@@ -18,7 +18,10 @@ from msgspec.structs import replace
 
 from actors import addresses
 from actors.core.files.volumes import linked_volumes
-from actors.core.job.artifacts import (
+from actors.core.job.files.moves import awaited_by, keeps_copies
+from actors.core.job.files.value_files import may_have_result_files
+from actors.core.job.finish import LOST, Ending, unmoved
+from actors.core.job.kept_files.artifacts import (
     Collected,
     has_artifacts,
     how_to_fetch,
@@ -27,18 +30,15 @@ from actors.core.job.artifacts import (
     with_artifacts,
     works_in_node_folder,
 )
-from actors.core.job.finish import LOST, Ending, unmoved
-from actors.core.job.folder_fate import (
+from actors.core.job.kept_files.folder_fate import (
     folder_fate,
     is_left_in_pool,
     may_forget_artifacts,
     was_given_up,
 )
 from actors.core.job.launch import with_checkpoint
-from actors.core.job.moves import awaited_by, keeps_copies
 from actors.core.job.reuse import without_worker_files
 from actors.core.job.run_date import date_of
-from actors.core.job.value_files import may_have_result_files
 from actors.core.job.work import load
 from actors.core.python.durable import WARNING
 from actors.core.python.worker_settings import worker_files

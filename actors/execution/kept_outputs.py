@@ -1,6 +1,6 @@
 """Turn this node's large outputs of costly work into results, and delete the other outputs.
 
-The rules are in `actors/core/job/output_records.py`. The actor `RunLog` owns the plain files.
+The rules are in `actors/core/job/files/output_records.py`. The actor `RunLog` owns the plain files.
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any, Final
 
-from actors.core.job.keeping import kept_until_ms
-from actors.core.job.output_records import (
+from actors.core.job.files.output_records import (
     OUTPUT_NAME,
     is_settled,
     may_record,
     pending_output,
     record_output,
 )
+from actors.core.job.keeping import kept_until_ms
 from actors.core.records.retention_policy import policy_of
 from actors.core.retention.outputs import pending_result
 from actors.core.timing.ageing import Ageing

@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from actors import addresses
-from actors.core.job.moves import Move
+from actors.core.job.files.moves import Move
 from actors.execution.moves import Moves
 from actors.execution.outbox_sender import AskSending, SendingState
 from actors.files.keeper import RunFileTask

@@ -1,4 +1,4 @@
-"""Fetch the saved state of jobs from other nodes, by the rules of `actors/core/job/moves.py`."""
+"""Fetch the saved state of jobs from other nodes (see `actors/core/job/files/moves.py`)."""
 
 from __future__ import annotations
 
@@ -19,11 +19,18 @@ from actors.core.files.kept import Selection, Source, is_workspace
 from actors.core.files.listing import FileEntry, Read, read_listing, read_root
 from actors.core.files.saved_state import MANIFEST, Recipient
 from actors.core.files.work_port import Check
-from actors.core.job.artifacts import recorded_work
-from actors.core.job.checkpoint import resumed_on
-from actors.core.job.folder_dates import job_folder_of
-from actors.core.job.leftovers import own_folder
-from actors.core.job.moves import Move, arrive, awaited_by, is_abandoned, is_current, moved_work
+from actors.core.job.files.checkpoint import resumed_on
+from actors.core.job.files.leftovers import own_folder
+from actors.core.job.files.moves import (
+    Move,
+    arrive,
+    awaited_by,
+    is_abandoned,
+    is_current,
+    moved_work,
+)
+from actors.core.job.kept_files.artifacts import recorded_work
+from actors.core.job.kept_files.folder_dates import job_folder_of
 from actors.core.job.work import load
 from actors.core.spec.job_types import JOB_TYPES
 from actors.errors import Busy, Conflict, JobdError, NodeUnreachable, NotFound

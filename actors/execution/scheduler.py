@@ -28,9 +28,9 @@ from actors.core import hand_over, job
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.peers import Peers
+from actors.core.job.files.workspace import workspaces_on
 from actors.core.job.local_stops import LocalStops
 from actors.core.job.permits import hash_of, in_use
-from actors.core.job.workspace import workspaces_on
 from actors.core.placement import (
     HeldBack,
     NodeCapacity,

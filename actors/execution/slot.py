@@ -25,12 +25,12 @@ from actors.core.consumer.commit import finish_batch
 from actors.core.consumer.input import BatchInput
 from actors.core.gpu.eviction import gives_way
 from actors.core.job.abandonment import Awaited, abandons_calls, cancel_awaited, naming_awaited
-from actors.core.job.artifacts import release_gpus
+from actors.core.job.files.value_files import may_have_result_files
 from actors.core.job.finish import LOST
+from actors.core.job.kept_files.artifacts import release_gpus
 from actors.core.job.launch import ending, in_pool, late_ending, output_to_file
 from actors.core.job.local_stops import LocalStops
 from actors.core.job.stop_reasons import NO_CHECKPOINT
-from actors.core.job.value_files import may_have_result_files
 from actors.core.python.worker_settings import worker_files
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.txn import Committed, Txn

@@ -1,4 +1,4 @@
-"""Copy the saved state of a running attempt to another node (`actors/core/job/copies.py`).
+"""Copy the saved state of a running attempt to another node (`actors/core/job/files/copies.py`).
 
 A draft goes into this node's chunk store, so the job may save again during a slow upload. A pool
 chooses the moments itself, and sends its copies to the job folder. They then stay in that store.
@@ -19,9 +19,9 @@ from actors.core.files.references import holders_of
 from actors.core.files.saved_state import EarlierCopy
 from actors.core.files.settling import Cut, Stamps
 from actors.core.files.work_port import Check, CopyReport
-from actors.core.job.copies import copy_every_ms, copy_of, last_copy, record_copy
-from actors.core.job.folder_dates import job_folder_of
-from actors.core.job.moves import awaited_by
+from actors.core.job.files.copies import copy_every_ms, copy_of, last_copy, record_copy
+from actors.core.job.files.moves import awaited_by
+from actors.core.job.kept_files.folder_dates import job_folder_of
 from actors.core.storage.voter_copies import RUNNING_LOG_LEVEL
 from actors.core.store.level import level_of
 from actors.core.store.txn import Committed

@@ -24,7 +24,7 @@ from actors.core.files.sending import Sending, is_sent_once, sources_of
 from actors.core.files.volumes import VolumeStore
 from actors.core.files.work_port import FILES, FOR_WORKER, SECRETS, Download
 from actors.core.files.workspace_update import Visit, take_changes
-from actors.core.job.artifacts import (
+from actors.core.job.kept_files.artifacts import (
     runs_apart,
     works_in_job_folder,
 )

@@ -1,4 +1,4 @@
-"""The stored record of a checkpoint. `actors/core/job/checkpoint.py` has the rules."""
+"""The stored record of a checkpoint. `actors/core/job/files/checkpoint.py` has the rules."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class StateCopy(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Copies(msgspec.Struct, frozen=True, array_like=True):
-    """The copies of a job with `copy_every`. `actors/core/job/copies.py` has the rules."""
+    """The copies of a job with `copy_every`. `actors/core/job/files/copies.py` has the rules."""
 
     kept: tuple[StateCopy, ...] = ()  # the preferred copy is last
     problem: str = ""  # why the latest state has no copy

@@ -28,7 +28,7 @@ class LeftFiles(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class Unsaved(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """Says that a job folder held no save at the end of an attempt. See `core/job/saves.py`."""
+    """Says that a job folder held no save after an attempt. See `core/job/files/saves.py`."""
 
     attempt: int
     has_by_products: bool = False  # logs or compiled modules

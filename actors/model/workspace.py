@@ -1,4 +1,4 @@
-"""The stored record of a workspace. `actors/core/job/workspace_turns.py` has the rules."""
+"""The stored record of a workspace. `actors/core/job/files/workspace_turns.py` has the rules."""
 
 from __future__ import annotations
 

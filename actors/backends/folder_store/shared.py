@@ -37,7 +37,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.sending import Sending
 from actors.core.files.times import as_arriving
 from actors.core.files.work_port import FILES, REPLACEABLE, Check
-from actors.core.job.leftovers import unreplaced_notice
+from actors.core.job.files.leftovers import unreplaced_notice
 from actors.folders.access_lists import keep_deletable
 from actors.folders.packing import is_folder, walk
 from actors.folders.removing import remove_tree

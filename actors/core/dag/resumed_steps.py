@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from actors.core.job.checkpoint import saved
+from actors.core.job.files.checkpoint import saved
 from actors.core.job.resume import has_begun
 from actors.core.job.work import load_job
 from actors.core.store.view import View

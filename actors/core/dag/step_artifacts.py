@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from actors.core.dag.definition import plan_of
 from actors.core.files.patterns import Patterns, names_of
 from actors.core.files.references import holders_of
-from actors.core.job.files import numbered
+from actors.core.job.files.file_sets import numbered
 from actors.core.store.view import View
 from actors.core.text.artifact_paths import all_as_collected
 from actors.errors import NotFound

@@ -8,7 +8,7 @@ from typing import Any
 from actors.core.dag.template import refs_in
 from actors.core.files.listing import is_digest
 from actors.core.files.references import gain
-from actors.core.job.files import unsent
+from actors.core.job.files.file_sets import unsent
 from actors.core.records.content import Change
 from actors.core.spec.problems import format_path
 from actors.core.store.view import View

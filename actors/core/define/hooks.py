@@ -8,7 +8,7 @@ from actors import limits
 from actors.core.alert.announce import destinations
 from actors.core.define.request import Files
 from actors.core.define.starters import Writing
-from actors.core.job.files import put_template
+from actors.core.job.files.file_sets import put_template
 from actors.core.security.expired_tokens import has_ended
 from actors.core.spec.hook import HookSpec
 from actors.core.store.txn import Txn, merged

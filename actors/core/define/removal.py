@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from actors.core.define.pipelines import remove_pipeline
-from actors.core.job.files import remove_template
+from actors.core.job.files.file_sets import remove_template
 from actors.core.schedule import delete_schedule
 from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View

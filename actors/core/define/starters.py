@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from actors.core.consumer.definition import with_group
 from actors.core.define.request import DefineRequest, Files, Script
-from actors.core.job.files import put_template
+from actors.core.job.files.file_sets import put_template
 from actors.core.schedule import define_schedule
 from actors.core.security.expired_tokens import has_ended
 from actors.core.spec.trigger_document import TriggerSpec

@@ -1,4 +1,4 @@
-"""The folders that a node keeps of jobs. `core/job/folder_dates.py` has the rules for them.
+"""The folders that a node keeps of jobs. `core/job/kept_files/folder_dates.py` has their rules.
 
 A folder is named by the key of an attempt. The *job folder*, which all attempts and resumes of a
 task with a checkpoint share, has the attempt number 0 and the id of the job that created it.

@@ -9,7 +9,7 @@ WORK_ROOT: Final = "work"  # in the data directory
 FINISHED: Final = ".finished"  # follows the name of a project's folder while no attempt uses it
 # The names in an attempt's directory, which the node shares with the job supervisor.
 FILES: Final = "files"
-GENERATION: Final = "generation"  # of a workspace; see `core/job/workspace_life.py`
+GENERATION: Final = "generation"  # of a workspace; see `core/job/files/workspace_life.py`
 FOR_WORKER: Final = "worker"
 SECRETS: Final = "secrets"  # the list of its secret files, and those that a container mounts
 ENTRIES: Final = "entries"

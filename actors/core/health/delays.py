@@ -10,7 +10,7 @@ from actors import limits
 from actors.core.cluster.absence import obstacles
 from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
-from actors.core.job.files import holders_for
+from actors.core.job.files.file_sets import holders_for
 from actors.core.job.permits import first_full
 from actors.core.job.usual_node.choice import awaited_worker_of, usual_wait
 from actors.core.job.usual_node.nodes import sole_node

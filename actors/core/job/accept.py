@@ -6,10 +6,10 @@ Rules:
   earlier use has expired, still at the revision that was read.
 - An input too large for a record is written as a blob, together with the job. A stored module is
   also a blob, and the job refers to its current version. So is a Python function's code.
-- The same transaction refers to the file sets of the job's `files` (see `files.py`).
+- The same transaction refers to the file sets of the job's `files` (see `files/file_sets.py`).
 - A job whose result is cached is created as `succeeded`, without an attempt (see `cache.py`).
 - A call records the attempt that has submitted it (see `parents.py`).
-- A run of a workspace gets its place in that workspace's line (see `workspace_turns.py`).
+- A run of a workspace gets its place in that workspace's line (see `files/workspace_turns.py`).
 - A call by name gets its app's current version (see `deployed.py`). If that fails, the job is
   stored as outdated, and its controller fails it with the cause.
 """
@@ -25,9 +25,10 @@ import msgspec
 from actors.core.job import cache, permits, rates
 from actors.core.job.child_inputs import add_to_ancestors
 from actors.core.job.deployed import as_deployed
-from actors.core.job.files import keep_files
+from actors.core.job.files.file_sets import keep_files
+from actors.core.job.files.lost_inputs import check_inputs
+from actors.core.job.files.workspace_turns import join_line, repeated_run
 from actors.core.job.input import keep_input, whole
-from actors.core.job.lost_inputs import check_inputs
 from actors.core.job.modules import keep_module
 from actors.core.job.parents import Claim, tied
 from actors.core.job.resume import resumed_spec, take_checkpoint
@@ -36,7 +37,6 @@ from actors.core.job.run_date import inherited_date
 from actors.core.job.shared_code import share_code
 from actors.core.job.states import first
 from actors.core.job.work import Work, event, pipeline_of, put
-from actors.core.job.workspace_turns import join_line, repeated_run
 from actors.core.records import buckets
 from actors.core.records.content import Change, combined
 from actors.core.store.txn import Check, Op, Txn, absent, at

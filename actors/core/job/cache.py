@@ -16,10 +16,10 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.files.references import drop, gain, holders_of
 from actors.core.job import child_inputs
-from actors.core.job.artifact_records import keep_artifacts
 from actors.core.job.cache_key import differences, key_of, parts_of, secret_revisions
 from actors.core.job.commits import with_commits
-from actors.core.job.files import is_up
+from actors.core.job.files.artifact_records import keep_artifacts
+from actors.core.job.files.file_sets import is_up
 from actors.core.job.inheritance import kept_datasets
 from actors.core.job.output import keep_output
 from actors.core.job.work import Work, put

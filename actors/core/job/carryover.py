@@ -30,8 +30,8 @@ from actors import limits
 from actors.core.files import datasets, holders
 from actors.core.files.listing import Summary as SetSummary
 from actors.core.files.references import holders_of, is_referenced
-from actors.core.job.checkpoint import is_kept
 from actors.core.job.end_causes import cause_of, sentence, storable
+from actors.core.job.files.checkpoint import is_kept
 from actors.core.job.finish import LOST, finish, with_cause
 from actors.core.job.work import load, load_job, put
 from actors.core.store.txn import Txn

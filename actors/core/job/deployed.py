@@ -25,7 +25,7 @@ from msgspec.structs import replace
 
 from actors.core.cluster.absence import obstacles
 from actors.core.cluster.node_state import is_alone
-from actors.core.job.files import is_up
+from actors.core.job.files.file_sets import is_up
 from actors.core.job.input import whole, with_input
 from actors.core.job.work import Work, is_queued
 from actors.core.placement import NodeRoom, feasible

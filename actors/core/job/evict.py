@@ -16,8 +16,8 @@ from sortedcontainers import SortedList
 
 from actors import limits
 from actors.core.job.calls import is_needed
-from actors.core.job.checkpoint import release_custody
-from actors.core.job.files import drop_files
+from actors.core.job.files.checkpoint import release_custody
+from actors.core.job.files.file_sets import drop_files
 from actors.core.job.output import let_output_go
 from actors.core.job.work import part_of
 from actors.core.records import buckets

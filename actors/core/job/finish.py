@@ -32,13 +32,18 @@ from actors.core.cluster.hold import awaited_workers
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.pool_lease import lease_of, node_of
 from actors.core.job import cache, calls, child_inputs, retry
-from actors.core.job.artifact_records import keep_artifacts
-from actors.core.job.checkpoint_wait import longer_wait_ms, pinned, required_node, survives_loss
-from actors.core.job.copies import at_success
 from actors.core.job.displace import displacer
 from actors.core.job.end_causes import sentence, storable
-from actors.core.job.leftovers import with_leftovers
-from actors.core.job.moves import Move, awaited_by
+from actors.core.job.files.artifact_records import keep_artifacts
+from actors.core.job.files.checkpoint_wait import (
+    longer_wait_ms,
+    pinned,
+    required_node,
+    survives_loss,
+)
+from actors.core.job.files.copies import at_success
+from actors.core.job.files.leftovers import with_leftovers
+from actors.core.job.files.moves import Move, awaited_by
 from actors.core.job.notice_groups import shortened
 from actors.core.job.output import keep_output, storable_output
 from actors.core.job.poll import after_check, is_unmet_check

@@ -13,10 +13,10 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.job.checkpoint import CHECKPOINT_GONE
-from actors.core.job.copies import copy_every_ms
 from actors.core.job.deployed import misfit
 from actors.core.job.end_causes import released_cause
+from actors.core.job.files.checkpoint import CHECKPOINT_GONE
+from actors.core.job.files.copies import copy_every_ms
 from actors.core.job.finish import LOST, Ending, with_cause
 from actors.core.job.retry import may_retry
 from actors.core.job.stop_reasons import (

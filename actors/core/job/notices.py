@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from typing import Final
 
 from actors.core.job.cache import lookup_of
-from actors.core.job.checkpoint_wait import checkpoint_notices
-from actors.core.job.copies import copy_notice
-from actors.core.job.moves import where_earlier
+from actors.core.job.files.checkpoint_wait import checkpoint_notices
+from actors.core.job.files.copies import copy_notice
+from actors.core.job.files.moves import where_earlier
+from actors.core.job.files.workspace_turns import failure_notice
 from actors.core.job.notice_groups import by_code, ignoring, listed, within
 from actors.core.job.output import output_notice, truncation_notice
 from actors.core.job.unused_gpu import unused_gpu_notice
-from actors.core.job.workspace_turns import failure_notice
 from actors.core.store.view import View
 from actors.core.text.stored_notices import notices_in_detail, stored_notice
 from actors.core.text.unmatched import CHECK_THE_PATH, unmatched_note

@@ -1,4 +1,4 @@
-"""Resume a finished job: a new job takes its checkpoint over (see `checkpoint.py`).
+"""Resume a finished job: a new job takes its checkpoint over (see `files/checkpoint.py`).
 
 Rules:
 - One transaction accepts the new job and makes it the owner. It checks the `Custody`, so only one
@@ -15,7 +15,8 @@ from msgspec.structs import replace
 
 from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
-from actors.core.job.checkpoint import (
+from actors.core.job.evict import is_partly_evicted
+from actors.core.job.files.checkpoint import (
     custody_of,
     directory_of,
     has_given_up,
@@ -23,11 +24,10 @@ from actors.core.job.checkpoint import (
     same_custody,
     saved,
 )
-from actors.core.job.copies import fallback, oldest_held
-from actors.core.job.evict import is_partly_evicted
+from actors.core.job.files.copies import fallback, oldest_held
+from actors.core.job.files.moves import why_immovable
+from actors.core.job.files.saves import has_only_sent_files
 from actors.core.job.keeping import why_deleted
-from actors.core.job.moves import why_immovable
-from actors.core.job.saves import has_only_sent_files
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
 from actors.core.store.txn import exists

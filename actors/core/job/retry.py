@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from actors.core.job.checkpoint import CHECKPOINT_GONE
+from actors.core.job.files.checkpoint import CHECKPOINT_GONE
 from actors.core.python.durable import REPLAY
 from actors.core.python.failures import FATAL
 from actors.model.spec import Retry

@@ -12,10 +12,10 @@ from actors.core.cluster.node_names import name_of
 from actors.core.job.display_name import named
 from actors.core.job.end_causes import cause_of
 from actors.core.job.failure_text import failure_text
-from actors.core.job.moves import awaited_by
+from actors.core.job.files.moves import awaited_by
+from actors.core.job.files.workspace import awaited_run
 from actors.core.job.permits import in_use
 from actors.core.job.poll import is_unmet_check
-from actors.core.job.workspace import awaited_run
 from actors.core.store.view import View
 from actors.core.text.stored_notices import without_warnings
 from actors.model import keys

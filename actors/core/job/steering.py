@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.node_names import name_of
-from actors.core.job.moves import why_immovable
+from actors.core.job.files.moves import why_immovable
 from actors.core.job.resume import has_begun
 from actors.core.job.work import Work, put
 from actors.core.spec.quantity import duration_text

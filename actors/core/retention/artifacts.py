@@ -9,7 +9,7 @@ from typing import Final
 from actors import limits
 from actors.core.dag.reuses import Reuses
 from actors.core.files.references import holders_of, is_lost
-from actors.core.job.artifact_records import (
+from actors.core.job.files.artifact_records import (
     delete_artifacts,
     expires_ms,
     has_open_parent,

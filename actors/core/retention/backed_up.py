@@ -9,8 +9,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from actors.core.files.references import holders_of
-from actors.core.job.artifact_records import name_and_cost
 from actors.core.job.display_name import named
+from actors.core.job.files.artifact_records import name_and_cost
 from actors.core.job.keeping import kept_until_ms
 from actors.core.job.work import load_job
 from actors.core.retention.costly import CostlyResult, of_record, on_nodes

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from actors.core.job.artifact_records import name_and_cost
-from actors.core.job.checkpoint import awaits_resume
-from actors.core.job.saves import has_only_sent_files
+from actors.core.job.files.artifact_records import name_and_cost
+from actors.core.job.files.checkpoint import awaits_resume
+from actors.core.job.files.saves import has_only_sent_files
 from actors.core.job.work import Work, load
 from actors.core.retention.remaining import possible_files
 from actors.core.store.view import View

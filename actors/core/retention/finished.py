@@ -27,8 +27,8 @@ from actors import limits
 from actors.core import broadcast, dag, job
 from actors.core.dag.evict import has_lost_steps
 from actors.core.dag.reuses import Reuses
-from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.evict import is_partly_evicted
+from actors.core.job.files.checkpoint import awaits_resume
 from actors.core.job.work import part_of
 from actors.core.records.retention_policy import policy_of, same_policy
 from actors.core.retention.keep import kept_records

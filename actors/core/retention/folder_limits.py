@@ -1,7 +1,7 @@
 """Describe a node's folders for `actors/core/worth.py`, and apply the node's limits to them.
 
-`core/job/folder_dates.py` has the dates. The limits are counts. Only the disk limits the size of
-the folders, through `actors/core/storage/cleaning.py`.
+`core/job/kept_files/folder_dates.py` has the dates. The limits are counts. Only the disk limits the
+size of the folders, through `actors/core/storage/cleaning.py`.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.files.kept import KeptFolder, is_job_folder
 from actors.core.health.subjects import subjects_of_job
-from actors.core.job.checkpoint import give_up, is_promised, lineage_of
-from actors.core.job.folder_dates import is_needed, kept_until, owner_of, work_in
+from actors.core.job.files.checkpoint import give_up, is_promised, lineage_of
+from actors.core.job.files.leftovers import own_folder
+from actors.core.job.files.moves import is_outdated
+from actors.core.job.files.saves import are_cheap
 from actors.core.job.keeping import kept_until_ms, record_deletion
-from actors.core.job.leftovers import own_folder
-from actors.core.job.moves import is_outdated
-from actors.core.job.saves import are_cheap
+from actors.core.job.kept_files.folder_dates import is_needed, kept_until, owner_of, work_in
 from actors.core.job.work import Work, is_costly_run, load, load_job
 from actors.core.records.retention_policy import policy_of, stays_when_overdue
 from actors.core.retention.remaining import deleted_folders, with_earlier

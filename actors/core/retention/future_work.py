@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from actors.core.dag.definition import plan_of
 from actors.core.files.references import holders_of
-from actors.core.job.files import is_up
+from actors.core.job.files.file_sets import is_up
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import TERMINAL

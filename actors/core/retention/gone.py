@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from actors.core.job.artifact_records import was_costly
+from actors.core.job.files.artifact_records import was_costly
 from actors.core.job.keeping import kept_until_ms, utc_text, why_deleted
 from actors.core.job.output import is_only_a_file
 from actors.core.job.work import Work, load

@@ -12,8 +12,8 @@ from functools import cached_property
 from actors import limits
 from actors.core.dag.evict import in_use
 from actors.core.dag.resumed_steps import steps_with_checkpoints
-from actors.core.job.checkpoint import awaits_resume
 from actors.core.job.evict import held_by
+from actors.core.job.files.checkpoint import awaits_resume
 from actors.core.records.retention_policy import policy_of
 from actors.core.retention.keep import kept_records
 from actors.core.store.view import View

@@ -7,7 +7,7 @@ so none can overtake the promise, and the indexes behind them start over.
 from __future__ import annotations
 
 from actors import limits
-from actors.core.job.artifact_records import records_of, runs_of
+from actors.core.job.files.artifact_records import records_of, runs_of
 from actors.core.job.work import put
 from actors.core.records.retention_policy import policy_of, same_policy
 from actors.core.store.txn import Check, Txn, as_read

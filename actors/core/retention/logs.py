@@ -10,8 +10,8 @@ from collections.abc import Collection
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.job.artifacts import recorded_work
 from actors.core.job.keeping import kept_until_ms
+from actors.core.job.kept_files.artifacts import recorded_work
 from actors.core.job.work import load
 from actors.core.records.retention_policy import policy_of, stays_when_overdue
 from actors.core.retention.uptime import promised_ms

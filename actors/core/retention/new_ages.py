@@ -9,8 +9,8 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.dag.reuses import Reuses
-from actors.core.job.artifact_records import name_and_cost, runs_of
-from actors.core.job.artifacts import recorded_work
+from actors.core.job.files.artifact_records import name_and_cost, runs_of
+from actors.core.job.kept_files.artifacts import recorded_work
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.retention_policy import (
     Age,

@@ -1,11 +1,11 @@
-"""Give a pending output (`actors/core/job/output_records.py`) the worth that it will have."""
+"""Give a pending output (`actors/core/job/files/output_records.py`) the worth that it will have."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 from actors.core.dag.reuses import Reuses
-from actors.core.job.output_records import pending_output
+from actors.core.job.files.output_records import pending_output
 from actors.core.retention.artifacts import result_of
 from actors.core.store.view import View
 from actors.core.worth import Result, Worth, worth_of

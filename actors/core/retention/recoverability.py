@@ -9,7 +9,7 @@ from actors.core.cluster.node_names import name_of
 from actors.core.files.datasets import dataset_of
 from actors.core.files.references import holders_of
 from actors.core.files.restore import workers_with
-from actors.core.job.workspace import workspace_of
+from actors.core.job.files.workspace import workspace_of
 from actors.core.retention.future_work import backup_worker, missed_work, work_at_risk, work_needing
 from actors.core.security.recovery import is_sealed, recovery_of
 from actors.core.store.level import level_of

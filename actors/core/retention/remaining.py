@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_with
-from actors.core.job.leftovers import is_in_job_folder, recorded_files
+from actors.core.job.files.checkpoint import custody_of, directory_of, is_kept, node_with
+from actors.core.job.files.leftovers import is_in_job_folder, recorded_files
 from actors.core.job.work import Work
 from actors.core.store.view import View
 from actors.model import keys

@@ -14,11 +14,11 @@ from actors.core.files.datasets import dataset_of
 from actors.core.files.holders import record_of
 from actors.core.files.originals import has_only_original, records_of_set
 from actors.core.files.references import holders_of, is_referenced
-from actors.core.job.checkpoint import custody_of, directory_of, is_kept, node_of_task
-from actors.core.job.leftovers import own_folder
-from actors.core.job.moves import earlier_move
+from actors.core.job.files.checkpoint import custody_of, directory_of, is_kept, node_of_task
+from actors.core.job.files.leftovers import own_folder
+from actors.core.job.files.moves import earlier_move
+from actors.core.job.files.workspace import unfinished_runs, workspace_of
 from actors.core.job.work import Work, load, load_job
-from actors.core.job.workspace import unfinished_runs, workspace_of
 from actors.core.retention.remaining import possible_files
 from actors.core.retention.uptime import away_ms
 from actors.core.store.txn import Txn, as_read

@@ -7,8 +7,8 @@ from typing import Final
 
 import msgspec
 
-from actors.core.job.artifacts import recorded_work
-from actors.core.job.checkpoint import awaits_resume
+from actors.core.job.files.checkpoint import awaits_resume
+from actors.core.job.kept_files.artifacts import recorded_work
 from actors.core.job.work import load
 from actors.core.retention.outputs import results_of_task
 from actors.core.retention.remaining import possible_files, remaining_files

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from actors.core.job.files import holders_for
+from actors.core.job.files.file_sets import holders_for
 from actors.core.store.view import View
 from actors.model import keys
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.cluster.absence import recorded_room
 from actors.core.cluster.gpu_pause import paused_until_ms
-from actors.core.job.files import holders_for
+from actors.core.job.files.file_sets import holders_for
 from actors.core.job.work import load_job, put
 from actors.core.placement import NodeRoom, fits
 from actors.core.store.txn import Txn, at

@@ -1,7 +1,7 @@
 """The spec keys `files` and `artifacts`.
 
 The parser accepts paths of the client's machine and names of steps, so that a spec can be validated
-as its author wrote it. A node refuses both (`actors/core/job/files.py`).
+as its author wrote it. A node refuses both (`actors/core/job/files/file_sets.py`).
 """
 
 from __future__ import annotations

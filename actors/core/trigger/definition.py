@@ -15,7 +15,7 @@ import msgspec
 
 from actors import limits
 from actors.core.job import cancel
-from actors.core.job.files import remove_template
+from actors.core.job.files.file_sets import remove_template
 from actors.core.job.work import load_job
 from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Op, Txn, absent, at

@@ -1,4 +1,4 @@
-"""The folders that outlive the attempts of jobs. `core/job/folder_dates.py` has their rules.
+"""The folders that outlive attempts. `core/job/kept_files/folder_dates.py` has their rules.
 
 attempts  lets an attempt enter its job folder, and accounts for its files when it leaves
 kept      marks, finds and frees the folders of this node

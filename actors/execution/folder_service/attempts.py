@@ -1,6 +1,6 @@
 """Let an attempt enter its job folder, and account for the files that it wrote when it leaves.
 
-Each method can be repeated after a crash. `actors/core/job/artifacts.py` has the rules.
+Each method can be repeated after a crash. `actors/core/job/kept_files/artifacts.py` has the rules.
 """
 
 from __future__ import annotations
@@ -19,7 +19,19 @@ from actors.core.files.kept import Selection, WrittenFile
 from actors.core.files.listing import Read
 from actors.core.files.sending import Sending
 from actors.core.files.work_port import Check
-from actors.core.job.artifacts import (
+from actors.core.job.files.checkpoint import CHECKPOINT_GONE, lineage_of, resumed_on
+from actors.core.job.files.leftovers import (
+    LEFT_IN_POOL,
+    UNWRITTEN,
+    Tally,
+    discarded_notice,
+    own_folder,
+    stranded_notice,
+)
+from actors.core.job.files.moves import awaited_by
+from actors.core.job.files.saves import unsaved_after
+from actors.core.job.finish import LOST, Ending
+from actors.core.job.kept_files.artifacts import (
     carries_artifacts,
     has_ended_cleanly,
     has_own_folder,
@@ -30,10 +42,8 @@ from actors.core.job.artifacts import (
     work_of,
     works_in_node_folder,
 )
-from actors.core.job.checkpoint import CHECKPOINT_GONE, lineage_of, resumed_on
-from actors.core.job.finish import LOST, Ending
-from actors.core.job.folder_dates import job_folder_of, user_of
-from actors.core.job.folder_fate import (
+from actors.core.job.kept_files.folder_dates import job_folder_of, user_of
+from actors.core.job.kept_files.folder_fate import (
     are_artifacts_saved,
     folder_fate,
     is_left_in_pool,
@@ -42,16 +52,6 @@ from actors.core.job.folder_fate import (
     was_given_up,
     with_recorded_times,
 )
-from actors.core.job.leftovers import (
-    LEFT_IN_POOL,
-    UNWRITTEN,
-    Tally,
-    discarded_notice,
-    own_folder,
-    stranded_notice,
-)
-from actors.core.job.moves import awaited_by
-from actors.core.job.saves import unsaved_after
 from actors.core.job.work import load
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.level import level_of

@@ -1,4 +1,4 @@
-"""List, serve and free the folders of this node, by the rules of `core/job/folder_dates.py`.
+"""List, serve and free this node's folders (see `core/job/kept_files/folder_dates.py`).
 
 The markers on the disk are the only state. An attempt's folder that has outlived it without a
 marker was left by a crash, and counts as uncollected. Each change of a folder holds its lock and
@@ -28,9 +28,10 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.files.kept import FolderSize, KeptFolder, Selection, is_job_folder
 from actors.core.files.work_port import Check
-from actors.core.job.artifacts import has_record, works_in_node_folder
-from actors.core.job.checkpoint import directory_of
-from actors.core.job.folder_dates import (
+from actors.core.job.files.checkpoint import directory_of
+from actors.core.job.files.leftovers import record_folder
+from actors.core.job.kept_files.artifacts import has_record, works_in_node_folder
+from actors.core.job.kept_files.folder_dates import (
     is_needed,
     job_folder_of,
     kept_until,
@@ -38,7 +39,6 @@ from actors.core.job.folder_dates import (
     user_of,
     work_in,
 )
-from actors.core.job.leftovers import record_folder
 from actors.core.job.work import load_job
 from actors.core.retention.folder_limits import (
     FolderAge,

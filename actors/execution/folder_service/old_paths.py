@@ -16,9 +16,9 @@ from typing import Final, Protocol
 from actors.core.cluster.node_state import running_on
 from actors.core.files.kept import is_job_folder
 from actors.core.files.work_port import Check
-from actors.core.job.checkpoint import custody_of
-from actors.core.job.folder_dates import job_folder_of, user_of
-from actors.core.job.stray_files import may_leave_strays, place_of, stray_notice
+from actors.core.job.files.checkpoint import custody_of
+from actors.core.job.kept_files.folder_dates import job_folder_of, user_of
+from actors.core.job.kept_files.stray_files import may_leave_strays, place_of, stray_notice
 from actors.core.job.work import load_job
 from actors.core.python.variables import LOCAL_PROJECTS
 from actors.core.store.level import level_of

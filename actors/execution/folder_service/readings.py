@@ -17,7 +17,7 @@ import msgspec
 from actors import limits
 from actors.core.files.kept import Selection
 from actors.core.files.listing import Summary
-from actors.core.job.artifacts import first_skipped
+from actors.core.job.kept_files.artifacts import first_skipped
 from actors.errors import Busy, JobdError, NotFound, TooLarge
 from actors.files.messages import ChunkData, ReadChunks
 from actors.files.peer_chunks import serve

@@ -1,11 +1,11 @@
 """Keep the workspaces on this node's disk in step with their records.
 
-`actors/core/job/workspace_life.py` has the rules. Each change of a workspace holds its folder's
-lock, and reads the view under that lock.
+`actors/core/job/files/workspace_life.py` has the rules. Each change of a workspace holds its
+folder's lock, and reads the view under that lock.
 
 Between its claim and its start, an attempt takes these steps. Each can be repeated after a crash,
 and none walks the workspace, so the files of earlier runs don't delay a start.
-1. If the workspace is on another node, it moves (`actors/core/job/moves.py`).
+1. If the workspace is on another node, it moves (`actors/core/job/files/moves.py`).
 2. The attempt waits while a slot holds an earlier attempt, which may have been given up and still
    be saving. After a restart no slot does, but then the agent allows no claim of a command until
    that attempt has exited. This is why all runs are commands.
@@ -26,17 +26,27 @@ from typing import Final, Protocol
 from actors.core.files.kept import workspace_folder
 from actors.core.files.work_port import Check
 from actors.core.files.workspace_update import Visit
-from actors.core.job.work import Work
-from actors.core.job.workspace import (
+from actors.core.job.files.workspace import (
     check_not_lost,
     find_workspace,
     lost_files_remedy,
     open_attempt,
     workspace_of,
 )
-from actors.core.job.workspace_artifacts import keep_late_artifacts, uncollected_run, without_copied
-from actors.core.job.workspace_life import fate_of_copy, record_size, recover, settle, sign_off
-from actors.core.job.workspace_turns import isolation_refusal, misfit
+from actors.core.job.files.workspace_life import (
+    fate_of_copy,
+    record_size,
+    recover,
+    settle,
+    sign_off,
+)
+from actors.core.job.files.workspace_turns import isolation_refusal, misfit
+from actors.core.job.kept_files.workspace_artifacts import (
+    keep_late_artifacts,
+    uncollected_run,
+    without_copied,
+)
+from actors.core.job.work import Work
 from actors.core.storage.disk_users import DiskItem
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Conflict, JobdError, NotFound

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 import msgspec
 
 from actors.core.cluster.node_names import name_of
-from actors.core.job.workspace import find_workspace, is_lost, unfinished_runs
+from actors.core.job.files.workspace import find_workspace, is_lost, unfinished_runs
 from actors.core.store.view import Entry, View
 from actors.errors import InvalidInput
 from actors.model import keys

@@ -23,12 +23,18 @@ from actors.core.cluster.peers import Peers
 from actors.core.files.holders import awaits_copy
 from actors.core.files.originals import makers_of
 from actors.core.files.references import holders_of
-from actors.core.job.checkpoint_wait import way_out
-from actors.core.job.copies import copies_of
 from actors.core.job.display_name import named
-from actors.core.job.moves import earlier_move, is_current, move_of, why_immovable, workspace_move
+from actors.core.job.files.checkpoint_wait import way_out
+from actors.core.job.files.copies import copies_of
+from actors.core.job.files.moves import (
+    earlier_move,
+    is_current,
+    move_of,
+    why_immovable,
+    workspace_move,
+)
+from actors.core.job.files.workspace import workspace_of
 from actors.core.job.work import load_job
-from actors.core.job.workspace import workspace_of
 from actors.core.retention.room import Room
 from actors.core.retention.sole_copies import (
     SoleCopy,

@@ -8,7 +8,7 @@ from typing import Any
 
 from actors.core.cluster.peers import Peers
 from actors.core.files.references import put_times
-from actors.core.job.files import check_sent
+from actors.core.job.files.file_sets import check_sent
 from actors.core.scheduling.pool_report import why_never
 from actors.core.security.sealing import Vault
 from actors.core.storage.ports import OutputStore

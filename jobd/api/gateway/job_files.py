@@ -10,7 +10,7 @@ from typing import Final
 from actors import limits
 from actors.core.files.bundle import HEADER_BYTES, bundle
 from actors.core.files.listing import FileEntry, read_root
-from actors.core.job.artifact_records import delete_artifacts, records_of
+from actors.core.job.files.artifact_records import delete_artifacts, records_of
 from actors.core.job.keeping import HOW_TO_KEEP
 from actors.core.retention.gone import Gone, artifacts_gone, output_gone
 from actors.core.store.txn import Txn

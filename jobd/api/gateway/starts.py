@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Protocol
 
-from actors.core.job.files import check_sent
+from actors.core.job.files.file_sets import check_sent
 from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import View
 from actors.core.trigger.start import Refused

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 
-from actors.core.job import workspace_life
-from actors.core.job.workspace_artifacts import check_collected
+from actors.core.job.files import workspace_life
+from actors.core.job.kept_files.workspace_artifacts import check_collected
 from actors.core.store.txn import Txn
 from actors.errors import JobdError
 from actors.execution.folder_service.keeper import SweepWorkspaces

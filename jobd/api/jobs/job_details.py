@@ -10,7 +10,7 @@ from actors import addresses
 from actors.core.cluster.heartbeat import DISK_LOW, DISK_SHORT, ENGINE_AWAY
 from actors.core.cluster.node_names import name_of
 from actors.core.job import output_of, text_of_output
-from actors.core.job.moves import awaited_by
+from actors.core.job.files.moves import awaited_by
 from actors.core.placement import ENGINE_DISK_FULL
 from actors.core.python.tags import file_of_output
 from actors.core.scheduling.explain import explain

@@ -16,10 +16,10 @@ from actors.core.cluster.node_names import name_of
 from actors.core.files.bundle import bundle
 from actors.core.files.kept import KeptFolder, Selection, Source, is_job_folder
 from actors.core.files.listing import FileEntry
-from actors.core.job.artifacts import has_own_folder, is_uncollected, secret_places
-from actors.core.job.checkpoint import custody_of, directory_of, saved
+from actors.core.job.files.checkpoint import custody_of, directory_of, saved
+from actors.core.job.files.leftovers import own_folder
 from actors.core.job.keeping import HOW_TO_KEEP, why_deleted
-from actors.core.job.leftovers import own_folder
+from actors.core.job.kept_files.artifacts import has_own_folder, is_uncollected, secret_places
 from actors.core.job.resume import why_not_saved
 from actors.core.job.work import load, load_job
 from actors.core.retention.remaining import remaining_files

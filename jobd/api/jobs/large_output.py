@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Final
 from actors.core.cluster.node_names import name_of
 from actors.core.files.listing import FileEntry
 from actors.core.job.cache import lookup_of
+from actors.core.job.files.output_records import OUTPUT_NAME
 from actors.core.job.keeping import HOW_TO_KEEP
-from actors.core.job.output_records import OUTPUT_NAME
 from actors.core.python.variables import RESULT_FILES
 from actors.core.records.content import text_of
 from actors.core.scheduling.waiting import spec_of

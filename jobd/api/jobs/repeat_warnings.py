@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from actors.core.job.checkpoint import saved
-from actors.core.job.copies import copies_of
+from actors.core.job.files.checkpoint import saved
+from actors.core.job.files.copies import copies_of
+from actors.core.job.files.saves import has_saved
 from actors.core.job.input import whole
 from actors.core.job.latest import is_outdated, template_of
 from actors.core.job.resume import resumed_spec
-from actors.core.job.saves import has_saved
 from actors.core.job.work import Work, load_job
 from actors.core.spec.form import PROGRAM_KEYS
 from actors.core.spec.problems import shown

@@ -12,10 +12,10 @@ from actors.core.cluster.lacked_sets import is_member
 from actors.core.dag.reuses import Reuses
 from actors.core.files.originals import lasting_holders
 from actors.core.files.references import holders_of, is_lost
-from actors.core.job.artifact_records import records_of
-from actors.core.job.checkpoint import awaits_resume
+from actors.core.job.files.artifact_records import records_of
+from actors.core.job.files.checkpoint import awaits_resume
+from actors.core.job.files.saves import has_only_sent_files
 from actors.core.job.keeping import kept_until_ms
-from actors.core.job.saves import has_only_sent_files
 from actors.core.job.work import Work, load, load_job
 from actors.core.records.retention_policy import Age, policy_of, stays_when_overdue
 from actors.core.retention.artifacts import result_of

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from actors.core.job.artifact_records import records_of
-from actors.core.job.artifacts import recorded_work
+from actors.core.job.files.artifact_records import records_of
+from actors.core.job.kept_files.artifacts import recorded_work
 from actors.core.job.work import load
 from actors.core.retention.other_limits import limits_on
 from actors.core.store.view import View

@@ -29,7 +29,7 @@ from actors.core.consumer.definition import late_group
 from actors.core.consumer.input import BatchInput
 from actors.core.consumer.window import read_of
 from actors.core.health.unprocessed import record_problems
-from actors.core.job.files import put_template
+from actors.core.job.files.file_sets import put_template
 from actors.core.job.finish import LOST, Ending
 from actors.core.pausing import set_paused
 from actors.core.store.state import State

@@ -27,8 +27,8 @@ from actors.core.files import datasets, holders
 from actors.core.files.listing import Summary
 from actors.core.files.restore import only_holder
 from actors.core.job import carryover, task_set
-from actors.core.job.checkpoint import is_kept
-from actors.core.job.checkpoint_wait import bound_to
+from actors.core.job.files.checkpoint import is_kept
+from actors.core.job.files.checkpoint_wait import bound_to
 from actors.core.job.work import load
 from actors.core.store.state import State
 from actors.model import keys

@@ -17,8 +17,8 @@ from random import Random
 
 from actors.core import job
 from actors.core.cluster import session
-from actors.core.job import checkpoint
-from actors.core.job.moves import awaited_by
+from actors.core.job.files import checkpoint
+from actors.core.job.files.moves import awaited_by
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Conflict, NotFound
 from actors.model import keys

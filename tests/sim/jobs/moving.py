@@ -14,7 +14,7 @@ from random import Random
 
 from actors.core import job
 from actors.core.cluster import session
-from actors.core.job import checkpoint, moves
+from actors.core.job.files import checkpoint, moves
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.spec import Checkpoint

@@ -20,9 +20,9 @@ from actors.core import job
 from actors.core.cluster import node_state, session
 from actors.core.cluster.absence import is_waited_for
 from actors.core.files.kept import KeptFolder, job_folder
-from actors.core.job import folder_dates
-from actors.core.job.checkpoint_wait import checkpoint_notices
-from actors.core.job.moves import arrive, awaited_by
+from actors.core.job.files.checkpoint_wait import checkpoint_notices
+from actors.core.job.files.moves import arrive, awaited_by
+from actors.core.job.kept_files import folder_dates
 from actors.core.job.work import put
 from actors.core.retention.folder_limits import FolderAge, groups_of, surplus
 from actors.core.scheduling.waiting import WaitingWork

@@ -4,7 +4,7 @@ from importlib import import_module
 
 import pytest
 
-from actors.core.job import checkpoint
+from actors.core.job.files import checkpoint
 from actors.core.records.content import Change
 from actors.core.store.txn import absent
 from actors.model import keys
@@ -34,12 +34,17 @@ def _with_its_owner(view, job_id, going):
 
 BUGS = {
     "two resumes commit": ("resume", "same_custody", _no_check, "one"),
-    "cleaning overtakes a resume": ("checkpoint", "same_custody", _no_check, "there"),
-    "a failure deletes it": ("checkpoint", "is_kept", _only_while_unfinished, "kept"),
-    "its creator's eviction deletes it": ("checkpoint", "is_kept", _only_with_its_creator, "there"),
+    "cleaning overtakes a resume": ("files.checkpoint", "same_custody", _no_check, "there"),
+    "a failure deletes it": ("files.checkpoint", "is_kept", _only_while_unfinished, "kept"),
+    "its creator's eviction deletes it": (
+        "files.checkpoint",
+        "is_kept",
+        _only_with_its_creator,
+        "there",
+    ),
     "its creator owns it again": ("evict", "release_custody", _with_its_owner, "there"),
-    "two evictions leave the record": ("checkpoint", "exists", _no_check, "tidy"),
-    "giving up isn't stored": ("checkpoint", "level_of", lambda _: 6, "tidy"),
+    "two evictions leave the record": ("files.checkpoint", "exists", _no_check, "tidy"),
+    "giving up isn't stored": ("files.checkpoint", "level_of", lambda _: 6, "tidy"),
     "any node may start": ("claim", "at_claim", lambda *_, **__: Change(), "there"),
 }
 

@@ -5,7 +5,7 @@ from importlib import import_module
 import pytest
 from msgspec.structs import replace
 
-from actors.core.job import checkpoint, moves
+from actors.core.job.files import checkpoint, moves
 from actors.core.records.content import Change
 from tests.sim.jobs.moving import Journey
 from tests.sim.violation import ViolationError

@@ -4,7 +4,7 @@ from importlib import import_module
 
 import pytest
 
-from actors.core.job import folder_dates
+from actors.core.job.kept_files import folder_dates
 from actors.core.scheduling.waiting import WaitingWork
 from actors.model import keys
 from tests.sim.jobs.second_gpu import Training
@@ -13,7 +13,7 @@ from tests.support.nonsense import garble_details
 
 absence, claim, finish, wait = (
     import_module(f"actors.core.{name}")
-    for name in ("cluster.absence", "job.claim", "job.finish", "job.checkpoint_wait")
+    for name in ("cluster.absence", "job.claim", "job.finish", "job.files.checkpoint_wait")
 )
 
 SEEDS = range(200)

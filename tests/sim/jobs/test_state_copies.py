@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from actors.core.cluster import session
 from actors.core.files.holders import hold
 from actors.core.files.listing import Summary
-from actors.core.job import checkpoint, copies, moves
+from actors.core.job.files import checkpoint, copies, moves
 from actors.core.records.content import Change
 from actors.core.store.txn import absent
 from actors.model import keys

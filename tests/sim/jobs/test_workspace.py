@@ -5,7 +5,7 @@ from importlib import import_module
 import pytest
 from msgspec.structs import replace
 
-from actors.core.job import moves, workspace, workspace_life, workspace_turns
+from actors.core.job.files import moves, workspace, workspace_life, workspace_turns
 from actors.core.store.txn import absent
 from actors.model import keys
 from tests.sim.jobs.workspace import Turns

@@ -18,8 +18,9 @@ from random import Random
 
 from actors.core import job
 from actors.core.cluster import session
-from actors.core.job import moves, steering, workspace_life
-from actors.core.job.workspace import is_unfinished, workspace_of
+from actors.core.job import steering
+from actors.core.job.files import moves, workspace_life
+from actors.core.job.files.workspace import is_unfinished, workspace_of
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Conflict, NotFound
 from actors.model import keys

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.work_port import ARCHIVE
-from actors.core.job.artifacts import Collected
+from actors.core.job.kept_files.artifacts import Collected
 from actors.execution import file_errors
 from actors.folders.archives import TAR_END, tar_header
 from actors.folders.packing import pack, walk

@@ -6,8 +6,8 @@ from msgspec.structs import replace
 
 from actors.core import job
 from actors.core.gpu.eviction import gives_way
-from actors.core.job.checkpoint_wait import bound_to
 from actors.core.job.end_causes import cause_of
+from actors.core.job.files.checkpoint_wait import bound_to
 from actors.core.job.launch import ending
 from actors.core.job.stop_reasons import DRAINED, ISOLATED, NO_CHECKPOINT, eviction
 from actors.core.scheduling.waiting import spec_of

@@ -13,9 +13,14 @@ from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.references import is_referenced
-from actors.core.job.artifact_records import delete_artifacts
-from actors.core.job.artifacts import Collected, has_artifacts, release_gpus, with_artifacts
-from actors.core.job.files import check_sent, holders_for, put_template, remove_template
+from actors.core.job.files.artifact_records import delete_artifacts
+from actors.core.job.files.file_sets import check_sent, holders_for, put_template, remove_template
+from actors.core.job.kept_files.artifacts import (
+    Collected,
+    has_artifacts,
+    release_gpus,
+    with_artifacts,
+)
 from actors.core.job.stop_reasons import DRAINED
 from actors.core.placement import Candidate, NodeCapacity, NodeRoom, place
 from actors.core.retention.artifacts import expiry_of

@@ -5,10 +5,10 @@ from msgspec.structs import replace
 
 from actors.core import job
 from actors.core.files.kept import KeptFolder, job_folder
-from actors.core.job.artifacts import is_uncollected, work_of
-from actors.core.job.checkpoint import give_up, is_promised
-from actors.core.job.folder_dates import is_needed, kept_until
+from actors.core.job.files.checkpoint import give_up, is_promised
 from actors.core.job.keeping import why_deleted
+from actors.core.job.kept_files.artifacts import is_uncollected, work_of
+from actors.core.job.kept_files.folder_dates import is_needed, kept_until
 from actors.core.job.work import put
 from actors.core.retention.folder_limits import (
     FolderAge,

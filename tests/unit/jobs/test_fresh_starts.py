@@ -8,8 +8,8 @@ from actors.core.cluster import session
 from actors.core.files.holders import hold
 from actors.core.files.listing import Summary
 from actors.core.job import task_set
-from actors.core.job.checkpoint_wait import bound_to, checkpoint_notices
-from actors.core.job.copies import record_copy
+from actors.core.job.files.checkpoint_wait import bound_to, checkpoint_notices
+from actors.core.job.files.copies import record_copy
 from actors.core.job.work import put
 from actors.core.scheduling.explain import explain
 from actors.core.store.txn import Txn

@@ -7,9 +7,9 @@ from msgspec.structs import replace
 from actors.core.cluster import session
 from actors.core.files.kept import KeptFolder, job_folder
 from actors.core.health.losses import assess_losses
-from actors.core.job import moves
+from actors.core.job.files import moves
+from actors.core.job.files.leftovers import record_folder
 from actors.core.job.keeping import why_deleted
-from actors.core.job.leftovers import record_folder
 from actors.core.job.work import load, put
 from actors.core.retention.folder_limits import FolderAge, before_deletion, groups_of
 from actors.core.retention.new_ages import changed_policy

@@ -7,10 +7,10 @@ from actors.core import job
 from actors.core.cluster import node_state, session
 from actors.core.files.holders import hold
 from actors.core.files.listing import Summary
-from actors.core.job import copies, moves
-from actors.core.job.artifact_records import delete_artifacts
-from actors.core.job.checkpoint import saved
-from actors.core.job.checkpoint_wait import checkpoint_notices
+from actors.core.job.files import copies, moves
+from actors.core.job.files.artifact_records import delete_artifacts
+from actors.core.job.files.checkpoint import saved
+from actors.core.job.files.checkpoint_wait import checkpoint_notices
 from actors.core.job.work import load
 from actors.core.retention.sole_copies import of_task
 from actors.core.scheduling.waiting import as_placed

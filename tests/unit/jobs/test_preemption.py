@@ -5,7 +5,7 @@ import pytest
 from actors.core import job
 from actors.core.cluster import session
 from actors.core.job import steering
-from actors.core.job.checkpoint_wait import unsaved_notice
+from actors.core.job.files.checkpoint_wait import unsaved_notice
 from actors.core.job.work import load_job
 from actors.core.scheduling.explain import explain
 from actors.core.scheduling.plan_inputs import askers_on, tenancy_of

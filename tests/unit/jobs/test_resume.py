@@ -5,8 +5,8 @@ import pytest
 
 from actors import limits
 from actors.core.cluster import session
-from actors.core.job.checkpoint import give_up, is_kept, saved
-from actors.core.job.checkpoint_wait import bound_to
+from actors.core.job.files.checkpoint import give_up, is_kept, saved
+from actors.core.job.files.checkpoint_wait import bound_to
 from actors.core.job.task_set import advance
 from actors.core.records.retention_policy import default_policy
 from actors.core.retention.kept import Kept

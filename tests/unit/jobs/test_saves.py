@@ -7,9 +7,9 @@ import pytest
 
 from actors.core import job
 from actors.core.files.kept import KeptFolder, job_folder
-from actors.core.job.artifacts import own_files
-from actors.core.job.checkpoint import give_up
-from actors.core.job.saves import unsaved_after
+from actors.core.job.files.checkpoint import give_up
+from actors.core.job.files.saves import unsaved_after
+from actors.core.job.kept_files.artifacts import own_files
 from actors.core.job.task_set import advance
 from actors.core.retention.folder_limits import FolderAge, groups_of
 from actors.errors import Conflict

@@ -5,7 +5,7 @@ import pytest
 from actors import addresses
 from actors.core import job
 from actors.core.job import steering, task_set
-from actors.core.job.checkpoint_wait import bound_to
+from actors.core.job.files.checkpoint_wait import bound_to
 from actors.core.store.level import not_yet
 from actors.errors import Conflict
 from actors.execution.slot import SlotFree

@@ -7,7 +7,7 @@ import pytest
 from actors.core import dag
 from actors.core.dag.reused_steps import repeated_for_artifacts
 from actors.core.dag.reuses import Reuses
-from actors.core.job.artifact_records import delete_artifacts
+from actors.core.job.files.artifact_records import delete_artifacts
 from actors.core.retention.artifacts import expire
 from actors.model import keys
 from tests.unit.jobs.file_sets import A, leave, store

@@ -3,7 +3,7 @@
 import asyncio
 
 from actors.core.files.work_port import CopyReport
-from actors.core.job.copies import copy_notice
+from actors.core.job.files.copies import copy_notice
 from actors.errors import NotFound
 from actors.execution.folder_service.kept import Membership
 from actors.execution.state_copies import LiveState, StateCopies

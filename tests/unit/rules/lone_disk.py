@@ -15,8 +15,8 @@ from actors.core.files.kept import job_folder
 from actors.core.health.losses import LOSSES, assess_losses
 from actors.core.history.history_source import Position, _of_job
 from actors.core.job import launch
-from actors.core.job.artifacts import Collected, with_artifacts
-from actors.core.job.checkpoint import directory_of
+from actors.core.job.files.checkpoint import directory_of
+from actors.core.job.kept_files.artifacts import Collected, with_artifacts
 from actors.core.retention import artifacts
 from actors.core.retention.finished import KINDS, Finished
 from actors.core.server.starting import next_step

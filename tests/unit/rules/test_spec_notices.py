@@ -21,7 +21,8 @@ from actors.core import dag
 from actors.core.dag.step_schema import schema_of_pipeline
 from actors.core.files.holders import hold
 from actors.core.files.listing import Summary
-from actors.core.job import Ending, copies
+from actors.core.job import Ending
+from actors.core.job.files import copies
 from actors.core.job.usual_node.nodes import usual_of
 from actors.core.notice_codes import deploys, specs
 from actors.core.pipeline_spec import pipeline_from_mapping

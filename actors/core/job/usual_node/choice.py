@@ -7,7 +7,7 @@ from typing import NamedTuple
 from actors import limits
 from actors.core.cluster.absence import patience_ms
 from actors.core.cluster.adoption import is_member
-from actors.core.job.checkpoint_wait import Bound, bound_to
+from actors.core.job.files.checkpoint_wait import Bound, bound_to
 from actors.core.job.starter import runs_around
 from actors.core.job.usual_node.nodes import absence_of, keys_of_node, misfit_of, usual_of
 from actors.core.job.usual_node.ties import tie_of

@@ -1,7 +1,7 @@
 """The key `build` of a container job, in the form of Docker Compose.
 
 The parser accepts a folder of the client's machine, so that a spec can be validated as its author
-wrote it. A node refuses a build without a `set` (`actors/core/job/files.py`).
+wrote it. A node refuses a build without a `set` (`actors/core/job/files/file_sets.py`).
 """
 
 from __future__ import annotations

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from actors.core.files.listing import digest_of
 from actors.core.files.references import holders_of
 from actors.core.files.settling import LONGEST_SAVE_S, Stamps, is_log, latest_log_bytes
-from actors.core.job.checkpoint import change_custody, custody_of, directory_of
+from actors.core.job.files.checkpoint import change_custody, custody_of, directory_of
 from actors.core.job.work import Work, brief, load
 from actors.core.records.content import Change
 from actors.core.store.level import level_of

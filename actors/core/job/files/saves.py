@@ -15,7 +15,7 @@ from typing import Final
 
 from actors.core.files.kept import KeptFolder, is_job_folder
 from actors.core.files.settling import is_log
-from actors.core.job.checkpoint import custody_of, directory_of
+from actors.core.job.files.checkpoint import custody_of, directory_of
 from actors.core.job.work import Work, load, load_job
 from actors.core.store.view import View
 from actors.model import keys

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from actors.core.job.artifact_records import keep_artifacts
-from actors.core.job.artifacts import has_record
+from actors.core.job.files.artifact_records import keep_artifacts
+from actors.core.job.files.workspace import attempts_that_ran, find_workspace, is_lost
+from actors.core.job.kept_files.artifacts import has_record
 from actors.core.job.work import Work, load_job
-from actors.core.job.workspace import attempts_that_ran, find_workspace, is_lost
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import Conflict

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from actors.core.job.leftovers import named_paths
+from actors.core.job.files.leftovers import named_paths
 from actors.model.notice import Notice
 
 

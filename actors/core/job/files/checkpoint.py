@@ -20,8 +20,8 @@ from msgspec.structs import replace
 
 from actors.core.files.kept import WORKSPACE, workspace_named
 from actors.core.files.references import drop_for_good, gain
+from actors.core.job.files.workspace import workspace_of
 from actors.core.job.work import Work, load, load_job, put
-from actors.core.job.workspace import workspace_of
 from actors.core.records.content import Change, combined
 from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Txn, absent, at, exists

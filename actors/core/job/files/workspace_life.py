@@ -19,8 +19,8 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.adoption import is_member
+from actors.core.job.files.workspace import find_workspace, is_lost, open_attempt, unfinished_runs
 from actors.core.job.work import put
-from actors.core.job.workspace import find_workspace, is_lost, open_attempt, unfinished_runs
 from actors.core.store.txn import Txn, absent, at, exists
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict

@@ -21,9 +21,8 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.node_names import id_of, name_of
-from actors.core.job.checkpoint_wait import lasting_obstacles
-from actors.core.job.work import Work, load_job, put
-from actors.core.job.workspace import (
+from actors.core.job.files.checkpoint_wait import lasting_obstacles
+from actors.core.job.files.workspace import (
     attempts_that_ran,
     check_not_lost,
     find_workspace,
@@ -32,6 +31,7 @@ from actors.core.job.workspace import (
     unfinished_runs,
     workspace_of,
 )
+from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
 from actors.core.store.txn import at
 from actors.core.store.view import View

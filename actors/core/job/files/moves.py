@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from actors.core.cluster.node_names import name_of
 from actors.core.files.kept import WORKSPACE, workspace_named
-from actors.core.job.checkpoint import (
+from actors.core.job.files.checkpoint import (
     change_custody,
     custody_of,
     directory_of,
@@ -30,10 +30,10 @@ from actors.core.job.checkpoint import (
     same_custody,
     saved_on,
 )
-from actors.core.job.copies import copy_every_ms, fallback, restored
+from actors.core.job.files.copies import copy_every_ms, fallback, restored
+from actors.core.job.files.workspace import is_lost, open_attempt, workspace_of
+from actors.core.job.files.workspace_life import arrived
 from actors.core.job.work import Work, load, put
-from actors.core.job.workspace import is_lost, open_attempt, workspace_of
-from actors.core.job.workspace_life import arrived
 from actors.core.records.content import Change
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.level import level_of

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from actors.core.cluster.lacked_sets import is_member
 from actors.core.files.references import gain
-from actors.core.job.artifact_records import was_costly
+from actors.core.job.files.artifact_records import was_costly
 from actors.core.job.work import load, put
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, absent, exists

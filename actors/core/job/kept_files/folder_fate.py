@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from actors.core.job.artifacts import has_artifacts, has_own_folder, has_record, work_of
 from actors.core.job.finish import Ending
+from actors.core.job.kept_files.artifacts import has_artifacts, has_own_folder, has_record, work_of
 from actors.core.job.poll import is_unmet_check
 from actors.core.job.stop_reasons import TOTAL_TIMEOUT
 from actors.core.job.work import is_costly_run, load

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.kept import WrittenFile
-from actors.core.job.checkpoint import change_custody, custody_of, directory_of
+from actors.core.job.files.checkpoint import change_custody, custody_of, directory_of
 from actors.core.job.notice_groups import storable
 from actors.core.job.work import Work, load
 from actors.core.store.level import level_of

@@ -11,8 +11,8 @@ deadline. `core/retention/folder_limits.py` has the limits, and the time after a
 from __future__ import annotations
 
 from actors.core.files.kept import KeptFolder, is_job_folder, is_workspace, job_folder
-from actors.core.job.artifacts import recorded_work
-from actors.core.job.checkpoint import custody_of, directory_of, is_kept
+from actors.core.job.files.checkpoint import custody_of, directory_of, is_kept
+from actors.core.job.kept_files.artifacts import recorded_work
 from actors.core.job.work import load, load_job
 from actors.core.store.view import View
 from actors.model import keys
