@@ -198,8 +198,8 @@ def test_a_node_killed_between_the_send_and_its_record_sends_the_same_id_again(
     with running(tmp_path / "data", "--slots", "1", environment={ALLOWED: "127.0.0.1/32"}) as node:
         arrived, held = threading.Event(), threading.Event()
 
-        def hold(_: Came) -> tuple[int, dict[str, str]]:
-            if not arrived.is_set():
+        def hold(request: Came) -> tuple[int, dict[str, str]]:
+            if request.path == "/killed" and not arrived.is_set():  # other hooks may be retrying
                 arrived.set()
                 held.wait(20)
             return 200, {}
