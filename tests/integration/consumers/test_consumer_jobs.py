@@ -368,6 +368,7 @@ def test_a_loop_ends_unless_its_topic_allows_it(node: NodeProcess, allow_loops: 
         ("event", name),
         ("job", None),
     ] * 2
+    until(lambda: node.call("GET", f"/triggers/{name}")["health"])
     until(lambda: node.call("GET", f"/triggers/{name}")["health"]["state"] == "unprocessed")
     (item,) = [each for each in node.call("GET", "/attention")["items"] if each["name"] == name]
     for command in re.findall("`jobctl (.+?)`", item["detail"]):
