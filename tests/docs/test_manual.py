@@ -15,6 +15,10 @@ MANUAL = [
 CHANGELOG = (ROOT / "CHANGELOG.md").read_text("utf-8")
 
 
+def test_the_rules_fit_on_one_page() -> None:
+    assert len((ROOT / "docs" / "start" / "rules.md").read_text("utf-8").split()) <= 700
+
+
 def test_the_manual_has_at_most_50_000_words() -> None:
     words = sum(len(page.read_text("utf-8").split()) for page in MANUAL)
     assert words <= 50_000, "remove a passage that another page or the reference repeats"
