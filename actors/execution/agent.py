@@ -488,6 +488,8 @@ class NodeAgent(StoreActor):
                     profile = msgspec.structs.replace(profile, is_on_windows_drive=False)
                 if level_of(self.view) < SAVING_SCHEMA:
                     profile = msgspec.structs.replace(profile, machine="")
+                else:
+                    profile = msgspec.structs.replace(profile, has_no_vote=self._peers.is_worker())
                 if self.clock.monotonic_s() - self._started_s < _STARTING_S:
                     profile = node_state.starting_profile(self.view, self._node, profile)
             said = msgspec.structs.replace(said, profile=profile)

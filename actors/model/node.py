@@ -27,6 +27,7 @@ class NodeProfile(msgspec.Struct, frozen=True, array_like=True):
     devices: tuple[str, ...] = ()  # as listed, connected or not
     is_on_windows_drive: bool = False  # its data directory, under WSL
     machine: str = ""  # as the clients on its machine state it when they save a definition
+    has_no_vote: bool = False  # at present; the state doesn't list the voters
 
 
 class EndedChange(msgspec.Struct, frozen=True, array_like=True):

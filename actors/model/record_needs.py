@@ -272,7 +272,7 @@ def _of_artifacts(record: ArtifactRecord) -> int:
 
 
 def _of_node(node: NodeRecord) -> int:
-    if node.profile and node.profile.machine:
+    if node.profile and (node.profile.machine or node.profile.has_no_vote):
         return SAVING_SCHEMA
     if node.profile and node.profile.is_on_windows_drive:
         return WINDOWS_DRIVE_SCHEMA

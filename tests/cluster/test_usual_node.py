@@ -99,6 +99,25 @@ def test_a_command_stays_on_its_lone_node_and_saving_chooses_a_node_of_this_mach
             assert job["node"] == pc.call("GET", "/status")["node"]
 
 
+def test_a_worker_that_may_be_promoted_is_awaited_until_it_votes(tmp_path):
+    settings = {"JOBD_CFG_CLUSTER__ROLE": "voter", "JOBD_CFG_NODE__WAIT_WHEN_AWAY": "24h"}
+    with (
+        running([tmp_path / "n1"], "--slots=2") as cluster,
+        cluster.worker("pc", "--slots=2", environment=settings) as pc,
+    ):
+        (tmp_path / "pc/admin.token").write_text(cluster.token)
+        at_pc = Jobctl(tmp_path / "pc")
+        at_pc("job", "create", "www", "--every", "24h", "ls /", code=0)
+        pc.call("POST", "/schedules/www/fire", {})
+        succeeded(pc, "www", 1)
+        at_pc("node", "cordon", "pc", code=0)
+        pc.call("POST", "/schedules/www/fire", {})
+        assert "waiting for its usual node pc" in at_pc("job", "why", "www", code=0).text.lower()
+        at_pc("cluster", "add", "pc", code=0)
+        moved, _ = succeeded(pc, "www", 2)
+        assert moved["node"] == cluster.nodes[0].call("GET", "/status")["node"]
+
+
 def test_a_consumer_that_names_its_machine_stays_on_one_node_unless_it_may_spread(tmp_path):
     with running([tmp_path / "n1"], "--slots=2") as cluster:
         archive = Archive(cluster.nodes[0], tmp_path)

@@ -94,4 +94,6 @@ def _wait_for(view: View, node: str, usual: UsualNode, job: Job, spec: JobSpec) 
 
 def _patience_ms(view: View, node: str, usual: UsualNode) -> int:
     entry = view.get(keys.node(node)) if usual.waits_for_worker else None
-    return patience_ms(view, node) if entry is not None and entry.record.worker else 0
+    if entry is None or (profile := entry.record.profile) is None:
+        return 0
+    return patience_ms(view, node) if entry.record.worker or profile.has_no_vote else 0
