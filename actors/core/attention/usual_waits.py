@@ -7,8 +7,8 @@ from actors.core.cluster.node_names import name_of
 from actors.core.health.assess import schedule_of
 from actors.core.job.usual_node.choice import awaited_worker_of
 from actors.core.job.work import Work, waits_since_ms
-from actors.core.spec.quantity import duration_text
 from actors.core.store.view import View
+from actors.core.text.amounts import count, span
 from actors.model import keys
 
 
@@ -18,10 +18,10 @@ def wait_item(view: View, work: Work, now_ms: int) -> Item | None:
     if choice is None or choice.bound is None or choice.bound.until_ms is None:
         return None
     since_ms = waits_since_ms(work.job, work.job)
-    left = duration_text(max(1, (choice.bound.until_ms - now_ms) // 60_000) * 60_000)
+    left = span(max(1, (choice.bound.until_ms - now_ms) // 60_000) * 60)
     detail = (
-        f"its usual node {name_of(view, choice.bound.node)} is unavailable, and it waits {left} "
-        f"more before it runs elsewhere{_skipped(view, choice.subject, since_ms)}. "
+        f"{_skipped(view, choice.subject, since_ms)}its usual node "
+        f"{name_of(view, choice.bound.node)} is unavailable, and it runs elsewhere in {left}. "
         "To allow any node, add `placement: {spread: true}`"
     )
     name = keys.last(choice.subject)
@@ -29,11 +29,12 @@ def wait_item(view: View, work: Work, now_ms: int) -> Item | None:
 
 
 def _skipped(view: View, subject: str, since_ms: int) -> str:
+    """Begin the text with the skipped runs, because a terminal cuts off its end."""
     schedule = schedule_of(view, subject)
     recent = schedule.recent if schedule else ()
     fires = [each for each in recent if each.outcome == "skipped_overlap" and each.at_ms > since_ms]
     if not fires:
         return ""
-    count = sum(max(each.count, 1) for each in fires)
+    runs = sum(max(each.count, 1) for each in fires)
     at_least = "at least " if len(fires) == len(recent) else ""
-    return f"; meanwhile it has skipped {at_least}{count} run{'s' if count > 1 else ''}"
+    return f"it has skipped {at_least}{count(runs, 'run')}; "

@@ -134,10 +134,12 @@ def _why(item: _Item) -> str:
 def _next_step(attention: Attention) -> list[str]:
     if not attention.items:
         return []
-    first = attention.items[0]
+    first, steps = attention.items[0], []
     if work := work_of(first):
-        return next_step(f"To look into {first['name']}", f"jobctl get {short(work)}")
-    return next_step("To see the whole messages", "jobctl status -o wide")
+        steps += next_step(f"To look into {first['name']}", f"jobctl get {short(work)}")
+    if not work or any("`placement: " in item["detail"] for item in attention.items):
+        steps += next_step("To see the whole messages", "jobctl status -o wide")
+    return steps
 
 
 def _nodes(nodes: list[_Item]) -> list[str]:

@@ -18,6 +18,8 @@ from actors.model.event import Event
 from actors.model.health import Announced, HealthFinding, HealthRecord, SeparateFailure
 from actors.model.hook import Delivery
 from actors.model.level import Level
+from jobd.cli.cluster.attention import Attention
+from jobd.cli.cluster.status_screen import Overview, status_screen
 from tests.integration.node_process import until
 from tests.unit.memory.health import record_health
 from tests.unit.rules.work import open_tasks, settle
@@ -385,3 +387,12 @@ def test_only_the_same_variables_repair_a_plain_job(site, variable):
         assert site.listed() == [("job/train", "failed", 1)]
     site.run(0, environment={variable: "beta", "JOBD_PROJECT": "shop==2"})
     assert site.listed() == []
+
+
+def test_status_leads_to_the_advice_on_placement_that_a_row_cuts_off():
+    failed = {"kind": "job", "name": "train", "problem": "failed", "detail": "exit code 1"}
+    failed |= {"work": "job/a", "failures": 1, "since": None}
+    waiting = failed | {"detail": "long " * 50 + "add `placement: {spread: true}`"}
+    overview = Overview("host", Attention([failed, waiting], 2), "", [], [], [])
+    screen = "".join(status_screen({"jobs": {}, "version": "1"}, overview))
+    assert "jobctl get job/a" in screen and "jobctl status -o wide" in screen

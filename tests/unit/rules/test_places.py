@@ -27,7 +27,7 @@ from tests.support.crossing import covering, crossed
 from tests.unit.memory.topics import topics_of
 from tests.unit.rules import starts
 from tests.unit.rules.places import ANY, HOUR_MS, MINUTE_MS, NODES, SAVERS, Cluster
-from tests.unit.rules.work import open_tasks, set_level
+from tests.unit.rules.work import on_terminal, open_tasks, set_level
 
 pytestmark = pytest.mark.slow
 
@@ -378,7 +378,7 @@ def test_an_older_definition_does_not_wait_for_its_worker(make):
 
 
 @pytest.mark.parametrize("kind", ["job", "pipeline"])
-def test_status_shows_the_night_of_a_worker_and_nobody_is_alerted(make, kind):
+def test_status_shows_the_night_of_a_worker_and_nobody_is_alerted(make, jobctl, kind):
     cluster = make("pc")
     steps = pipeline(a=BACKUP, b=COMMAND) | {"schedule": HOURLY["trigger"]}
     cluster.told = cluster.save(steps if kind == "pipeline" else {"name": "work"} | BACKUP | HOURLY)
@@ -395,6 +395,9 @@ def test_status_shows_the_night_of_a_worker_and_nobody_is_alerted(make, kind):
     assert "usual node pc" in item
     assert "3 runs" in item
     assert "`placement: {spread: true}`" in item
+    assert "3 runs" in on_terminal(jobctl, "status")
+    cluster.node.clock.time_ms += MINUTE_MS
+    assert [item for item in cluster.attention() if "19h 59m" in item]
     cluster.wake("pc")
     assert not [text for text in cluster.look() if "work" in text]
     cluster.run()
