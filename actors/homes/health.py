@@ -127,8 +127,10 @@ class HealthWatch(StoreActor):
             return
         if key == keys.LEVEL:  # more subjects may have health now
             self.rescan()
-        if key.startswith(keys.DELETIONS) and self._due.get(LOSSES) is None:
-            self._due.set(LOSSES, self.clock.now_ms() + _GATHER_LOSSES_MS)
+        if keys.is_under(key, keys.DELETIONS) and self._due.get(LOSSES) is None:
+            now_ms, deletion = self.clock.now_ms(), self.view.get(key)
+            at_ms = now_ms if deletion is None else min(deletion.record.at_ms, now_ms)
+            self._due.set(LOSSES, at_ms + _GATHER_LOSSES_MS)
         if keys.is_under(key, keys.GROUPS) and (group := self.view.get(key)):
             if trigger := trigger_of(self.view, group.record.topic, keys.last(key)):
                 self._due.set(keys.trigger(trigger), 0)
