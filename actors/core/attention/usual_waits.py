@@ -22,7 +22,8 @@ def wait_item(view: View, work: Work, now_ms: int) -> Item | None:
     detail = (
         f"{_skipped(view, choice.subject, since_ms)}its usual node "
         f"{name_of(view, choice.bound.node)} is unavailable, and it runs elsewhere in {left}. "
-        "To allow any node, add `placement: {spread: true}`"
+        "To allow any node, add `placement: {spread: true}`, and end this wait with "
+        f"`jobctl cancel {work.job.run or work.job_id}`"
     )
     name = keys.last(choice.subject)
     return Item(choice.subject, name, "is waiting", detail, since_ms, "warning", work.key)

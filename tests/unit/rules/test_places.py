@@ -395,6 +395,8 @@ def test_status_shows_the_night_of_a_worker_and_nobody_is_alerted(make, jobctl, 
     assert "usual node pc" in item
     assert "3 runs" in item
     assert "`placement: {spread: true}`" in item
+    (waiting,) = [*cluster.node.state.scan(keys.RUNS if kind == "pipeline" else keys.JOBS)]
+    assert f"`jobctl cancel {keys.last(waiting[0])}`" in item  # it keeps its own placement
     assert "3 runs" in on_terminal(jobctl, "status")
     cluster.node.clock.time_ms += MINUTE_MS
     assert [item for item in cluster.attention() if "19h 59m" in item]
