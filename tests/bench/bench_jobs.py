@@ -24,7 +24,7 @@ from jobd.client import Client
 from tests.bench.bare_spawn import bare_spawn
 from tests.bench.bench_store_disk import bare_commit
 from tests.bench.bench_store_disk import measure as measure_disk
-from tests.bench.driver import HISTORY_DELAY_S
+from tests.bench.driver import record_history
 from tests.bench.load import latencies_s, processes_of
 from tests.bench.peer.drive import calls, jobs_of
 from tests.bench.peers import Peer, missing, peers
@@ -76,7 +76,7 @@ def node_round(node: NodeProcess, spec: dict[str, Any], count: int) -> Round:
             before, own_s = cpu_s(processes_of(node)), time.process_time()
             wall_s = calls(jobs_of(client, spec), count).wall_s
             own_s = time.process_time() - own_s
-        time.sleep(HISTORY_DELAY_S)
+        record_history(node)
         return count / wall_s, (cpu_s(processes_of(node)) - before + own_s) / count
 
     return run

@@ -12,18 +12,20 @@ import os
 import subprocess
 import sys
 import tempfile
+import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from statistics import median
 from typing import Final, NamedTuple
 
 from jobd.system.process_tree import below, kill_below
-from tests.bench.driver import HISTORY_DELAY_S, Cost, Driver
+from tests.bench.driver import Driver
 from tests.bench.orchestrators import SYSTEMS, Site
 from tests.bench.peer.drive import Timing
 from tests.bench.peer.ledger_jobs import AT_ONCE
-from tests.bench.processes import pss_mib
+from tests.bench.processes import cpu_s, pss_mib
 from tests.bench.report import Report
 
 # As process 1, the benchmark adopts every daemon, so that none escapes the count or outlives it.
@@ -31,6 +33,8 @@ from tests.bench.report import Report
 _UNSHARE: Final = ("unshare", "--net", "--pid", "--mount-proc", "--kill-child")
 _DYING_WITH_US: Final = ("setpriv", "--pdeathsig=KILL")
 _WITH_LOOPBACK: Final = ("sh", "-ec", 'ip link set lo up; exec "$@"', "sh")
+_DELAY_S: Final = 1.2  # the peers record jobs just after their end
+_SAMPLE_S: Final = 0.5
 _PEERS: Final = [name for name in SYSTEMS if name != "JobD"]
 
 
@@ -44,7 +48,8 @@ class _Measure(NamedTuple):
 _LATENCY: Final = _Measure("one job", "ms", goal=1 / 5)
 _RATE: Final = _Measure(f"{AT_ONCE} at a time", "jobs/s", max)
 _CPU: Final = _Measure("CPU time of a job", "ms", goal=1 / 10)
-_MEMORY: Final = _Measure("memory", "MiB")
+_PEAK: Final = _Measure("peak memory", "MiB")
+_MEMORY: Final = _Measure("memory at rest", "MiB")
 
 
 def _checked(client: Driver, ledger: Path) -> Driver:
@@ -58,7 +63,7 @@ def _checked(client: Driver, ledger: Path) -> Driver:
         assert numbers == list(range(total)), f"{total} jobs, but the ledger has {numbers}"
         return timing
 
-    return Driver(run, client.pids, HISTORY_DELAY_S)  # the peers, too, record jobs after their end
+    return Driver(run, client.pids, _DELAY_S)
 
 
 def _latency_s(client: Driver, seconds: float) -> float:
@@ -68,31 +73,68 @@ def _latency_s(client: Driver, seconds: float) -> float:
     return median(took_s)
 
 
-def _rounds(client: Driver, rounds: int, seconds: float) -> Cost:
-    """Return the median costs. The pace of each round decides the number of jobs in the next."""
-    costs = [client.measure(AT_ONCE)]
+def _rounds(client: Driver, rounds: int, seconds: float) -> tuple[float, float, int]:
+    """Return the median rate, and the total CPU time and number of the jobs.
+
+    The pace of each round decides the number of jobs in the next.
+    """
+    cost, rates, spent_s, jobs = client.measure(AT_ONCE), [], 0.0, 0
     for _ in range(rounds):
-        costs.append(client.measure(max(AT_ONCE, round(seconds / costs[-1].wall_s))))
-    return Cost(*map(median, zip(*costs[1:], strict=True)))
+        cost = client.measure(count := max(AT_ONCE, round(seconds / cost.wall_s)))
+        rates.append(1 / cost.wall_s)
+        spent_s, jobs = spent_s + cost.cpu_s * count, jobs + count
+    return median(rates), spent_s, jobs
 
 
-def _measure(name: str, site: Site, rounds: int, seconds: float) -> dict[_Measure, float]:
+def _memory_mib() -> float:
+    """Return the memory of the servers and workers, without the client."""
+    total = 0.0
+    for pid in below(os.getpid()):
+        with suppress(OSError):  # it has ended
+            if b"ledger_jobs" not in Path(f"/proc/{pid}/cmdline").read_bytes():
+                total += pss_mib(pid)
+    return total
+
+
+@contextmanager
+def _memory_samples() -> Iterator[list[float]]:
+    samples, done = list[float](), threading.Event()
+
+    def sample() -> None:
+        while not done.wait(_SAMPLE_S):
+            samples.append(_memory_mib())
+
+    (thread := threading.Thread(target=sample)).start()
+    try:
+        yield samples
+    finally:
+        done.set()
+        thread.join()
+
+
+def _measure(name: str, site: Site, asked: argparse.Namespace) -> dict[_Measure, float]:
     install, start = SYSTEMS[name]
     with start(site, *install()) as unchecked:
         client = _checked(unchecked, site.ledger)
         client.measure(AT_ONCE)  # until all of its processes have started
-        latency_s = _latency_s(client, seconds)
-        cost = _rounds(client, rounds, seconds)
-    memory_mib = sum(map(pss_mib, below(os.getpid())))  # the client has ended
+        latency_s = _latency_s(client, asked.seconds)
+        with _memory_samples() as samples:
+            rate, spent_s, jobs = _rounds(client, asked.rounds, asked.seconds)
+    time.sleep(asked.rest)
+    at_rest_mib = _memory_mib()
+    before_s = cpu_s(below(os.getpid()))
+    unchecked.record()  # only now, because a query keeps JobD's history process for minutes
+    spent_s += cpu_s(below(os.getpid())) - before_s
     return {
         _LATENCY: latency_s * 1e3,
-        _RATE: 1 / cost.wall_s,
-        _CPU: cost.cpu_s * 1e3,
-        _MEMORY: memory_mib,
+        _RATE: rate,
+        _CPU: spent_s / jobs * 1e3,
+        _PEAK: max(*samples, _memory_mib()),
+        _MEMORY: at_rest_mib,
     }
 
 
-def _compare(directory: Path, peers: list[str], rounds: int, seconds: float) -> None:
+def _compare(directory: Path, peers: list[str], asked: argparse.Namespace) -> None:
     routes = Path("/proc/net/route").read_text().splitlines()[1:]
     assert (os.getpid(), routes) == (1, []), "the peers may run only in the namespaces"
     report, found = Report("orchestrators", directory), {}
@@ -100,7 +142,7 @@ def _compare(directory: Path, peers: list[str], rounds: int, seconds: float) -> 
         began = time.monotonic()
         with Site(directory / name) as site:
             try:
-                found[name] = _measure(name, site, rounds, seconds)
+                found[name] = _measure(name, site, asked)
             except Exception as error:
                 error.add_note(f"{name}'s log ends:\n{Path(site.log.name).read_text()[-3000:]}")
                 raise
@@ -125,6 +167,7 @@ def main() -> None:
     parser.add_argument("peers", nargs="*", metavar="PEER", help=f"of {', '.join(_PEERS)}")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=4, help="of each round")
+    parser.add_argument("--rest", type=float, default=60, help="seconds after the last job")
     parser.add_argument("--dir", help="where the data lies; its disk is what is measured")
     parser.add_argument("--inside", type=Path, help=argparse.SUPPRESS)
     asked = parser.parse_args()
@@ -132,7 +175,7 @@ def main() -> None:
     if set(peers) - set(_PEERS):
         parser.error(f"peers are {', '.join(_PEERS)}")
     if asked.inside:
-        _compare(asked.inside.resolve(), peers, asked.rounds, asked.seconds)
+        _compare(asked.inside.resolve(), peers, asked)
         return
     if os.geteuid() != 0:
         sys.exit("Run this benchmark as root, which Nomad's client and the namespaces need.")

@@ -6,12 +6,16 @@ import subprocess
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from tests.bench.peer.drive import Timing
 from tests.bench.processes import cpu_s, tree
+from tests.integration.node_process import NodeProcess
 
-HISTORY_DELAY_S: Final = 1.2  # until a node has recorded its finished jobs
+
+def record_history(node: NodeProcess) -> None:
+    """Have a node record its finished jobs now, as it does before any query."""
+    node.call("POST", "/query", {"sql": "select 1"})
 
 
 class Cost(NamedTuple):
@@ -23,16 +27,22 @@ class Cost(NamedTuple):
 
 
 class Driver(NamedTuple):
-    """`pids` returns the client and the servers. Their work continues for `delay_s`."""
+    """`pids` returns the client and the servers.
+
+    After a round, `record` makes them do the work that they have deferred. Their work then
+    continues for `delay_s`.
+    """
 
     run: Callable[[int], Timing]
     pids: Callable[[], Iterable[int]]
     delay_s: float = 0.0
+    record: Callable[[], None] = lambda: None
 
     def measure(self, count: int) -> Cost:
         """Run a round."""
         before = cpu_s(self.pids())
         wall_s, submit_s = self.run(count)
+        self.record()
         time.sleep(self.delay_s)
         return Cost(wall_s / count, (cpu_s(self.pids()) - before) / count, submit_s / count)
 

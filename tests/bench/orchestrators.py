@@ -12,14 +12,15 @@ import socket
 import subprocess
 import sys
 import urllib.request
-from collections.abc import Callable
-from contextlib import AbstractContextManager, ExitStack, suppress
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from jobd.system.process_tree import below
 from tests.bench import flows
-from tests.bench.driver import Driver, driver
+from tests.bench.driver import Driver, driver, record_history
 from tests.bench.environments import interpreter
 from tests.bench.peer.ledger_jobs import AT_ONCE, WAIT_S
 from tests.environments.install.mirror import conda_package
@@ -97,10 +98,12 @@ class System(NamedTuple):
     start: Callable[..., AbstractContextManager[Driver]]
 
 
-def _jobd(site: Site) -> AbstractContextManager[Driver]:
+@contextmanager
+def _jobd(site: Site) -> Iterator[Driver]:
     node = site.enter_context(running(site.directory / "n", f"--slots={AT_ONCE}"))
     site.environment |= {"JOBD_DATA": str(node.data), "JOBD_TOKEN": node.token}
-    return site.client(sys.executable, "jobd_shell")
+    with site.client(sys.executable, "jobd_shell") as client:
+        yield client._replace(record=partial(record_history, node))
 
 
 def _nomad(site: Site, nomad: str) -> AbstractContextManager[Driver]:

@@ -33,7 +33,7 @@ TINY_RUNS = {
     "copies": "--mib 8 --rounds 1",
     "move": "--mib 4 --rounds 2",
     "nodes": "3",
-    "orchestrators": "--rounds 1 --seconds 0.1",
+    "orchestrators": "--rounds 1 --seconds 0.1 --rest 0",
     "pools": "--jobs 500 --kills 0",
     "python": "calls modules map --rounds 1 --calls 32 --items 100",
     "rates": "--max 2 --per 1 --windows 2",

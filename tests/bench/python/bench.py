@@ -6,7 +6,6 @@ import argparse
 import os
 import sys
 import tempfile
-import time
 from contextlib import AbstractContextManager, ExitStack
 from functools import cached_property, partial
 from pathlib import Path
@@ -14,7 +13,7 @@ from statistics import median
 from typing import Final
 from unittest import mock
 
-from tests.bench.driver import HISTORY_DELAY_S, Cost, Driver, driver
+from tests.bench.driver import Cost, Driver, driver, record_history
 from tests.bench.environments import interpreter
 from tests.bench.load import processes_of
 from tests.bench.peers import peers
@@ -23,7 +22,7 @@ from tests.bench.report import Report
 from tests.integration.node_process import NodeProcess, running
 
 _WARM_UP_CALLS: Final = 100
-_EVICTION_DELAY_S: Final = 0.5  # after the history's, until the evictions are on the disk
+_EVICTION_DELAY_S: Final = 0.5  # after a recording, until the evictions are on the disk
 
 
 class Bench(ExitStack):
@@ -67,8 +66,9 @@ class Bench(ExitStack):
 
     def jobd(self, task: str, system: str = "jobd", node: NodeProcess | None = None) -> Driver:
         """Start a client of JobD, with the arguments of `peer/drive.py`."""
-        client = self._client(task, system, node or self.node)
-        return self.enter_context(client)._replace(delay_s=HISTORY_DELAY_S + _EVICTION_DELAY_S)
+        node = node or self.node
+        client = self.enter_context(self._client(task, system, node))
+        return client._replace(delay_s=_EVICTION_DELAY_S, record=partial(record_history, node))
 
     def full_jobd(self, task: str, system: str = "jobd") -> Driver:
         """Like `jobd`, but first fill the retention of the part's node with such jobs."""
@@ -96,7 +96,6 @@ class Bench(ExitStack):
         counts = dict.fromkeys(systems, self.asked.calls) | (counts or {})
         for name, each in systems.items():
             each.measure(min(counts[name], _WARM_UP_CALLS))
-        time.sleep(HISTORY_DELAY_S)  # the history's process has only just started
         rounds = [
             [each.measure(counts[name]) for name, each in systems.items()]
             for _ in range(self.asked.rounds)

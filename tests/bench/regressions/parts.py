@@ -6,13 +6,13 @@ At each `yield`, a part waits for the other installation. For every figure, less
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from tests.bench import bench_idle, bench_restart
 from tests.bench.consensus.failover import kill
 from tests.bench.consensus.jobs import TRUE
-from tests.bench.driver import HISTORY_DELAY_S, Driver
+from tests.bench.driver import Driver, record_history
 from tests.bench.load import latencies_s, submit_batches
 from tests.bench.peer.drive import Timing
 from tests.bench.processes import cpu_s, pss_mib
@@ -28,28 +28,29 @@ Part = Callable[[Side], Iterator[Figures]]
 _BURSTS: Final = 4  # in a round; they are short, so that neither installation runs alone for long
 
 
+def _record(nodes: Iterable[NodeProcess]) -> None:
+    for node in nodes:
+        record_history(node)
+
+
 def _costs(side: Side, title: str, client: Driver, count: int) -> Iterator[Figures]:
     """Measure the elapsed time and the CPU time of an operation, in bursts of `count`."""
+    nodes = side.nodes
     client.run(count)
-    time.sleep(HISTORY_DELAY_S)
+    _record(nodes)
     yield {}
     bursts = _BURSTS * side.asked.rounds
     before_s = cpu_s(client.pids())
     yield {}
     for _ in range(bursts):
         yield {f"{title}, elapsed ms": 1e3 * client.run(count).wall_s / count}
-    time.sleep(HISTORY_DELAY_S)
+    _record(nodes)
     spent_s = cpu_s(client.pids()) - before_s
     yield {f"{title}, CPU ms": 1e3 * spent_s / (bursts * count)}
 
 
-def _start_history(node: NodeProcess) -> None:
-    """On a busy machine, the history's start could otherwise last into a measurement."""
-    node.call("POST", "/query", {"sql": "SELECT count(*) FROM jobs"})
-
-
 def _orchestrators(side: Side) -> Iterator[Figures]:
-    _start_history(side.node())
+    side.node()
     client = side.client("ledger_jobs", "jobd_shell", str(side.directory / "ledger"))
 
     def one_by_one(count: int) -> Timing:
@@ -61,7 +62,7 @@ def _orchestrators(side: Side) -> Iterator[Figures]:
 
 
 def _start(side: Side) -> Iterator[Figures]:
-    _start_history(side.node())
+    side.node()
     client = side.client("jobd_loads", "jobctl", "run", "--", "true")
     yield from _costs(side, "jobctl run", client, 1)
 
@@ -71,14 +72,12 @@ def _python(side: Side) -> Iterator[Figures]:
     (side.directory / "tasks.py").write_text(for_jobd(padded(EMPTY, 20)))
     side.client("drive", "jobd", "tasks").run(1)
     fill(node)
-    _start_history(node)
     yield from _costs(side, "empty call", side.client("drive", "jobd", "tasks"), 48)
     yield from _costs(side, "true", side.client("drive", "jobd-command", TRUE["cmd"]), 48)
 
 
 def _nodes(side: Side) -> Iterator[Figures]:
     node = side.node()
-    _start_history(node)
     client = Driver(lambda count: Timing(sum(latencies_s(node, TRUE, count))), side.pids)
     yield from _costs(side, "one job over HTTP", client, 20)
 
@@ -95,7 +94,6 @@ def _restart(side: Side) -> Iterator[Figures]:
 
 def _streams(side: Side) -> Iterator[Figures]:
     node = side.node()
-    _start_history(node)
     with client_of(node) as admin:
         admin.streams.create("bench")
     client = side.client("jobd_loads", "publish", "bench", VALUE.decode())
@@ -104,8 +102,6 @@ def _streams(side: Side) -> Iterator[Figures]:
 
 def _writes(side: Side) -> Iterator[Figures]:
     nodes = side.cluster().nodes
-    for node in nodes:
-        _start_history(node)
     addresses = [node.at["cluster"] for node in nodes]
     client = side.client("jobd_loads", "put", VALUE.decode(), *addresses)
     yield from _costs(side, "write", client, 320)

@@ -25,7 +25,7 @@ class Side(ExitStack):
         self.asked = asked
         self.directory = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="jobd-bench-")))
         self._python = python
-        self._nodes: list[NodeProcess] = []
+        self.nodes: list[NodeProcess] = []
         # Clients import the benchmarks through this link. With the checkout on their path, they
         # would import its JobD too.
         (self.directory / "tests").symlink_to(ROOT / "tests")
@@ -35,7 +35,7 @@ class Side(ExitStack):
         node = NodeProcess(self.directory / "node", "--slots=8")
         node.environment |= environment or {}
         node.use_python(self._python)
-        self._nodes.append(node)
+        self.nodes.append(node)
         self.callback(node.end)
         return node.start()
 
@@ -45,7 +45,7 @@ class Side(ExitStack):
         cluster = Cluster(places, environment=DEFAULTS, network=Direct())
         for node in cluster.nodes:
             node.use_python(self._python)
-        self._nodes += cluster.nodes
+        self.nodes += cluster.nodes
         self.callback(cluster.end)
         cluster.start()
         return cluster
@@ -56,12 +56,12 @@ class Side(ExitStack):
             "PATH": f"{self._python.parent}{os.pathsep}{os.defpath}",
             "HOME": str(self.directory),
             "PYTHONPATH": str(self.directory),
-            "JOBD_DATA": str(self._nodes[0].data),
-            "JOBD_TOKEN": self._nodes[0].token,
+            "JOBD_DATA": str(self.nodes[0].data),
+            "JOBD_TOKEN": self.nodes[0].token,
         }
         command = [str(self._python), "-P", "-m", f"tests.bench.peer.{module}", *arguments]
         return self.enter_context(driver(command, environment, self.pids))
 
     def pids(self) -> set[int]:
         """Return all processes of the nodes."""
-        return {pid for node in self._nodes for pid in processes_of(node)}
+        return {pid for node in self.nodes for pid in processes_of(node)}
