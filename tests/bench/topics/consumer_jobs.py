@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from jobd.client import Client
+from tests.bench.driver import record_history
 from tests.bench.report import Report
 from tests.bench.topics.records import client_of, fill, value_of
 from tests.cluster.cluster import DEFAULTS, running
@@ -40,6 +41,8 @@ def measure(report: Report, directory: Path, batches: int) -> None:
         client_of(cluster.nodes[0]) as client,
     ):
         _rate(client, "warm-up", _CASES[1], 2)
+        for node in cluster.nodes:  # or the start of its history would fall into one short case
+            record_history(node)
         for number, case in enumerate(_CASES):
             each = max(2, int(batches * case.share) // case.partitions)
             rate = _rate(client, f"case-{number}", case, each)
