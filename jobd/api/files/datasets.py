@@ -97,7 +97,7 @@ async def put_dataset(call: Call[ChangeQuery, DatasetBody]) -> Reply:
     await gateway.barrier()
     missing = 0
     if call.body.task is None and (by_task := _of_fan_out(gateway.view, job_id)):
-        missing = next(iter(by_task.values())).tasks - len(by_task)
+        missing = next(iter(by_task.values())).tasks - sum(bool(r.files) for r in by_task.values())
         record = await gateway.datasets.join(by_task)
         await gateway.barrier()  # another node may have recorded the set
     else:

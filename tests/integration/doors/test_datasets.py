@@ -136,9 +136,11 @@ def test_a_dataset_has_every_task_of_a_fan_out(node, client, tmp_path):
     assert client.datasets.create("all", made, task=1).files == 1
 
 
-def test_a_dataset_says_how_many_tasks_it_lacks(node, tmp_path):
-    one_by_one = {"tasks": 2, "parallelism": 1, "fail_fast": True}
-    made = node.submit(shell="echo 1 >n; false", artifacts=["n"], **one_by_one)
+@pytest.mark.parametrize("fan_out", [{"parallelism": 1, "fail_fast": True}, {"fail_fast": False}])
+def test_a_dataset_says_how_many_tasks_it_lacks(node, tmp_path, fan_out):
+    """The second task doesn't start, or writes nothing."""
+    shell = '[ "$JOBD_TASK_INDEX" = 0 ] && echo 1 >n; false'
+    made = node.submit(shell=shell, artifacts=["n"], tasks=2, **fan_out)
     node.ended(made)
     said = Laptop(node, tmp_path)("dataset", "create", "half", "--job", made, code=0).err
     assert "lacks 1 of the tasks" in said and "[incomplete_dataset]" in said
