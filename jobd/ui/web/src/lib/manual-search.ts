@@ -2,6 +2,7 @@
 
 import { useMemo } from "react";
 import { url } from "./api";
+import { parseJson } from "./json";
 import { CONTENTS, headingsOf, useManualPage } from "./manual";
 import { useRead } from "./queries";
 import { ROOT } from "./root";
@@ -14,7 +15,7 @@ const POINTS = { contents: 20, heading: 5, text: 10, guide: 10 };
 
 async function readTexts(): Promise<Record<string, string>> {
   const response = await fetch(`${ROOT}/docs/texts.json`);
-  return response.ok ? response.json() : {};
+  return response.ok ? parseJson(await response.text()) : {};
 }
 
 /** A phrase begins a word, and its spaces don't count, so that "timezone" finds "time zone". */
