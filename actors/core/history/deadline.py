@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from actors import limits
+from actors.core.job.evict import is_kept_briefly
 from actors.model.job import Job
 from actors.model.spec import JobSpec
 
@@ -17,9 +18,11 @@ _LATE_MS: Final = 60_000
 
 def wait_ms(job: Job | None = None, spec: JobSpec | None = None) -> int:
     """Return how long a finished job may wait. Without one, this is the time for anything else."""
-    is_brief = job is not None and job.state == "succeeded" and spec is not None and spec.batch
+    is_brief = job is not None and spec is not None and is_kept_briefly(job, spec)
     keep_s = limits.TERMINAL_KEEP_S
-    return int((min(limits.CONSUMER_KEEP_S, keep_s) if is_brief else keep_s) * 500)
+    if is_brief:
+        keep_s = min(limits.CONSUMER_KEEP_S, keep_s)
+    return int(keep_s * 1000 / 2)
 
 
 class Deadline:

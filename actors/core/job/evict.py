@@ -69,9 +69,14 @@ def held_by(view: View, job: Job) -> str:
     return key if key and view.get(key) is not None else ""
 
 
+def is_kept_briefly(job: Job, spec: JobSpec) -> bool:
+    """Return whether a job leaves the store after `CONSUMER_KEEP_S`: a batch that succeeded."""
+    return spec.batch is not None and job.state == "succeeded"
+
+
 def kept_since_ms(job: Job, spec: JobSpec) -> int:
-    """Return when a job's retention starts. It is backdated for a batch that succeeded."""
-    if spec.batch is None or job.state != "succeeded":
+    """Return when a job's retention starts. It is backdated for a job that is kept briefly."""
+    if not is_kept_briefly(job, spec):
         return job.since_ms
     return job.since_ms - (limits.TERMINAL_KEEP_S - limits.CONSUMER_KEEP_S) * 1000
 
