@@ -24,11 +24,8 @@ _NO_USE_AFTER: Final = re.compile(
     re.VERBOSE,
 )
 _CALL: Final = re.compile(r"\s*(?:\?\.|\.call|\.apply)?\(")
-# The host decides whether such code makes its call. Released jobs leave that call to JobD.
-_ASKS_HOST: Final = re.compile(
-    r"(?<![\w$.])(?:addEventListener\(|if\s*\(globalThis\.\w+\)"
-    r"|typeof (?:require|module|exports|process)(?![\w$.]))"
-)
+_NODE_GLOBALS: Final = ("require", "module", "exports", "process")
+_GLOBAL_FLAG: Final = re.compile(r"globalThis\.\w+\)")
 _IF: Final = re.compile(r"if\b")
 _META: Final = "import.meta"
 _BEFORE_TIMER: Final = ("clearInterval(", "clearTimeout(")
@@ -110,7 +107,9 @@ def _has_direct_call(outline: Outline, name: str) -> bool:
     source = outline.module.source
     others = outline.statements - {outline.declared.get(name)}
     roots = others - outline.definitions
-    asking = outline.users_of(outline.statements_with(_ASKS_HOST) & roots, roots)
+    global_uses = (use for use in outline.uses_in(roots) if use.name not in outline.declared)
+    questions = (outline.statement_at(use.at) for use in global_uses if _asks_host(use, source))
+    asking = outline.users_of(questions, roots)
     # The parser counts the body of a top-level `if` as the next statement.
     heads = {start for start in asking if _IF.match(source, start)}
     roots -= asking | {body for head, body in pairwise(outline.module.starts) if head in heads}
@@ -119,6 +118,19 @@ def _has_direct_call(outline: Outline, name: str) -> bool:
         for use in outline.uses_in(outline.needed_by(roots, others & outline.definitions))
         if use.name == name
     )
+
+
+def _asks_host(use: Reference, source: str) -> bool:
+    """Return whether a use of a global leaves a choice to the host instead of the script.
+
+    JobD still makes a call that depends on such a choice, because released jobs rely on that.
+    """
+    before = source[max(use.at - _LOOK_BACK, 0) : use.at].replace(" ", "")
+    if use.name in _NODE_GLOBALS:
+        return before.endswith("typeof") and not source.startswith(".", use.at + len(use.name))
+    if _GLOBAL_FLAG.match(source, use.at):
+        return before.endswith("if(")
+    return use.name == "addEventListener"
 
 
 def _way_to_entry(outline: Outline, entry: int) -> set[int]:

@@ -253,6 +253,9 @@ def test_a_background_loop_may_import_its_sleep():
         "(async () => { if ([].length < 5) return; await NAME() })()",
         "function start() { if (false) NAME() }\nsetTimeout(start, 9000)",
         "Promise.resolve([]).then((items) => items.forEach(() => NAME()))",
+        "if (false) { console.log('typeof process'); NAME() }",
+        "if (false) { /* addEventListener() */ NAME() }",
+        "const module = 1; if (typeof module == 'string') NAME()",
     ],
 )
 @pytest.mark.parametrize("name", ["run", "main"])
