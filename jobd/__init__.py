@@ -125,9 +125,10 @@ else:
             from importlib.metadata import PackageNotFoundError, version
 
             try:
-                return version("jobd-cluster")
+                globals()[name] = version("jobd-cluster")
             except PackageNotFoundError:
-                return version("jobd-client")
+                globals()[name] = version("jobd-client")
+            return globals()[name]
         if name == "testing":
             return importlib.import_module("jobd.testing")
         if name not in _PLACES:

@@ -18,7 +18,7 @@ _GAP_X: Final = 64
 _GAP_Y: Final = 18
 _MARGIN: Final = 16
 _SHOWN: Final = 22  # characters of a name
-_NOT_XML: Final = re.compile("[^\t\n\r -\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_NOT_XML: Final = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 _COLOURS: Final = {
     "succeeded": "#2da44e",
     "failed": "#cf222e",
