@@ -125,6 +125,23 @@ class HealthWatch(StoreActor):
         key = change.key
         if not self._is_owner:
             return
+        if key.startswith(keys.JOBS):
+            if self._index.is_open(key):
+                self._unread.append(key)
+        elif key.startswith(keys.SPECS):
+            self._spec_changed(change)
+        else:
+            self._other_changed(change)
+
+    def _spec_changed(self, change: Change) -> None:
+        job = keys.job(keys.last(change.key))
+        if not change.deleted:
+            self._unread.append(job)
+        elif self.view.get(keys.health(job)) is not None:
+            self._due.set(job, 0)
+
+    def _other_changed(self, change: Change) -> None:
+        key = change.key
         if key == keys.LEVEL:  # more subjects may have health now
             self.rescan()
         if keys.is_under(key, keys.DELETIONS) and self._due.get(LOSSES) is None:
@@ -146,14 +163,8 @@ class HealthWatch(StoreActor):
             self._unread.extend(self._index.lacking(key))
         elif key.startswith(keys.TEMPLATES):
             self._unread.extend(filter(self.view.get, (of + keys.last(key) for of in _DEFINED)))
-        if self._index.is_open(key) or key.startswith((keys.RUNS, keys.DEPLOYS, *_DEFINED)):
+        if key.startswith((keys.RUNS, keys.DEPLOYS, *_DEFINED)):
             self._unread.append(key)
-        elif key.startswith(keys.SPECS):
-            job = keys.job(keys.last(key))
-            if not change.deleted:
-                self._unread.append(job)
-            elif self.view.get(keys.health(job)) is not None:
-                self._due.set(job, 0)
 
     def _has_own_news(self, key: str) -> bool:
         """Return whether a run or a step has a health record, or is a gate that may need one."""

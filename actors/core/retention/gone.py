@@ -49,13 +49,13 @@ def artifacts_gone(store: View, jobs: View, job_id: str, task: int, now_ms: int)
         return None
     if deletion := recorded(store, job_id, "artifacts"):
         return deletion
+    spec, has_result = jobs.get(keys.spec(job_id)), _names_files(jobs, job_id, task)
+    if spec is None or not (spec.record.artifacts or has_result):
+        return None
     work = _ended(jobs, job_id, task)
-    has_result = _names_files(jobs, job_id, task)
-    if work is None or not (work.spec.artifacts or has_result):
+    if work is None or work.record.last[-1].reason not in _COLLECTED:
         return None
     wanted = work.spec.artifacts or Artifacts(())
-    if work.record.last[-1].reason not in _COLLECTED:
-        return None
     has_own_keep = wanted.keeps_a_week or wanted.keep_ms != KEEP_MS
     age_ms = wanted.keep_ms if has_own_keep else policy_of(store).artifacts_ms
     if has_result:

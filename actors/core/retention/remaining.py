@@ -42,7 +42,8 @@ def remaining_files(
     """
     directory = directory_of(work.job_id, work.job)
     custody = custody_of(view, directory)
-    recorded = recorded_files(work, custody)
+    if not (recorded := recorded_files(work, custody)):
+        return
     own = [left for left in recorded if not is_in_job_folder(work.spec, left)]
     gone = deleted_folders(view, work.job_id, "folder")
     has_several = len(own) > 1 or work.spec.tasks > 1
