@@ -1,7 +1,7 @@
 """The part of the scheduler that follows the change feed, and hands attempts to the slot actors.
 
 It tracks the waiting work and the holders of the slots, and tells a slot when to look at its
-attempt again. It submits no transaction: `scheduler.py` adds the claims.
+attempt again. It submits no transaction: `claimer.py` adds the claims.
 """
 
 from __future__ import annotations

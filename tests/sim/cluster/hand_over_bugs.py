@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from actors.core import hand_over, job
 from actors.core.ownership.homes import ranks
-from actors.execution import scheduler
+from actors.execution import claimer, scheduler
 from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
 from actors.homes.pipeline_run import PipelineRun, _GiveUp
@@ -79,7 +79,9 @@ BUGS: Final[dict[str, tuple[Any, ...]]] = {
     ),
     "usual_node_ignored": (_instead(hand_over, "as_placed", lambda _, __, work, ___: work.spec),),
     "passed_on_again": (_handler(Scheduler, HandOver, _placed_again),),
-    "choice_trusted": (mock.patch.object(scheduler, "fits", _always),),
+    "choice_trusted": tuple(
+        mock.patch.object(each, "fits", _always) for each in (claimer, scheduler)
+    ),
     "backlog_ignored": (
         mock.patch.object(hand_over, "_may_have_rival", _never),
         mock.patch.object(Scheduler, "_has_rival", _never),
