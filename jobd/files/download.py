@@ -76,8 +76,7 @@ class Download:
         self._received, self._job_id, self._sent = received, job_id, sent
         self._prefix = f"{inside}/" if inside else ""
         self._workspace, self._patterns = workspace, patterns
-        files = (entry.path for entry in entries if entry.kind != "directory")
-        self._mixture = Mixture(received, job_id, files, sent.continues)
+        files = [entry for entry in entries if entry.kind != "directory"]
         self._known = {
             entry.path: entry.size_bytes
             for entry in entries
@@ -85,6 +84,9 @@ class Download:
         }
         entries = [entry for entry in entries if entry.path not in self._known]
         merge = Merge(entries, self._present, sent, received, inside, before, overwrite, renew)
+        earlier = {entry.path: self._last_job_of(entry.path) for entry in files}
+        carried = (entry.path for entry in files if self._is_carried(entry, earlier[entry.path]))
+        self._mixture = Mixture(received, job_id, earlier, carried, sent.continues)
         self._entries = sorted(merge.entries, key=lambda entry: entry.path)
         self.paths = [entry.path for entry in self._entries]
         self._unseen, self._maybe_seen, self._kept = merge.unseen, merge.maybe_seen, merge.kept
@@ -92,6 +94,25 @@ class Download:
         if cut_off := Links(wanted).dangling().keys() - Links(listing).dangling().keys():
             text = f"these links lead to artifacts that you didn't ask for: {some_of(cut_off)}"
             self.notices.append(Notice("link_target_not_downloaded", text, "download those too"))
+
+    def _last_job_of(self, path: str) -> str:
+        """A workspace remembers the job that made a file, even if later jobs have had it too."""
+        maker = self._workspace.job_of(path) if self._workspace else ""
+        return maker or self._received.last_job_of(path)
+
+    def _is_carried(self, entry: FileEntry, other_id: str) -> bool:
+        """Return whether the job may have started with a file, as an earlier job has left it."""
+        if not "" < other_id < self._job_id:  # ids sort by time
+            return False
+        if self._workspace is not None and self._workspace.job_of(entry.path):
+            return self._workspace.has_brought(entry)
+        if not self._prefix and self._sent.originals.has(entry):
+            return True
+        is_same = entry.path not in self._present.different and self._received.job_of(entry.path)
+        return bool(is_same) and self._may_have_got(entry.path, other_id)
+
+    def _may_have_got(self, path: str, other_id: str) -> bool:
+        return self._sent.may_have_got(path.removeprefix(self._prefix), other_id)
 
     def _is_left_over(self, path: str) -> bool:
         if path in self._present.taken or not path.startswith(self._prefix):
@@ -106,7 +127,7 @@ class Download:
             other_id = self._received.last_job_of(path)
             if other_id in ("", self._job_id):
                 continue
-            if self._workspace is not None or not self._sent.may_have_got(path, other_id):
+            if self._workspace is not None or not self._may_have_got(path, other_id):
                 self._received.pass_on(path, self._job_id)
 
     def write(self, progress: Progress | None = None) -> Downloaded:
@@ -132,6 +153,8 @@ class Download:
         in_workspace = self._workspace is not None
         if mixture := self._mixture.notice(self._is_left_over, in_workspace=in_workspace):
             self.notices.append(mixture)
+        if carried := self._mixture.fact():
+            mention(carried)
         if skipped:
             text = f"left out symbolic links that can't be created here: {some_of(skipped)}"
             remedy = "They need a file system that has links, and Developer Mode on Windows"

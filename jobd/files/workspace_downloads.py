@@ -37,10 +37,19 @@ class WorkspaceDownload:
         is_own = workspace and local.is_for(workspace["id"])
         return cls(local, job, sent, is_complete=is_complete) if is_own else None
 
+    def job_of(self, path: str) -> str:
+        """Return the job whose download has last changed a path, or ""."""
+        receipt = self._local.receipts.get(path)
+        return receipt.job_id if receipt else ""
+
+    def has_brought(self, entry: FileEntry) -> bool:
+        """Return whether the last download to a file's path had the same contents."""
+        receipt = self._local.receipts.get(entry.path)
+        return receipt is not None and receipt.contents == contents_of(entry)
+
     def is_known(self, entry: FileEntry, *, overwrite: bool) -> bool:
         """Return whether a file has been downloaded before, so that the local file can stay."""
-        receipt = self._local.receipts.get(entry.path)
-        if receipt is None or entry.kind != "file" or receipt.contents != contents_of(entry):
+        if entry.kind != "file" or not self.has_brought(entry):
             return False
         state = self._local.state_of(entry.path)
         if state == "edited":  # if the job got that edit, it has written the old version again

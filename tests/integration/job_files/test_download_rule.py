@@ -25,10 +25,12 @@ from tests.unit.files.local_files import write
 pytestmark = pytest.mark.shares_node
 
 SAVE = 'save() { for f; do mkdir -p "$(dirname out/$f)"; echo "$JOBD_JOB_ID $f" >out/$f; done; }'
-FIRST = "save args model; mkdir -p out/w; echo $JOBD_JOB_ID >out/w/best; echo same >out/config"
+FIRST = "save args model w/best epoch-1 epoch-2; echo same >out/config"
 SENDING = {"nothing": [], "--send": ["--send", "."], "--workspace": ["--workspace", "."]}
 WRITES = {
-    "the same files": "save args model w/best",
+    "the same files": "save args model w/best epoch-1 epoch-2",
+    "fewer epochs": "save args model w/best epoch-1",
+    "further epochs": "save model epoch-3",
     "shards": "rm -rf out; save args shard w/best",
     "shards, and the same config": "rm -rf out; save shard; echo same >out/config",
     "no subfolder": "rm -rf out; save args model; echo same >out/config",
@@ -130,12 +132,13 @@ class Laptop:
 
         out = files_in(self.folder / self.place)
         has_arrived = any(job_id in text for text in out.values())
-        left_over = [path for path, text in out.items() if other_id in text and path not in result]
-        has_common_name = result.keys() & files_in(self.top / other_id / "end").keys()
-        are_related = has_common_name or (self.case.start == "resume" and job_id > other_id)
+        is_resume = self.case.start == "resume" and job_id > other_id
+        own = {path for path, text in result.items() if is_resume or other_id not in text}
+        left_over = [path for path, text in out.items() if other_id in text and path not in own]
+        are_related = is_resume or own & files_in(self.top / other_id / "end").keys()
         if has_arrived and left_over and are_related and self.case.between != "a lost cache":
             assert any(f"{self.place}/{path}" in said for path in left_over), (left_over, said)
-        if "mixed_downloads" in said:
+        if "mixed_downloads" in said and self.case.writes != "fewer epochs":
             assert any(path not in result for path in out), said
 
 
@@ -150,6 +153,7 @@ def jobctl(node, tmp_path, monkeypatch, capfdbinary):
 
 @pytest.mark.parametrize("case", CASES, ids=", ".join)
 def test_a_download_destroys_nothing_and_names_a_mixture(case, node, tmp_path, jobctl, caplog):
+    caplog.set_level("INFO", "jobd.client")
     laptop = Laptop(case, node, tmp_path, jobctl, caplog)
     first = laptop.first_run()
     second, said = laptop.second_run(first)
@@ -159,6 +163,38 @@ def test_a_download_destroys_nothing_and_names_a_mixture(case, node, tmp_path, j
     if case.client == "the older job last":
         before = files_in(laptop.folder)
         laptop.check(first, second, before, laptop.download(first))
+
+
+def save(jobctl, sending, names, *flags):
+    """Run a job that writes some files and `config`, and return its id and what jobctl said."""
+    script = f"set -e; {SAVE}; save {names}; echo same >out/config; echo $JOBD_JOB_ID"
+    ran = jobctl("run", sending, ".", "--get", "out/", *flags, script, code=0)
+    return ran.text.strip(), ran.err
+
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+@pytest.mark.parametrize("sending", ["--send", "--workspace"])
+def test_a_shorter_training_warns_of_the_later_epochs(node, jobctl, sending, is_deleted):
+    first, _ = save(jobctl, sending, "epoch-8.pt epoch-9.pt epoch-10.pt epoch-11.pt")
+    save(jobctl, sending, "scores")
+    second, _ = save(jobctl, sending, "epoch-8.pt epoch-9.pt", "--detach")
+    node.ended(second)
+    if is_deleted:
+        shutil.rmtree("out")
+    said = jobctl("job", "download", second, code=0).err
+    (warning,) = (line for line in said.splitlines() if "another run" in line)
+    assert f": out/epoch-10.pt, out/epoch-11.pt (from job {first})" in warning
+    assert "[mixed_downloads]" in said and "--workspace" not in said
+
+
+@pytest.mark.parametrize("sending", ["--send", "--workspace"])
+def test_building_on_an_earlier_run_is_an_ordinary_success(jobctl, sending):
+    said = [save(jobctl, sending, names)[1] for names in ("part-1 part-2", "epoch-1 epoch-2 last")]
+    assert "unchanged" not in said[1]
+    later = ("epoch-3 last", "epoch-3 epoch-4 last", "epoch-1 epoch-2 epoch-3 epoch-4 last")
+    said += [save(jobctl, sending, names)[1] for names in later]
+    assert "unchanged from an earlier run: out/epoch-1, out/epoch-2 (from job" in said[2]
+    assert "warning" not in "".join(said)
 
 
 def test_only_jobctl_replaces_an_unchanged_download_by_default(node, jobctl):
