@@ -19,6 +19,7 @@ class Row(NamedTuple):
     state: str
     definition: str
     jobs: Counter[str]  # by state
+    successes: list[str]  # their ids, except in the row of a map
 
 
 class Rows:
@@ -46,8 +47,10 @@ class Rows:
         definition = self._definition_of(job) if is_folded else ""
         key = f"map/{map_id}" if map_id else definition or job_id
         if key not in self._rows:
-            self._rows[key] = Row(job_id, job.state, definition, Counter())
+            self._rows[key] = Row(job_id, job.state, definition, Counter(), [])
         self._rows[key].jobs[job.state] += 1
+        if job.state == "succeeded" and not map_id:
+            self._rows[key].successes.append(job_id)
 
     def first(self, limit: int) -> list[Row]:
         """Return the running, the other unfinished and the finished rows, each newest first.

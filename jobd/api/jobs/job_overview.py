@@ -13,10 +13,14 @@ from msgspec.structs import asdict, replace
 
 from actors import limits
 from actors.core.history.history import EndedJob
-from actors.core.job.overview import Rows
+from actors.core.history.past_job import PastJob
+from actors.core.job.notices import job_notices
+from actors.core.job.overview import Row, Rows
+from actors.core.store.view import View
 from actors.errors import Unavailable
 from actors.model import keys
 from actors.model.job import TERMINAL, JobState
+from jobd.api.base.pacing import paced
 from jobd.api.history.callers import own_steps
 from jobd.api.history.past_jobs import past_job_view
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
@@ -24,7 +28,7 @@ from jobd.api.jobs.jobs import as_listed
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.view_builders.jobs import job_view
-from jobd.api.views.job_views import JobOverview, JobRow
+from jobd.api.views.job_views import JobOverview, JobRow, JobView
 
 _STATES: Final[frozenset[JobState]] = frozenset(get_args(JobState))
 _GROUPS: Final = (
@@ -78,10 +82,8 @@ async def get_job_overview(call: Call[OverviewQuery, None]) -> Reply:
         else:
             continue  # it has left the store meanwhile
         rows.append(row)
-    items = [
-        JobRow(**asdict(job), definition=row.definition or None, jobs=row.jobs.total())
-        for row, job in zip(rows, await as_listed(call, jobs), strict=True)
-    ]
+    listed = zip(rows, await as_listed(call, jobs), strict=True)
+    items = [await reading.item_of(row, job) for row, job in listed]
     more = reading.total - sum((row.jobs for row in rows), Counter[str]())
     overview = JobOverview(
         items=items,
@@ -105,6 +107,27 @@ class _Reading:
         self.past: dict[str, EndedJob] = {}
         self.is_counted = True
         self.is_partial = False
+        self._tasks_left = limits.OVERVIEW_JOBS
+
+    async def item_of(self, row: Row, job: JobView) -> JobRow:
+        """Return a row with its newest job."""
+        warned = [job_id async for job_id in paced(row.successes) if self._is_warned(job_id)]
+        return JobRow(
+            **asdict(job),
+            definition=row.definition or None,
+            jobs=row.jobs.total(),
+            warned=len(warned),
+            last_warned=max(warned, default=None),
+        )
+
+    def _is_warned(self, job_id: str) -> bool:
+        view: View = PastJob(self.past[job_id]) if job_id in self.past else self._gateway.view
+        if (entry := view.get(keys.job(job_id))) is None:
+            return False
+        if reads_tasks := 1 < entry.record.tasks <= self._tasks_left:
+            self._tasks_left -= entry.record.tasks
+        groups = job_notices(view, job_id, entry.record, reads_tasks=reads_tasks)
+        return not all(group.is_ignored for group in groups)
 
     async def read_store(self, states: list[JobState]) -> None:
         """Add the newest jobs in some states."""

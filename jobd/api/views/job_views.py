@@ -362,10 +362,16 @@ class JobPage(Page[JobView], frozen=True, omit_defaults=True):
 
 
 class JobRow(JobView, frozen=True, kw_only=True):
-    """A job that stands for some `jobs`: itself, a map's jobs, or a `definition`'s successes."""
+    """A job that stands for some `jobs`: itself, a map's jobs, or a `definition`'s successes.
+
+    Except in a map, `warned` counts those that have succeeded with a warning that isn't ignored.
+    `last_warned` is the id of the newest of them.
+    """
 
     definition: str | None
     jobs: int
+    warned: int
+    last_warned: str | None
 
 
 class JobOverview(msgspec.Struct, frozen=True, kw_only=True):

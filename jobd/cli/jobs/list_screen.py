@@ -7,12 +7,13 @@ from typing import Any, Final
 
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Layout
-from jobd.cli.base.drawing.words import dim, joined, relative, state_label, took
+from jobd.cli.base.drawing.words import dim, joined, mark, relative, short, state_label, took
 from jobd.cli.base.job_text import cause_text, priority_text
 from jobd.cli.base.output import age, item_lines
 from jobd.cli.base.screen_reads import JobTitles
 from jobd.cli.base.session import Session
 from jobd.cli.jobs.job_metrics import progress_text
+from jobd.client.work_notices import shown_notices
 
 _FEWEST_ROWS: Final = 10
 
@@ -39,16 +40,20 @@ def jobs_layout(session: Session, *, is_filtered: bool) -> Layout:
 
 
 def overview_lines(layout: Layout, overview: dict[str, Any]) -> list[str]:
-    """Return the screen of `jobctl ps`, which ends with the number of jobs that it leaves out."""
+    """Return the screen of `jobctl ps`, which ends with a line about what it leaves out."""
     lines = item_lines("table", (), overview["items"], layout)
+    warned = next(filter(None, (row.get("last_warned") for row in overview["items"])), None)
+    hint = f"`jobctl get {short(warned)}` shows that job's warnings" if warned else ""
+    last = joined(_left_out(overview), hint, by="; ")
+    return [*lines, dim(last)] if last else lines
+
+
+def _left_out(overview: dict[str, Any]) -> str:
     more, unfinished = overview["more"], overview["more_unfinished"]
     if more:
         text = f"{more:,} more" if overview["is_counted"] else f"At least {more:,} more"
-        return [
-            *lines,
-            dim(joined(text, f"{unfinished:,} of them unfinished" if unfinished else "")),
-        ]
-    return lines if overview["is_counted"] else [*lines, dim("The history may have more")]
+        return joined(text, f"{unfinished:,} of them unfinished" if unfinished else "")
+    return "" if overview["is_counted"] else "The history may have more"
 
 
 def rows_that_fit(most: int) -> int:
@@ -78,14 +83,17 @@ def _folded(job: dict[str, Any]) -> str:
 
 def _state(job: dict[str, Any]) -> str:
     times = f" ×{job['jobs']:,}" if _folded(job) else ""
-    return state_label(job["state"]) + times
+    is_warned = job["state"] == "succeeded" and (job.get("warned") or shown_notices(job))
+    return (mark("warning", "succeeded") if is_warned else state_label(job["state"])) + times
 
 
 def _detail(job: dict[str, Any]) -> str:
+    if _folded(job) and job.get("warned"):
+        return f"{job['warned']:,} with warnings, most recently {short(job['last_warned'])}"
     if _folded(job).startswith("pipeline/"):
         return f"steps, most recently {job['step']}"
     if job["state"] == "scheduled" and job["due_at"]:
         return joined(cause_text(job), f"due {relative(job['due_at'])}")
     if job["state"] == "succeeded":
-        return cause_text(job)
+        return joined(cause_text(job), *(notice.text for notice in shown_notices(job)), by="; ")
     return joined(cause_text(job), progress_text(job))

@@ -10,7 +10,7 @@ from tests.environments.ui.tab import Tab
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.wasm.conftest import run
 from tests.integration.wasm.guests import program
-from tests.unit.cli.saved_jobs import beat, failed, named_job
+from tests.unit.cli.saved_jobs import beat, failed, named_job, warned
 from tests.unit.http.jobs import forget
 from tests.unit.pipelines.over_http import advance
 
@@ -163,6 +163,19 @@ def test_a_list_says_when_it_lacks_the_history(memory_tab) -> None:
     tab.main.get_by_role("status").get_by_role("button", name="Try again").click()
     expect(tab.row("gone")).to_be_visible()
     expect(tab.main).not_to_contain_text("did not respond in time")
+
+
+def test_successes_with_warnings_are_marked(memory_tab) -> None:
+    tab, served = memory_tab, memory_tab.node
+    warned(served, named_job(served, "train"))
+    beat(served, 1)
+    served.call("POST", "/triggers/heartbeat/fire", {})
+    warned(served, served.call("GET", "/jobs?limit=1")["items"][0]["id"])
+    beat(served, 1)
+    tab.log_in("/jobs")
+    expect(tab.row("train")).to_contain_text("succeeded with warnings")
+    tab.link("1 with warnings").click()
+    tab.sees("the disk was slow")
 
 
 def test_unfinished_jobs_come_first_and_a_definition_has_one_row_of_successes(memory_tab) -> None:

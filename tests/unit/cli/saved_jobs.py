@@ -1,9 +1,11 @@
 """Save jobs and pipelines on a node in memory, and finish their work."""
 
+from actors.core.job.finish import Ending
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
+from actors.model.notice import Notice
 from tests.unit.http.jobs import submit
 
 JOB = {"name": "ship", "type": "command", "cmd": "echo", "args": ["old"], "trigger": "manual"}
@@ -43,6 +45,15 @@ def jobs(served):
 def succeed(served, job_id):
     served.node.clock.time_ms += 1000
     served.do(served.node.run, job_id)
+
+
+def warned(served, job_id, task=0):
+    """Let a job or a task succeed with a warning."""
+    set_level(served)
+    served.node.clock.time_ms += 1000
+    ending = Ending("succeeded", "exit", 0, notices=(Notice("other", "the disk was slow"),))
+    served.do(lambda: served.node.end(served.node.start(job_id, task), ending))
+    return job_id
 
 
 def is_listed(served, job_id):

@@ -9,10 +9,12 @@ import click
 import pytest
 
 from actors import limits
+from actors.core.job.task_set import advance as advance_tasks
 from actors.errors import InvalidInput, NotFound
+from actors.model.ids import short_id
 from jobd.api.jobs import job_overview
-from tests.unit.cli.saved_jobs import beat, failed, named_job, succeed
-from tests.unit.http.jobs import forget
+from tests.unit.cli.saved_jobs import beat, failed, jobs, named_job, save, succeed, warned
+from tests.unit.http.jobs import forget, make_members, submit
 from tests.unit.pipelines.over_http import advance
 
 pytestmark = pytest.mark.slow
@@ -95,6 +97,37 @@ def test_a_long_queue_hides_neither_a_running_job_nor_a_failure(served, ps):
     begin(ps("--limit", 5), "train", *queued, "import", "6 more, 6 of them unfinished")
 
 
+def test_a_success_with_a_warning_is_marked(served, ps, jobctl):
+    warned(served, submit(served, name="quiet", ignore=["other"]))
+    begin(ps(), "quiet ✓ succeeded")
+    job_id = warned(served, named_job(served, "train"))
+    for flags in ((), ("--state", "succeeded")):
+        *rows, last = ps(*flags)
+        begin(rows, "train ! succeeded", "quiet ✓ succeeded")
+        assert "the disk was slow" in rows[0] and f"get {short_id(job_id)}`" in last
+    assert "!" not in jobctl("ps").both and "slow" not in jobctl("ps").both
+    forget(served, job_id, kept=True)
+    assert ps()[0].startswith("train ! succeeded")
+
+
+def test_a_fan_out_is_marked_for_the_warning_of_a_task(served, ps):
+    make_members(served, job_id := submit(served, name="folds", tasks=2), 2)
+    for task in range(2):
+        warned(served, job_id, task)
+    served.do(lambda: served.node.commit(advance_tasks(served.node.state, job_id, 0)))
+    assert ps()[0].startswith("folds ! succeeded")
+
+
+def test_later_successes_hide_no_warning(served, ps):
+    save(served, name="heartbeat")
+    for end in (warned, warned, succeed):
+        served.api("POST", "/triggers/heartbeat/fire", {})
+        end(served, jobs(served)[0]["id"])
+    (row, last), newest = ps(), short_id(jobs(served)[1]["id"])
+    assert row.startswith("heartbeat ! succeeded ×3")
+    assert row.endswith(f"2 with warnings, most recently {newest}") and newest in last
+
+
 def test_the_list_fits_the_window(served, ps, monkeypatch):
     for _ in range(14):
         named_job(served, "queued")
@@ -108,11 +141,11 @@ def test_the_successful_steps_of_a_pipeline_share_a_row(served, ps):
     for end in (succeed, failed):
         run = served.api("POST", "/pipelines/etl/trigger", {}).json["run_id"]
         served.do(advance, served, run)
-        jobs = {
+        ids = {
             each["step"]: each["id"] for each in served.api("GET", f"/jobs?run={run}").json["items"]
         }
-        succeed(served, jobs["extract"])
-        end(served, jobs["load"])
+        succeed(served, ids["extract"])
+        end(served, ids["load"])
     begin(sorted(ps()), "etl ✓ succeeded ×3", "etl/load ✗ failed")
     begin(sorted(ps("--run", run)), "etl/extract ✓ succeeded", "etl/load ✗ failed")
 

@@ -45,19 +45,24 @@ export const foldedSuccesses = (job: Partial<JobRow>) =>
   (job.jobs ?? 1) > 1 ? definitionOf(job) : undefined;
 
 /** The cells that differ in such a row. The others describe the newest success. */
-const SUCCESS_CELLS: Record<string, (kind: Kind, name: string, jobs: number) => ReactNode> = {
+const SUCCESS_CELLS: Record<string, (kind: Kind, name: string, row: JobRow) => ReactNode> = {
   Name: (kind, name) => (
     <Link href={pageOf(kind, name)} aria-label={name}>
       <Cut text={name} />
     </Link>
   ),
-  State: (kind, _, jobs) => (
+  State: (kind, _, { jobs, warned, last_warned }) => (
     <>
       <State state="succeeded" />{" "}
       <span className="mute">
         ×{number(jobs)}
         {kind === "pipeline" && " steps"}
-      </span>
+      </span>{" "}
+      {last_warned && (
+        <Link className="ask" href={pageOf("job", last_warned)}>
+          {number(warned)} with warnings
+        </Link>
+      )}
     </>
   ),
 };
@@ -66,7 +71,7 @@ function withSuccessCell(column: Column<JobView>): Column<JobView> {
   const ofSuccesses = SUCCESS_CELLS[column.title];
   function cell(job: JobView & Partial<JobRow>) {
     const [kind, name] = foldedSuccesses(job)?.split("/") ?? [];
-    return name && ofSuccesses ? ofSuccesses(kind as Kind, name, job.jobs!) : column.cell(job);
+    return name && ofSuccesses ? ofSuccesses(kind as Kind, name, job as JobRow) : column.cell(job);
   }
   return { ...column, cell };
 }

@@ -1,7 +1,7 @@
 import { number } from "@/lib/format";
 import { METRICS_MS, progressText } from "@/lib/metrics";
 import { useApi } from "@/lib/queries";
-import type { JobProgress, JobView } from "@/lib/schema";
+import type { JobProgress, JobRow, JobView } from "@/lib/schema";
 import { State } from "../state";
 import { JobState, runsUndisturbed } from "./state";
 
@@ -39,7 +39,9 @@ function RunningState({ job }: { job: JobView }) {
 }
 
 /** A job's state in a list. */
-export function StateWithProgress({ job }: { job: JobView }) {
+export function StateWithProgress({ job }: { job: JobView & Partial<JobRow> }) {
+  if (job.state === "succeeded" && (job.warned || job.notices?.some(({ ignored }) => !ignored)))
+    return <State state="succeeded_with_warnings" />;
   const advances = job.state === "running" && !job.held && !job.cancel_requested;
   return advances ? <RunningState job={job} /> : <JobState job={job} />;
 }
