@@ -203,18 +203,21 @@ class History(StoreActor):
         if self._stored is not None:
             self._drop(self._stored)
         if self._ended:
-            self._begin()
-            self._deadline.is_late = True
+            self._begin_late()
         return None
 
     def changed(self, change: Change) -> Effects:
-        """Note a job or run that has finished."""
+        """Note a job or run that has finished.
+
+        A node that catches up may already have applied its eviction, and then has to copy it.
+        """
         fresh = change.revision > self._scanned
         if fresh and keys.is_under(change.key, _KINDS) and not change.deleted:
             entry = self.view.get(change.key)
-            if entry is None or entry.revision != change.revision:
-                return None  # it changed again, or went: that is in the feed too
-            if _is_over(entry):
+            if entry is None:
+                self._ended.append((change.revision, change.key))
+                self._begin_late()
+            elif entry.revision == change.revision and _is_over(entry):
                 self._ended.append((entry.revision, change.key))
                 self._deadline.by(self._due_ms(change.key, entry.record))
         return None
@@ -255,6 +258,11 @@ class History(StoreActor):
         self._emitted, self._timer_ms = self._state.emitted, None
         self._deadline.begin(self.view.revision, self.clock.now_ms())
         self._deadline.reach(self._recorded, self.clock.now_ms())
+
+    def _begin_late(self) -> None:
+        """Begin a recording that copies from another node what the store no longer has."""
+        self._begin()
+        self._deadline.is_late = True
 
     def _next(self, stored: Position) -> int:
         """Return the first revision that may be unrecorded.

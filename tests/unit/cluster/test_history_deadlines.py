@@ -90,6 +90,7 @@ class Cluster:
         self._directory, self._stack = directory, stack
         self.host, self.given, self._events = SimHost(1), Given(), []
         self.given.commit = self.commit
+        self.notifies = True
         self.host.spawn(lambda: Replica(self.given.state), addresses.REPLICA)
         self.host.spawn(lambda: Bus(self._events), addresses.EVENT_BUS)
 
@@ -101,7 +102,8 @@ class Cluster:
     def commit(self, txn):
         self.given.state.apply(txn)
         self._events += self.given.state.take_events()
-        self.host.tell(addresses.REPLICA, Nudge())
+        if self.notifies:
+            self.host.tell(addresses.REPLICA, Nudge())
 
     def finish_job(self, ago_s=0):
         self.given.now = self.host.clock.now_ms() - ago_s * 1000
@@ -226,6 +228,17 @@ def test_a_node_that_was_away_copies_the_jobs_that_were_evicted_meanwhile(cluste
     cluster.evict(job_id)
     returned.is_down = False
     cluster.host.run_for(5)
+    assert (returned.count("jobs"), returned.count("events")) == (1, node.count("events"))
+
+
+def test_a_node_that_replays_the_end_and_the_eviction_of_a_job_together_copies_it(cluster, node):
+    returned = cluster.node("b").start("a")
+    cluster.notifies = False
+    job_id = cluster.finish_job()
+    cluster.host.call(node.address, CatchUp())
+    cluster.notifies = True
+    cluster.evict(job_id)
+    cluster.host.call(returned.address, CatchUp())
     assert (returned.count("jobs"), returned.count("events")) == (1, node.count("events"))
 
 
