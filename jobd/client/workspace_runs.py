@@ -137,7 +137,9 @@ def _greet(sender: Sender, mark: Mark, placement: object) -> None:
         if found["folder"] != mark.folder and not sender.is_dry_run:  # or it would look abandoned
             sender.call(Ops.put_workspace(mark.id, body={"folder": mark.folder}))
         wanted = placement.get("node") if isinstance(placement, dict) else None
-        if found["node"] and wanted not in (None, found["node"]):
+        if found["away"] and not found["lost"]:  # even a move needs that node
+            mention(f"the run waits for node {found['node']}, which has the workspace and is away")
+        elif found["node"] and wanted not in (None, found["node"]):
             mention(f"the workspace is on node {found['node']}, and this run takes it to {wanted}")
         elif found["node"]:
             mention(f"continuing in the workspace on node {found['node']}")

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final
 import msgspec
 
 from actors.core.cluster.node_names import name_of
+from actors.core.job.files.file_sets import is_up
 from actors.core.job.files.workspace import find_workspace, is_lost, unfinished_runs
 from actors.core.store.view import Entry, View
 from actors.errors import InvalidInput
@@ -44,6 +45,7 @@ def _shown(view: View, workspace_id: str, workspace: Workspace) -> WorkspaceView
         folder=workspace.folder,
         node=name_of(view, workspace.node) if workspace.node else None,
         lost=is_lost(view, workspace),
+        away=bool(workspace.node) and not is_up(view, workspace.node),
         size_bytes=workspace.size_bytes,
         isolated=workspace.is_isolated,
         last_job=workspace.owner or None,

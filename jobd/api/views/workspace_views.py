@@ -10,7 +10,9 @@ from jobd.api.views.page import Page
 class WorkspaceView(msgspec.Struct, frozen=True):
     """A project's lasting folder. `folder` is the local folder from which it was last used.
 
-    `node` is null until a first run has started. It is `lost` if that node has left the cluster.
+    `node` is null until a first run has started. It is `lost` if that node has left the cluster,
+    and `away` if it isn't up.
+
     `size_bytes` was measured after the last run. `runs` are the unfinished runs, in their order.
     """
 
@@ -18,6 +20,7 @@ class WorkspaceView(msgspec.Struct, frozen=True):
     folder: str
     node: str | None
     lost: bool
+    away: bool
     size_bytes: int
     isolated: bool
     last_job: str | None

@@ -31,6 +31,7 @@ from actors.model.gpu import GpuRequest
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from actors.model.spec import JobSpec, Placement, Retry, Trigger
+from jobd.files.local_workspace import LocalWorkspace
 from tests.sim.jobs.workspace import ID, IN_WORKSPACE
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import NEWEST, resume, try_resume
@@ -319,7 +320,7 @@ def test_every_other_type_of_job_is_refused(served, job_type):
 
 
 @pytest.mark.slow
-def test_a_terminal_names_the_absent_node_that_has_the_workspace(jobctl, served):
+def test_a_terminal_names_the_absent_node_that_has_the_workspace(jobctl, served, tmp_path):
     set_level(served, SCHEMA)
     served.api("PUT", f"/workspaces/{ID}", {"folder": "/birds"})
     node = served.node
@@ -329,6 +330,10 @@ def test_a_terminal_names_the_absent_node_that_has_the_workspace(jobctl, served)
     job_id = served.api("POST", "/jobs", JOB).json["id"]
     served.do(node.commit, session.end_session(node.state, "pc", "lost", 2))
     assert "which has the job's workspace" in on_terminal(jobctl, "job", "why", job_id)
+    (folder := tmp_path / "birds").mkdir()
+    LocalWorkspace(folder).adopt(ID)
+    said = jobctl("run", "--detach", "--workspace", folder, "--", "true", code=0).err
+    assert "the run waits for node pc, which has the workspace and is away" in said
 
 
 def test_a_node_refuses_a_workspace_in_any_definition(served):
