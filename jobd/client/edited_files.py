@@ -26,7 +26,7 @@ from jobd.files.sent_sets import stored_listing
 from jobd.files.sizes import some_of
 from jobd.files.sources import Source, located
 from jobd.files.stored_copies import Copy, copies_in
-from jobd.notices import ignored_by, report_once
+from jobd.notices import ignored_by, mention, report_once
 
 Occasion = Literal["start", "retry", "resume"]
 _Placed = dict[Copy, Sending]
@@ -94,7 +94,9 @@ def _source_of(copy: Copy, placed: _Placed) -> Source:
     )
 
 
-def warn_of_edits(call: Call, spec: dict[str, Any], origin: str, occasion: Occasion) -> None:
+def warn_of_edits(
+    call: Call, spec: dict[str, Any], origin: str, occasion: Occasion, *, is_outdated: bool
+) -> None:
     """Warn if the files of work that has just been submitted differ from those that you sent."""
     name = spec["name"]
     sendings, comparison = Sendings(name, origin=origin), _Comparison(call)
@@ -111,7 +113,10 @@ def warn_of_edits(call: Call, spec: dict[str, Any], origin: str, occasion: Occas
             remedy = _remedy(name, flag, occasion, is_saved=is_saved)
     if paths:
         text = f"{name} gets its stored files, but yours differ: {_some(paths)}"
-        report_once(Notice("edited_files", text, remedy))
+        if is_outdated:
+            mention(text)
+        else:
+            report_once(Notice("edited_files", text, remedy))
 
 
 def _flag_for(job: dict[str, Any], copy: Copy) -> str:

@@ -22,8 +22,7 @@ def warn_of_rerun(old_id: str, new_id: str, is_outdated: bool, unused: Sequence[
         with ignoring(spec):
             for notice in notices:
                 report(notice)
-    if not is_outdated:  # otherwise, --latest is the remedy for edited files too
-        yield from compare_started("run", new_id, "retry")
+    yield from compare_started("run", new_id, "retry", is_outdated=is_outdated)
 
 
 def _notices(old_id: str, is_outdated: bool, unused: Sequence[str]) -> Iterator[Notice]:

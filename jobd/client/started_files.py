@@ -24,25 +24,27 @@ def check_spec_files(call: Call, spec: dict[str, Any], start: Path) -> None:
         warn_of_stored_copies(call, spec, start)
 
 
-def compare_started(kind: str, id_: str, occasion: Occasion) -> Flow[None]:
+def compare_started(
+    kind: str, id_: str, occasion: Occasion, *, is_outdated: bool = False
+) -> Flow[None]:
     """Warn if new work has copies of files that you have edited. It raises no JobdError.
 
-    `kind` is "job", "run", or "" if you don't know which of them has started.
+    `kind` is "job", "run", or "" if you don't know which of them has started. A retry that
+    `is_outdated` has a warning that recommends --latest, so its files are only mentioned.
     """
     if has_sent_files():  # otherwise, spare the node a request for each start
-        yield Work(lambda call: _compare(call, kind, id_, occasion))
+        yield Work(lambda call: _compare(call, kind, id_, occasion, is_outdated))
 
 
-def _compare(call: Call, kind: str, id_: str, occasion: Occasion) -> None:
+def _compare(call: Call, kind: str, id_: str, occasion: Occasion, is_outdated: bool) -> None:
     with suppress(JobdError):  # the work has begun, and the token may be narrow
         work = _started(call, kind, id_)
-        if occasion == "retry" and work.get("outdated"):
-            return  # the node has recommended --latest
+        is_outdated |= occasion == "retry" and bool(work.get("outdated"))
         if has_copies(work.get("spec")):
             from jobd.client.edited_files import warn_of_edits
 
             origin = (work.get("origin") or {}).get("folder", "")
-            warn_of_edits(call, work["spec"], origin, occasion)
+            warn_of_edits(call, work["spec"], origin, occasion, is_outdated=is_outdated)
 
 
 def _started(call: Call, kind: str, id_: str) -> Any:

@@ -12,7 +12,7 @@ import click
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import joined, short
-from jobd.cli.base.output import print_one
+from jobd.cli.base.output import note, print_one
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.screen_reads import hinted_id, printed_id
 from jobd.cli.jobs.follow import end_open_line, follow_log, wait_for
@@ -21,8 +21,9 @@ from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.jobs.narrator import Narrator
 from jobd.cli.jobs.seen import mark_seen
 from jobd.client.endpoints import Ops
-from jobd.client.flow import run_flow
+from jobd.client.flow import Flow, run_flow
 from jobd.client.retry import without_waiting
+from jobd.notices import collecting_facts
 
 if TYPE_CHECKING:
     from jobd.client.edited_files import Occasion
@@ -48,8 +49,15 @@ def check_files(client: Client, kind: str, id_: str, occasion: Occasion) -> None
     """Warn if a new job or run gets stored copies of files that you have edited."""
     from jobd.client.started_files import compare_started  # a plain `run` needn't load it
 
-    with without_waiting():  # the work has begun, so its id must be printed
-        run_flow(compare_started(kind, id_, occasion), client.call)
+    run_check(client, compare_started(kind, id_, occasion))
+
+
+def run_check(client: Client, check: Flow[None]) -> None:
+    """Say what a check finds out about new work. That has begun, so its id must be printed."""
+    with without_waiting(), collecting_facts() as facts:
+        run_flow(check, client.call)
+    for fact in facts:
+        note(f"jobctl: {fact}")
 
 
 def stay_with_job(

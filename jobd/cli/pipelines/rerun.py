@@ -19,13 +19,11 @@ from jobd.cli.base.output import is_attended, note, print_lines, table_lines
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.jobs.starting import print_started, repeating
+from jobd.cli.jobs.starting import print_started, repeating, run_check
 from jobd.cli.pipelines.run_request import run_inputs
 from jobd.cli.pipelines.starting import after_start, stay_with_run
 from jobd.client.endpoints import Ops
-from jobd.client.flow import run_flow
 from jobd.client.operation import as_it_is, json_body
-from jobd.client.retry import without_waiting
 
 _PLAN: Final[tuple[Column, ...]] = (
     ("STEP", lambda step: step["name"]),
@@ -96,8 +94,7 @@ def _note_reuse(client: Client, old_id: str, begun: dict[str, Any]) -> None:
     from jobd.client.rerun_notices import warn_of_rerun  # it loads msgspec
 
     is_outdated, unused = bool(begun.get("outdated")), begun.get("unused_checkpoints", ())
-    with without_waiting():  # the run has begun, so its id must be printed
-        run_flow(warn_of_rerun(old_id, begun["run_id"], is_outdated, unused), client.call)
+    run_check(client, warn_of_rerun(old_id, begun["run_id"], is_outdated, unused))
     for step in begun.get("lost_artifacts", ()):
         note(f"step {step} runs again, because its artifacts have expired or been lost")
 

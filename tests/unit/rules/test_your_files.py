@@ -482,7 +482,9 @@ def test_a_recommended_retry_never_repeats_a_changed_definition(desk, kind):
         for words in screens:
             advice = on_terminal(desk.jobctl, *words).partition("jobctl retry")[2]
             assert advice and ("--latest" in advice) == is_changed, words
-    assert "[edited_files]" not in desk.ok("retry", failed).err  # --latest is the remedy
+    said = desk.ok("retry", failed).err
+    assert "yours differ: main.py" in said
+    assert "[edited_files]" not in said  # --latest is the remedy
     ran = desk.ok("retry", failed, "--latest")
     assert desk.version_of(ran, kind) == NEW
     assert_warning(ran, False)
