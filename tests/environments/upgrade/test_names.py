@@ -10,6 +10,7 @@ from actors.model.codec import SCHEMA
 from tests.docs.pages import ROOT
 from tests.environments.upgrade.releases import Installation, checkout_of
 from tests.integration.node_process import NodeProcess, until
+from tests.integration.screens.pseudo_terminal import on_terminal
 from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.timeout(900)  # the test may have to install the release first
@@ -45,6 +46,10 @@ def test_names_mean_the_same_before_and_after_the_upgrade(tmp_path, request):
     train("dogs", "echo dogs > model")
     old(*SWEEP, "exit {n}", code=0)
     check_names()
+    # The node has no overview, so a terminal gets its newest jobs, with or without a filter.
+    for flags in ("", "--name ft"):
+        listed = on_terminal(node, f"ps --limit 1 {flags}", 120)
+        assert " ft " in listed.text and "continue with --cursor" in listed.err
     node.stop()
     installation.install(ROOT)
     node.start()

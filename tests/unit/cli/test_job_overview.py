@@ -10,9 +10,7 @@ import pytest
 
 from actors import limits
 from actors.core.job.task_set import advance as advance_tasks
-from actors.errors import InvalidInput, NotFound
 from actors.model.ids import short_id
-from jobd.api.jobs import job_overview
 from tests.unit.cli.saved_jobs import beat, failed, jobs, named_job, save, succeed, warned
 from tests.unit.http.jobs import forget, make_members, submit
 from tests.unit.pipelines.over_http import advance
@@ -167,14 +165,3 @@ def test_a_watch_shows_the_same_rows(flooded, ps, monkeypatch):
 
     monkeypatch.setattr("jobd.cli.base.watch.Screen.draw", draw_once)
     begin(ps("-w", "--limit", 2)[:3], "train", "heartbeat ✓ succeeded ×6", "3 more")
-
-
-@pytest.mark.parametrize("error", [NotFound, InvalidInput])
-def test_an_older_node_lists_the_newest_jobs(flooded, ps, monkeypatch, error):
-    """Such a node takes `overview` for a job's id, and knows none of the parameters."""
-
-    def refuse(*_, **__):
-        raise error("there is no job 'overview'")
-
-    monkeypatch.setattr(job_overview, "Rows", refuse)
-    begin(ps("--limit", 1), "heartbeat ✓ succeeded n1", "jobctl: there are more")
