@@ -26,7 +26,7 @@ class UsualNode(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     absent: tuple[str, ...] = ()  # the nodes whose current absence has had its alert
     unfit: tuple[str, ...] = ()  # likewise, the names of the jobs that don't fit their node
     is_retired: bool = False  # after an edit, it applies only to the work that is still unfinished
-    waits_for_worker: bool = False  # false if an older release has saved it
+    waits_for_worker: bool = False  # false if an older release has saved it, or after `spread`
     doubt: str = ""  # why the saving chose a node that may not be on the saving machine
 
 

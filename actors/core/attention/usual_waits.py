@@ -19,11 +19,11 @@ def wait_item(view: View, work: Work, now_ms: int) -> Item | None:
         return None
     since_ms = waits_since_ms(work.job, work.job)
     left = span(max(1, (choice.bound.until_ms - now_ms) // 60_000) * 60)
+    where = " to all its steps" if work.job.run else ""
     detail = (
         f"{_skipped(view, choice.subject, since_ms)}its usual node "
         f"{name_of(view, choice.bound.node)} is unavailable, and it runs elsewhere in {left}. "
-        "To allow any node, add `placement: {spread: true}`, and end this wait with "
-        f"`jobctl cancel {work.job.run or work.job_id}`"
+        f"To end this wait and allow any node, add `placement: {{spread: true}}`{where}"
     )
     name = keys.last(choice.subject)
     return Item(choice.subject, name, "is waiting", detail, since_ms, "warning", work.key)

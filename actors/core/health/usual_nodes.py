@@ -84,8 +84,19 @@ def _inherited(
             # If nothing ever stayed, its paths come from its inputs, and may still do so.
             has_stayed = usual.is_retired or any(part.stays for part in parts_of(before, key))
             stays = any(part.stays for part in parts_of(after, subject))
+            usual = replace(usual, waits_for_worker=_still_waits(after, subject, usual))
             return replace(usual, unfit=(), is_retired=has_stayed and not stays)
     return None
+
+
+def _still_waits(view: View, subject: str, usual: UsualNode) -> bool:
+    """Return whether the jobs of an edited definition wait for an absent worker."""
+    parts = list(parts_of(view, subject))
+    if any(part.stays for part in parts):
+        # If it had been retired, it is like a new definition.
+        return level_of(view) >= SAVING_SCHEMA if usual.is_retired else usual.waits_for_worker
+    # `spread` frees the jobs that already wait. They move with the usual warning and alert.
+    return usual.waits_for_worker and not any(part.placement.get("spread") for part in parts)
 
 
 def _record_of_signs(view: View, subject: str, health: HealthRecord | None) -> UsualNode:

@@ -395,8 +395,6 @@ def test_status_shows_the_night_of_a_worker_and_nobody_is_alerted(make, jobctl, 
     assert "usual node pc" in item
     assert "3 runs" in item
     assert "`placement: {spread: true}`" in item
-    (waiting,) = [*cluster.node.state.scan(keys.RUNS if kind == "pipeline" else keys.JOBS)]
-    assert f"`jobctl cancel {keys.last(waiting[0])}`" in item  # it keeps its own placement
     assert "3 runs" in on_terminal(jobctl, "status")
     cluster.node.clock.time_ms += MINUTE_MS
     assert [item for item in cluster.attention() if "19h 59m" in item]
@@ -405,6 +403,33 @@ def test_status_shows_the_night_of_a_worker_and_nobody_is_alerted(make, jobctl, 
     cluster.run()
     assert {ran.node for ran in cluster.claims} == {"pc"}
     assert not [item for item in cluster.attention() if item.startswith("work")]
+
+
+@pytest.mark.parametrize("kind", ["job", "pipeline"])
+@pytest.mark.parametrize("edits", ["spread", "pin", "pin, spread", "spread, undo"])
+def test_spread_ends_the_wait_for_a_worker_with_an_alert(make, kind, edits):
+    cluster = make("pc")
+    placements = {"spread": {"spread": True}, "pin": {"node": "pc"}}
+
+    def save(edit):
+        job = BACKUP | ({"placement": placements[edit]} if edit in placements else {})
+        saved = {"name": "work", "trigger": "manual"} | job
+        cluster.save(pipeline(a=job) if kind == "pipeline" else saved)
+
+    save("")
+    cluster.sleep("pc")
+    path = "/pipelines/work/trigger" if kind == "pipeline" else "/triggers/work/fire"
+    cluster.http(f"POST {path}", {})
+    ((job_id, _),) = cluster.served.do(open_tasks, cluster.node)
+    for edit in edits.split(", "):
+        save(edit)
+        cluster.look()
+    is_free = edits.endswith("spread")
+    assert bool(cluster.served.do(cluster.claimants, job_id)) == is_free
+    assert any("is unavailable" in item for item in cluster.attention()) != is_free
+    if is_free:
+        cluster.run()
+        assert [text for text in cluster.look() if "instead of its usual node pc" in text]
 
 
 @pytest.mark.parametrize("resume", [False, True])
