@@ -29,6 +29,7 @@ from jobd.cli.base.failure import too_old
 from jobd.cli.base.health_columns import HEALTH_COLUMN
 from jobd.cli.base.output import output_option, print_items, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.verbs.started import Started
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 
@@ -144,7 +145,8 @@ def print_definition(
     elif definition is None:
         print_one(form, body, name=reference)
     elif is_screen(form):
-        print_lines(sections(_header(definition, own_facts, problems), _next_step(definition)))
+        header = _header(client, definition, own_facts, problems)
+        print_lines(sections(header, _next_step(definition)))
     else:
         shared = ("runs", "started_by", "paused", "next_at")
         added = {key: definition[key] for key in shared if key not in body}
@@ -154,7 +156,7 @@ def print_definition(
 def print_header(client: Client, reference: str) -> None:
     """Print the header of `KIND/NAME` above the screen of its work, which has the next step."""
     if definition := _read(client, reference):
-        print_lines([*_header(definition, {}, ()), ""])
+        print_lines([*_header(client, definition, {}, ()), ""])
 
 
 def _read(client: Client, reference: str) -> dict[str, Any] | None:
@@ -165,10 +167,11 @@ def _read(client: Client, reference: str) -> dict[str, Any] | None:
     return None
 
 
-def _header(definition: dict[str, Any], own_facts: Facts, problems: Sequence[str]) -> list[str]:
+def _header(
+    client: Client, definition: dict[str, Any], own_facts: Facts, problems: Sequence[str]
+) -> list[str]:
     health = definition["health"] or {}
-    failures = [health, *health.get("failed_work", ())]
-    causes = [joined(short(item.get("work")), item.get("problem"), by=": ") for item in failures]
+    causes = _causes(client, definition)
     distinct = dict.fromkeys([*causes, health.get("moved") or "", *problems])
     next_at = definition["next_at"]
     shared = {
@@ -186,6 +189,19 @@ def _header(definition: dict[str, Any], own_facts: Facts, problems: Sequence[str
         [line for cause in distinct for line in paragraph(cause, "  ")],
         facts({**shared, **own_facts}),
     )
+
+
+def _causes(client: Client, definition: dict[str, Any]) -> list[str]:
+    """Describe the definition's present problem, and the failures that nothing has repaired."""
+    health, kind = definition["health"] or {}, definition["kind"]
+    details = {health.get("work"): health.get("problem")}
+    # Without a recorded failure, `get` needn't wait for the list that `status` shows.
+    if health.get("failed_work") and definition["starts"]:
+        started = Started(client, kind, definition if kind == "pipeline" else definition[kind])
+        for failed in started.failures():
+            count = f"(the latest of {failed.failures} failures)" if failed.failures > 1 else ""
+            details.setdefault(failed.work, joined(failed.detail, count, by=" "))
+    return [joined(short(work), detail, by=": ") for work, detail in details.items()]
 
 
 def _summary(definition: dict[str, Any]) -> list[str]:

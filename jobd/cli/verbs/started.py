@@ -12,9 +12,10 @@ from jobd.cli.base.failed_records import how_to_repeat_records
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.namesakes import peek
 from jobd.cli.base.output import age, items_of, note
-from jobd.cli.base.screen_reads import hinted_id, if_available
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import LISTED, STATES, only_of
-from jobd.client.endpoints import Ops, endpoint_named
+from jobd.cli.verbs.failures import FailedWork, open_failures
+from jobd.client.endpoints import endpoint_named
 
 POLL_S: Final = 0.5
 _MARGIN_S: Final = 5  # for the time that a request takes
@@ -99,9 +100,12 @@ class Started:
 
     def _check_repeat(self, newest: dict[str, Any]) -> None:
         """Raise Failure if a retry would repeat a success although other work has failed."""
-        if not newest["state"].startswith("succeeded") or not (failures := self._failures()):
+        if not newest["state"].startswith("succeeded") or not (failures := self.failures()):
             return
-        note(*(f"{hinted_id(self._client, work)}  {text}" for work, text in failures.items()))
+        for failed in failures:
+            count = f"  (the latest of {failed.failures})" if failed.failures > 1 else ""
+            work = hinted_id(self._client, failed.work)
+            note(f"{work}  {failed.problem}  {age(failed.at)}{count}")
         remedy = f"Retry one of the failures above by its id, or {self.kind}/{newest['id']}."
         if self.definition.get("stream"):
             purpose, command = how_to_repeat_records(self.definition)
@@ -112,19 +116,12 @@ class Started:
             exit_code=USAGE,
         )
 
-    def _failures(self) -> dict[str, str]:
-        """Describe the failed work that `status` lists, and the inputs that are still undone."""
-        name, found = self.definition["name"], {}
+    def failures(self) -> list[FailedWork]:
+        """Return the failures that nothing has repaired."""
+        name, health = self.definition["name"], self.definition.get("health") or {}
         subjects = (self._id, f"pipeline/{name}" if self.kind == "run" else "")
-        for item in if_available(self._client, Ops.list_attention()).get("items", ()):
-            if f"{item['kind']}/{item['id']}" in subjects and item["work"] and item["failures"]:
-                count = f"  (the latest of {item['failures']})" if item["failures"] > 1 else ""
-                found[item["work"]] = f"{item['problem']}  {age(item['since'])}{count}"
-        # `status` forgets a failure after a day, but an event or a backfill's day still waits.
-        for failure in (self.definition.get("health") or {}).get("failed_work", ()):
-            if failure["work"] and failure["input"]:
-                found[failure["work"]] = f"failed for {failure['input']}  {age(failure['at'])}"
-        return found
+        work = listed_work(self._client, self.kind, **self._named)
+        return open_failures(self._client, subjects, health, work)
 
     def is_own(self, item: dict[str, Any]) -> bool:
         """Tell the definition's work from other work of the same name."""
