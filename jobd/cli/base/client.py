@@ -30,6 +30,7 @@ QUIET_S: Final = 3.0  # a shorter outage isn't mentioned
 _WITH_ORIGIN: Final = (
     "submit_job",
     "submit_batch",
+    "start_broadcast",
     "put_schedule",
     "put_pipeline",
     "put_definition",
