@@ -61,25 +61,54 @@ def jobs_named(
     With `scripts`, `train` may mean `train.py`. Unless you ask for the `whole` list, it may end
     after the newest job, because a longer page has to wait for the history.
     """
-    filters, folders = filters_for(name), real_paths(places)
-    plain = filters["name"]
-    names = [plain, *(f"{plain}.{each.lower()}" for each in SCRIPT_SUFFIXES if scripts)]
-    listed = Ops.list_jobs(**filters | {"name": names})
-    page = yield listed.with_query(limit=limits.LIST_ITEMS if whole else 1)
-    if not whole and any(
-        job["name"] != plain or sent_from(job) not in ("", *folders) for job in page["items"]
-    ):
-        page = yield listed.with_query(limit=limits.LIST_ITEMS)
-    found = page["items"]
-    exact = [job for job in found if job["name"] == plain]
-    own = yield from without_namesake_steps(exact, name)
-    found = own if own and own != exact else found
-    nearest = _nearest(found, folders)
-    jobs = [job for job in found if not nearest or sent_from(job) in ("", *nearest)]
-    jobs = [job for job in jobs if job["name"] == plain] or jobs
+    folders = real_paths(places)
+    page = yield from _page_of(name, folders, whole=whole, scripts=scripts)
+    found = yield from _without_displaced_steps(page["items"], name)
+    jobs = _prefer_exact_name(_prefer_nearest(found, folders), name)
     ids = {job["id"] for job in jobs}
     others = [job for job in found if job["id"] not in ids]
     return Named(jobs, others, bool(page["next_cursor"]), bool(page.get("partial")))
+
+
+def _page_of(name: str, folders: list[str], *, whole: bool, scripts: bool) -> Flow[dict[str, Any]]:
+    """List the jobs that may have a name. The newest is enough if no other job could beat it."""
+    filters = filters_for(name)
+    plain = filters["name"]
+    script_names = [f"{plain}.{suffix.lower()}" for suffix in SCRIPT_SUFFIXES] if scripts else []
+    listed = Ops.list_jobs(name=[plain, *script_names], label=filters["label"])
+    page: dict[str, Any]
+    if not whole:
+        page = yield listed.with_query(limit=1)
+        if all(job["name"] == plain and sent_from(job) in ("", *folders) for job in page["items"]):
+            return page
+    page = yield listed.with_query(limit=limits.LIST_ITEMS)
+    return page
+
+
+def _without_displaced_steps(found: list[Job], name: str) -> Flow[list[Job]]:
+    """Return a definition's own jobs instead, if steps have its name too."""
+    exact = _with_exact_name(found, name)
+    own = yield from without_namesake_steps(exact, name)
+    return own if own and own != exact else found
+
+
+def _prefer_nearest(jobs: list[Job], folders: list[str]) -> list[Job]:
+    """Leave out the jobs of other folders, if any job comes from these folders or from above."""
+    senders = {job["id"]: sent_from(job) for job in jobs}
+    nearest = _nearest(set(senders.values()), folders)
+    if not nearest:
+        return jobs
+    return [job for job in jobs if senders[job["id"]] in ("", *nearest)]
+
+
+def _prefer_exact_name(jobs: list[Job], name: str) -> list[Job]:
+    """Leave out `train.py`, if any job is named `train`."""
+    return _with_exact_name(jobs, name) or jobs
+
+
+def _with_exact_name(jobs: list[Job], name: str) -> list[Job]:
+    plain = filters_for(name)["name"]
+    return [job for job in jobs if job["name"] == plain]
 
 
 def real_paths(places: Sequence[str | Path]) -> list[str]:
@@ -90,9 +119,8 @@ def real_paths(places: Sequence[str | Path]) -> list[str]:
         return []
 
 
-def _nearest(jobs: list[Job], folders: list[str]) -> set[str]:
-    """Return the folders that have jobs, or else the nearest such folder above them."""
-    senders = set(map(sent_from, jobs))
+def _nearest(senders: set[str], folders: list[str]) -> set[str]:
+    """Return the folders that have sent jobs, or else the nearest such folder above them."""
     above = (str(parent) for folder in folders for parent in Path(folder).parents)
     parent = next((each for each in above if each in senders), None)
     return senders.intersection(folders) or ({parent} if parent else set())
