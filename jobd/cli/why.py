@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import click
 
 from actors.errors import JobdError
+from actors.model.ids import is_id
 from jobd.cli.base.complete import JOB, RUN
 from jobd.cli.base.drawing.display import coloured, is_screen, screen_width
 from jobd.cli.base.drawing.fitting import shortened, wrapped
@@ -17,16 +18,20 @@ from jobd.cli.base.job_lookup import look_up
 from jobd.cli.base.job_text import starter_text
 from jobd.cli.base.output import note, output_option, print_lines, print_one, print_prose
 from jobd.cli.base.progress import why_lines
-from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.pipelines.run_graph import COLOURS, warning_lines
+from jobd.cli.verbs.targets import find_target
 from jobd.client.endpoints import Ops
+
+_IS_BARE: Final = "jobd.why.is_bare"
 
 
 class _JobByDefault(click.Group):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Read `why NAME` as `why job NAME`."""
-        is_job = bool(args) and args[0] not in (*self.commands, *ctx.help_option_names)
-        return super().parse_args(ctx, ["job", *args] if is_job else args)
+        """Pass `why NAME` to `why job`, where the name means the same as in `logs NAME`."""
+        is_bare = bool(args) and args[0] not in (*self.commands, *ctx.help_option_names)
+        ctx.meta[_IS_BARE] = is_bare
+        return super().parse_args(ctx, ["job", *args] if is_bare else args)
 
 
 @click.group(cls=_JobByDefault)
@@ -43,13 +48,11 @@ def why() -> None:
 @pass_session
 def why_job(session: Session, reference: str, form: str) -> None:
     """Show what caused a job, the last log line of each attempt, and why the job waits."""
-    try:
-        job_id = look_up(session, reference)
-    except JobdError as error:
-        if of_error(error) != NOT_FOUND or not session.has_run(reference):
-            raise
-        click.get_current_context().forward(why_run)
+    target = _target(session, reference)
+    if target.kind == "run":
+        click.get_current_context().invoke(why_run, reference=target.name, form=form)
         return
+    job_id = target.name
     body = session.client.call(Ops.why_job(job_id))
     leaves = [_attempt(item) for item in body["attempts"]]
     if body["left_out"]:
@@ -57,6 +60,17 @@ def why_job(session: Session, reference: str, form: str) -> None:
     _print(form, body, f"job/{job_id}", leaves)
     if form == "table" and body["chain"][-1].get("state") in ("scheduled", "waiting", "pending"):
         note(*why_lines(session.client.call(Ops.explain_job(job_id))))
+
+
+def _target(session: Session, reference: str) -> Target:
+    if click.get_current_context().meta[_IS_BARE] and not is_id(reference):
+        return find_target(session, "why", "", reference, resume=False)
+    try:
+        return Target("job", look_up(session, reference))
+    except JobdError as error:
+        if of_error(error) != NOT_FOUND or not session.has_run(reference):
+            raise
+        return Target("run", reference)
 
 
 @why.command("run")

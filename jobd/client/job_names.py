@@ -17,7 +17,7 @@ SCRIPT_SUFFIXES: Final = ("py", "sh", "js", "cjs", "mjs", "ts", "cts", "mts", "r
 SWEEP: Final = "sweep"
 SWEEP_ID: Final = "jobd.sweep"  # identifies a sweep whose label `sweep` is the user's own
 _PAGE: Final = 200
-_DEFINED_CAUSES: Final = ("schedule", "backfill", "event", "webhook", "stream", "hook", "request")
+_DEFINED_CAUSES: Final = ("schedule", "backfill", "event", "webhook", "hook", "request")
 
 Job = dict[str, Any]
 
@@ -35,6 +35,10 @@ class Named(NamedTuple):
         """The jobs' own names, which for `train` may be `train.py` and `train.sh`."""
         return sorted({job["name"] for job in self.jobs})
 
+    def sent_from(self, job: Job) -> str:
+        """Return the folder from which you have sent a job of the name, or an empty text."""
+        return sent_from(job, [*self.jobs, *self.others])
+
 
 def filters_for(name: str) -> dict[str, Any]:
     """Return the filters that find the jobs with a name, or with a display name."""
@@ -47,9 +51,16 @@ def folder_of(job: Job) -> str:
     return str((job.get("origin") or {}).get("folder", ""))
 
 
-def sent_from(job: Job) -> str:
-    """Return the folder from which you have sent a job. A definition's jobs have none."""
-    cause = job.get("cause")
+def sent_from(job: Job, namesakes: Sequence[Job] = ()) -> str:
+    """Return the folder from which you have sent a job. A definition's jobs have none.
+
+    Nor have their retries, whose originals must be among the `namesakes`.
+    """
+    original = job
+    while (cause := original.get("cause")) and cause["kind"] == "retry":
+        original = next((other for other in namesakes if other["id"] == cause["id"]), {})
+    if original.get("batch"):  # a consumer's job has this instead of a cause
+        return ""
     return "" if cause and cause["id"] and cause["kind"] in _DEFINED_CAUSES else folder_of(job)
 
 
@@ -66,7 +77,7 @@ def jobs_named(
     found = yield from _without_displaced_steps(page["items"], name)
     jobs = _prefer_exact_name(_prefer_nearest(found, folders), name)
     ids = {job["id"] for job in jobs}
-    others = [job for job in found if job["id"] not in ids]
+    others = [job for job in page["items"] if job["id"] not in ids]
     return Named(jobs, others, bool(page["next_cursor"]), bool(page.get("partial")))
 
 
@@ -94,7 +105,7 @@ def _without_displaced_steps(found: list[Job], name: str) -> Flow[list[Job]]:
 
 def _prefer_nearest(jobs: list[Job], folders: list[str]) -> list[Job]:
     """Leave out the jobs of other folders, if any job comes from these folders or from above."""
-    senders = {job["id"]: sent_from(job) for job in jobs}
+    senders = {job["id"]: sent_from(job, jobs) for job in jobs}
     nearest = _nearest(set(senders.values()), folders)
     if not nearest:
         return jobs

@@ -11,6 +11,8 @@ from actors.errors import InvalidInput, NotFound
 from actors.model.ids import is_id
 from jobd.api.views.job_views import AttemptView, JobDetail, JobView
 from jobd.api.views.log_views import LogLine
+from jobd.cli.base.job_lookup import surprise_in
+from jobd.cli.base.output import note
 from jobd.client import Client
 from jobd.client.job_names import jobs_named
 from jobd.client.operation import Spec
@@ -119,7 +121,10 @@ class Jobs:
             return JobHandle(self._client, self._client.get_job(reference).id)
         named = self._client.run(jobs_named(reference))
         if named.jobs:
-            return JobHandle(self._client, named.jobs[0]["id"], reference, named.names)
+            job = named.jobs[0]
+            if surprise := surprise_in(reference, named, job):
+                note(f"{reference} means job {job['id']} {surprise}")
+            return JobHandle(self._client, job["id"], reference, named.names)
         if found := self._client.run(id_with_part("job", reference)):
             return JobHandle(self._client, found)
         raise NotFound(f"no job has the id or the name {reference!r}")

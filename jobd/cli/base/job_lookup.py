@@ -45,6 +45,7 @@ class Need(NamedTuple):
     skips_empty: bool = False  # finished jobs without results
     usage: str = ""  # how to give it a job whose artifacts it reads
     takes_sweep: bool = False
+    may_be_run: bool = False  # whether the command takes a run if no job has the name
 
     @property
     def uses_results(self) -> bool:
@@ -125,7 +126,7 @@ def _named(session: Session, name: str, need: Need, places: Sequence[str | Path]
     search = partial(jobs_named, name, places, whole=need.uses_results)
     named = client.run(search())
     is_script = any(not _has_name(job, name) for job in named.jobs)
-    if is_script and need not in (RESUME, FROM_JOB) and session.has_run(name):
+    if is_script and need.may_be_run and session.has_run(name):
         named = client.run(search(scripts=False))  # `cancel train` may mean a pipeline
     if named.is_partial and need.ended is not False:
         warn(missing_history("job"))
@@ -157,24 +158,18 @@ def _say_choice(
     session: Session, name: str, need: Need, places: Sequence[str | Path], named: Named, job: Job
 ) -> None:
     """Name the chosen job. Only a terminal is told that a name simply means its newest job."""
-    folder, reasons = folder_of(job) if need == FROM_JOB else sent_from(job), []
+    folder = folder_of(job) if need == FROM_JOB else named.sent_from(job)
     is_foreign = folder not in ("", *real_paths(places))
-    is_of_sweep = sweep_label(job) and " " not in name and not (need.takes_sweep or need.refuses)
-    if is_of_sweep:
-        reasons.append("one job of a sweep")
-    if is_foreign:
-        reasons.append(f"sent from {folder}")
-    elif any(other["id"] > job["id"] for other in named.others):  # ids sort by time
-        reasons.append("from this folder")
+    is_of_sweep = _is_one_of_sweep(job, name, need)
+    reasons = _reasons(named, job, folder if is_foreign else "", is_of_sweep=is_of_sweep)
     if need.skips_empty and any(
         each["id"] > job["id"] and each["state"] in STATES["job", True] for each in named.jobs
     ):
         reasons.append("because the newer jobs have saved nothing")
-    chosen = f"{name} means job {shown_id(job['id'])} ({display_name(job)}, {job['state']})"
-    text = ", ".join([chosen, *reasons])
-    rival = next((each for each in named.jobs if sent_from(each) not in ("", folder)), None)
+    text = f"{name} means job {shown_id(job['id'])} {_described(job, reasons)}"
+    rival = next((each for each in named.jobs if named.sent_from(each) not in ("", folder)), None)
     if is_foreign and rival and not need.refuses and need != RESUME:  # they have their own checks
-        remedy = f"For the job from {sent_from(rival)}, give its id, "
+        remedy = f"For the job from {folder_of(rival)}, give its id, "
         warn(Notice("several_folders", text, remedy + hinted_id(session.client, rival["id"])))
     elif is_of_sweep and need.uses_results:
         remedy = f"To choose among them, run `jobctl job compare {name}`, and give an id"
@@ -183,3 +178,30 @@ def _say_choice(
         note(f"jobctl: {text}")
     elif (named.has_more or len(named.jobs) > 1) and not (need.refuses or need.takes_sweep):
         remark(f"{text}.")
+
+
+def surprise_in(name: str, named: Named, job: Job, need: Need = NEWEST) -> str:
+    """Return the words to follow the chosen job's id, or "" if the choice needs no note."""
+    folder = named.sent_from(job)
+    foreign_folder = "" if folder in real_paths((".",)) else folder
+    reasons = _reasons(named, job, foreign_folder, is_of_sweep=_is_one_of_sweep(job, name, need))
+    return _described(job, reasons) if reasons else ""
+
+
+def _is_one_of_sweep(job: Job, name: str, need: Need) -> bool:
+    is_picked = " " in name or need.refuses  # as in `train lr=0.1`, or as the only job that fits
+    return bool(sweep_label(job)) and not (is_picked or need.takes_sweep)
+
+
+def _reasons(named: Named, job: Job, foreign_folder: str, *, is_of_sweep: bool) -> list[str]:
+    """Return what you may not expect of the job that a name means."""
+    reasons = ["one job of a sweep"] if is_of_sweep else []
+    if foreign_folder:
+        reasons.append(f"sent from {foreign_folder}")
+    elif newer := [other for other in named.others if other["id"] > job["id"]]:  # ids sort by time
+        reasons.append("not the newer step" if newer[0].get("run") else "from this folder")
+    return reasons
+
+
+def _described(job: Job, reasons: list[str]) -> str:
+    return ", ".join([f"({display_name(job)}, {job['state']})", *reasons])

@@ -57,6 +57,11 @@ def verbs_of(kind: str) -> tuple[str, ...]:
     return VERBS if kind in DEFINITIONS else tuple(KINDS[kind])
 
 
+def takes(verb: str, kind: str) -> bool:
+    """Return whether a verb takes a kind. `why` finds its work like the verbs of the table."""
+    return kind in ("job", "run", *DEFINITIONS) if verb == "why" else verb in verbs_of(kind)
+
+
 def doer(verb: str, kind: str) -> Callable[..., Any]:
     """Return the function that performs a verb. Its docstring is the help of `jobctl KIND VERB`."""
     return load(KINDS[kind][verb])

@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 from actors import limits
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, Failure
+from jobd.cli.base.job_lookup import FINISHED, NEWEST, UNFINISHED, WHOLE_SWEEP, Need, surprise_in
 from jobd.cli.base.namesakes import how_to_stop, mention_definition
 from jobd.cli.base.output import note
 from jobd.cli.base.remarks import is_watched, remark
@@ -25,6 +26,11 @@ from jobd.client.job_names import Named, jobs_named
 
 # Whether a verb acts on finished work. The other verbs only read, and take work in any state.
 ENDED: Final = {"cancel": False, "retry": True}
+
+
+def need_of(verb: str) -> Need:
+    """Return what a verb needs of a job's name."""
+    return {"wait": WHOLE_SWEEP, "retry": FINISHED, "cancel": UNFINISHED}.get(verb, NEWEST)
 
 
 def retries_own_job(definition: Definition) -> bool:
@@ -155,7 +161,8 @@ class NamedWork:
         return only and self._newest([only])
 
     def _separate_job(self, job: dict[str, Any], definition: Definition) -> Target:
-        self._note(f"job/{job['id']}", definition.id)
+        surprise = surprise_in(self._name, self._named, job, need_of(self._verb))
+        self._note(f"job/{job['id']}", definition.id, surprise)
         return Target("job", self._session.remember(job), definition=definition.id)
 
     def _note_choice(self, target: Target, candidate: _Candidate) -> None:
@@ -178,9 +185,9 @@ class NamedWork:
             return ""
         return f"job/{job['id']}"
 
-    def _note(self, chosen: str, other: str) -> None:
+    def _note(self, chosen: str, other: str, surprise: str = "") -> None:
         other = hinted_id(self._client, other)
         note(
-            f"jobctl: {self._name} means {shown_id(chosen)}",
+            f"jobctl: {self._name} means {shown_id(chosen)} {surprise}".rstrip(),
             f"  For the {other.partition('/')[0]} of the same name: jobctl {self._verb} {other}",
         )

@@ -16,11 +16,11 @@ from typing import Final
 from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, short_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, UnknownName, of_error
-from jobd.cli.base.job_lookup import FINISHED, NEWEST, RESUME, UNFINISHED, WHOLE_SWEEP, look_up
+from jobd.cli.base.job_lookup import RESUME, look_up
 from jobd.cli.base.namesakes import mention_definition, peek
 from jobd.cli.base.session import Session, Target
-from jobd.cli.verbs.kinds import DEFINITIONS, KINDS, WORK, verbs_of
-from jobd.cli.verbs.named_work import ENDED, NamedWork, note_repeated, retries_own_job
+from jobd.cli.verbs.kinds import DEFINITIONS, KINDS, WORK, takes
+from jobd.cli.verbs.named_work import ENDED, NamedWork, need_of, note_repeated, retries_own_job
 from jobd.cli.verbs.started import Started
 from jobd.client.definition_names import visible_definitions
 from jobd.client.endpoints import Ops
@@ -53,7 +53,7 @@ class _Finder:
         return self._step(text)
 
     def of_kind(self, kind: str, name: str) -> Target:
-        if self._verb not in verbs_of(kind):
+        if not takes(self._verb, kind):
             group = "schedule backfill" if kind == "backfill" else kind
             raise Failure(
                 f"`{self._verb}` doesn't apply to {kind}s",
@@ -85,7 +85,7 @@ class _Finder:
         if definitions and not resumes_job:
             return NamedWork(self._session, self._verb, definitions).target(resume=self._resume)
         try:
-            return self.of_kind("job", text)
+            return Target("job", self._job(text, may_be_run=True), text)
         except JobdError as no_job:
             if of_error(no_job) != NOT_FOUND:
                 raise
@@ -101,14 +101,12 @@ class _Finder:
     def _step(self, path: str) -> Target:
         return self._session.step_at(path, self._run)
 
-    def _job(self, text: str) -> str:
-        if self._ended is None:
-            return look_up(self._session, text, WHOLE_SWEEP if self._verb == "wait" else NEWEST)
-        if self._ended and not self._resume and (scheduled := self._scheduled_job(text)):
-            return scheduled
+    def _job(self, text: str, *, may_be_run: bool = False) -> str:
         if self._resume:
             return look_up(self._session, text, RESUME)
-        return look_up(self._session, text, FINISHED if self._ended else UNFINISHED)
+        if self._ended and (scheduled := self._scheduled_job(text)):
+            return scheduled
+        return look_up(self._session, text, need_of(self._verb)._replace(may_be_run=may_be_run))
 
     def _scheduled_job(self, text: str) -> str:
         """Return the newest finished job of the schedule or the saved job of this name, or ""."""
