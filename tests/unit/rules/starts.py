@@ -191,12 +191,15 @@ class Site:
     def claim(self, job_id, task=0):
         return self.node.start(job_id, task, WORKER if self.case.place == "worker" else "")
 
+    def finish(self, job_id, task=0):
+        self.node.end(attempt := self.claim(job_id, task), self.end(attempt))
+
     def run(self):
         """Run all jobs, and the work that follows from them."""
 
         def run_all():
             while tasks := open_tasks(self.node):
-                self.node.end(attempt := self.claim(*tasks[-1]), self.end(attempt))
+                self.finish(*tasks[-1])
                 self.ran.append(tasks[-1][0])
 
         self.served.do(run_all)
@@ -367,7 +370,7 @@ def _called(site, more):
     call["action"] = site.uploaded({"name": "work"} | site.spec(more))
     site.http(f"POST /jobs/{parent}/calls", call, token=job_token(site.node.state, attempt))
     child = site.node.state.get(keys.call(parent, 1)).record.job
-    site.served.do(lambda: site.node.end(own := site.claim(child), site.end(own)))
+    site.served.do(site.finish, child)
     site.served.do(site.node.end, attempt, Ending("succeeded", "exit", 0))
     site.ran.append(child)
 
