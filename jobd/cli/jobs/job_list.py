@@ -10,7 +10,7 @@ from typing import Any, Final
 import click
 from click.core import ParameterSource
 
-from actors.errors import InvalidInput, NotFound
+from actors.errors import InvalidInput
 from jobd.cli.base.complete import RUN
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
@@ -165,7 +165,7 @@ def _show_overview(
     """Draw the screen, or return False if the node is too old to have it."""
     try:
         overview = session.client.call(read)
-    except (NotFound, InvalidInput):  # before 0.8.0, the route's name is taken for a job's id
+    except InvalidInput:  # before 0.8.0, this is the route for one job, which takes no limit
         return False
     if watching:
         watch(session.client, "table", read, lines=partial(overview_lines, layout))
