@@ -19,6 +19,8 @@ Invariants (see `docs/internals/job-lifecycle.md`)
 7. A call is kept until it is answered or its attempt has finished.
 8. An attempt left by an earlier instance is continued, never spawned again. Continuing it waits for
    a `Start`, because only the node has the attempt's limits and secrets.
+9. An attempt that was let go may be in the pool. If the node keeps the pool after all, the attempt
+   is only followed or killed there.
 """
 
 from __future__ import annotations
@@ -204,6 +206,7 @@ class AttemptRegistry:
             engine=engine,
         )
         self._held: dict[str, _Holding] = {}
+        self._abandoned: set[str] = set()
         self._node_id = ""
         self._incarnation = 0
         self._owner: Peer | None = None
@@ -253,6 +256,8 @@ class AttemptRegistry:
             status = [] if self._status is None else [Send(peer, self._status)]
             workers = [Send(peer, self._workers)] if self._workers != GpuWorkers() else []
             return [Send(peer, self.listing()), *self._open_calls(peer), *status, *workers]
+        if isinstance(frame, Configure):
+            self._abandoned.intersection_update(frame.attempts)
         if isinstance(frame, Configure | SetTimeout | WorkerFiles | Dismiss | WorkerWaits):
             return [frame]
         if isinstance(frame, LetGo):
@@ -300,6 +305,7 @@ class AttemptRegistry:
         abandoned = tuple(key for key, held in self._held.items() if held.exit is None)
         for key in abandoned:
             del self._held[key]
+        self._abandoned.update(abandoned)
         self._status = None
         return Abandon(abandoned)
 
@@ -311,13 +317,19 @@ class AttemptRegistry:
     def _start(self, peer: Peer, start: Start) -> list[Effect]:
         held = self._held.get(start.attempt)
         if held is None:
-            self._held[start.attempt] = _Holding(start.fence, "registered")
-            return [Register(start.attempt, start.fence), Spawn(start.attempt, start.launch)]
+            return self._register(start)
         if held.exit is not None:
             return [Send(peer, Exited(start.attempt, held.exit))]
         if held.is_left:
             return [self._continue(start.attempt, held, start.launch)]
         return [Send(peer, held.started)] if held.started is not None else []
+
+    def _register(self, start: Start) -> list[Effect]:
+        launch = start.launch
+        if start.attempt in self._abandoned and launch.pool is not None:
+            launch = replace(launch, pool=replace(launch.pool, is_adopted=True))
+        self._held[start.attempt] = _Holding(start.fence, "registered")
+        return [Register(start.attempt, start.fence), Spawn(start.attempt, launch)]
 
     def _continue(self, attempt: str, held: _Holding, launch: Launch) -> Effect:
         held.is_left = False
@@ -330,6 +342,8 @@ class AttemptRegistry:
                 return self._tell(Exited(kill.attempt, held.exit))
             left = [self._continue(kill.attempt, held, _NOTHING)] if held.is_left else []
             return [*left, Terminate(kill.attempt, kill.reason, kill.grace_ms)]
+        if kill.attempt in self._abandoned:
+            return [*self._register(Start(kill.attempt, 0, _NOTHING)), *self._kill(kill, now_ms)]
         self._held[kill.attempt] = _Holding(0, "registered")
         killed = ExitRecord(
             reason="killed",

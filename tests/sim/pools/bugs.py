@@ -35,6 +35,8 @@ BUGS = {
         _flag("any_place", "a node takes over although its pool is at another place"),
         _flag("let_go_drops_exits", "a supervisor that lets go also forgets finished attempts"),
         _flag("starts_in_new_epoch", "an attempt of an earlier epoch is still handed over"),
+        _flag("abandoned_started", "an attempt that the supervisor has let go starts anew"),
+        _flag("abandoned_killed", "such an attempt counts as killed before its start"),
         _flag("gateway_unfenced", "the gateway serves a former holder"),
         _flag("pod_not_gated", "a Pod can start as soon as it is created"),
         _flag("epoch_unread", "a Pod is released without reading the epoch"),
@@ -45,5 +47,12 @@ BUGS = {
         _flag("claims_before_sweep", "a new holder claims before the strays are gone"),
     )
 }
-_RARE = ("loss_no_at_lease", "gateway_unfenced", "starts_in_new_epoch", "claims_before_sweep")
+_RARE = (
+    "loss_no_at_lease",
+    "gateway_unfenced",
+    "starts_in_new_epoch",
+    "claims_before_sweep",
+    "abandoned_started",
+    "abandoned_killed",
+)
 NOT_SEEN = dict.fromkeys(_RARE, "a directed schedule of `scenarios.py` shows it")

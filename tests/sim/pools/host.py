@@ -14,8 +14,10 @@ from actors.core.supervisor.supervisor_protocol import (
     ExitRecord,
     Held,
     Hello,
+    Kill,
     LetGo,
     NodeFrame,
+    Start,
 )
 from tests.sim.jobs.host import ENDINGS, Host
 from tests.sim.pools.engines import Connection
@@ -91,6 +93,9 @@ class PoolHost(Host):
         if is_letting_go and "let_go_drops_exits" in self.world.flags:
             self.registry._held.clear()
             self.exits.clear()
+        planted = {Start: "abandoned_started", Kill: "abandoned_killed"}.get(type(frame))
+        if planted in self.world.flags:
+            self.registry._abandoned.clear()
         self._do(self.registry.receive(proc, frame, 0))
 
     def send(self, proc: int, frame: NodeFrame) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 
 from actors.core.cluster import node_state
+from actors.core.job import cancel
 from actors.model.spec import JobSpec, NodeLost
 from tests.sim.jobs.bugs import Bug
 from tests.sim.pools.world import PoolWorld
@@ -130,4 +131,41 @@ def new_holder_finds_a_stray(bug: Bug) -> PoolWorld:
     story.go_on()
     story.go_on(2, reach_pool=False)
     story.go_on()
+    return story.end()
+
+
+def _holder_lets_go_unnoticed(bug: Bug) -> Story:
+    """Node 0 restarts without the pool, and again with it, before it has passed the lease on."""
+    story = Story(GATEWAY, bug, ("a", None, None))
+    world, holder = story.world, story.world.nodes[0]
+    story.go_on(0)
+    world.restart_with(holder, None)
+    for _ in range(3):
+        holder.feed(1 << 30)
+        holder.agent(0)
+        story.deliver()
+    while holder.host.chan:
+        holder.host.take_frame()
+    assert not holder.host.regs, "its supervisor has let go"
+    world.restart_with(holder, "a")
+    return story
+
+
+def pool_loses_an_abandoned_attempt(bug: Bug) -> PoolWorld:
+    """The gateway restarts before the holder follows its attempt again."""
+    story = _holder_lets_go_unnoticed(bug)
+    story.world.engines["a"].restart()
+    story.go_on(0)
+    return story.end()
+
+
+def abandoned_attempt_is_cancelled(bug: Bug) -> PoolWorld:
+    """The job is cancelled before the holder follows its attempt again."""
+    story = _holder_lets_go_unnoticed(bug)
+    story.go_on(1)
+    operator = story.world.nodes[1]
+    txn = cancel(operator.view, story.world.job_id(0), "user", story.world.now)
+    operator.submit("cancel", story.world.job_id(0), txn, "cancel")
+    story.deliver()
+    story.go_on(0)
     return story.end()

@@ -37,6 +37,8 @@ DIRECTED = {
     "loss_no_at_lease": (scenarios.loss_arrives_after_takeover, "P-e"),
     "gateway_unfenced": (scenarios.start_arrives_after_takeover, "P-j"),
     "starts_in_new_epoch": (scenarios.lease_returns_unnoticed, "P-j"),
+    "abandoned_started": (scenarios.pool_loses_an_abandoned_attempt, "P-a"),
+    "abandoned_killed": (scenarios.abandoned_attempt_is_cancelled, "P-f"),
     "claims_before_sweep": (scenarios.new_holder_finds_a_stray, "P-i"),
 }
 # what the schedules must come across, or they check nothing of it
