@@ -202,9 +202,11 @@ def _facts(body: dict[str, Any]) -> dict[str, list[str]]:
 
 def _fire_line(fire: dict[str, Any]) -> str:
     repeats = "" if fire["count"] == 1 else f"{fire['count'] or 'many'} times"
-    cause = "" if fire["started"] else words.words(fire["reason"])
+    is_paused = fire["reason"] == "paused"
+    state = "paused" if is_paused else _outcome(fire)
+    cause = "" if fire["started"] or is_paused else words.words(fire["reason"])
     details = words.joined(words.short(fire["started"]), repeats, cause, fire["detail"])
-    return f"{words.when(fire['nominal'])}  {words.state_label(_outcome(fire))}  {details}"
+    return f"{words.when(fire['nominal'])}  {words.state_label(state)}  {details}"
 
 
 @schedule.command("put", hidden=True)  # `jobctl apply` replaces it

@@ -12,6 +12,7 @@ import pytest
 
 from tests.integration.screens.pseudo_terminal import pseudo_terminal
 from tests.support.jobctl import InProcess
+from tests.unit.rules.work import on_terminal
 
 FILE = """name: nightly
 type: command
@@ -157,3 +158,12 @@ def test_a_frequent_schedule_leaves_room_for_the_others(jobctl: InProcess) -> No
     listed = screen.decode()
     assert (listed.count("often"), listed.count("yearly")) == (3, 3)
     assert jobctl("schedule", "upcoming", "--limit", "20").text.count("often") == 20
+
+
+def test_a_day_of_a_pause_does_not_look_like_a_failure(served, jobctl: InProcess) -> None:
+    jobctl("job", "create", "nightly", "--cron", "30 2 * * *", "--", "true", code=0)
+    jobctl("pause", "nightly", code=0)
+    served.node.clock.time_ms += 86_400_000
+    jobctl("resume", "nightly", code=0)
+    shown = on_terminal(jobctl, "schedule", "get", "nightly", code=0)
+    assert "■ paused" in shown and "✗" not in shown
