@@ -89,8 +89,9 @@ def _local_workspace(spec: Any, start: Path) -> LocalWorkspace | None:
     local = at(given)
     if project and project.folder != local.folder:
         raise InvalidInput(
-            "a workspace is the job's project too, so `project` can't name another folder",
-            remedy="Leave out --project, and send further folders with --send.",
+            f"a workspace is the job's project too, but these differ: the workspace is "
+            f"{local.folder}, and the project is {project.folder}",
+            remedy="Name only the workspace's folder, and send further folders with --send.",
         )
     if not local.folder.is_dir():
         raise InvalidInput(f"{local.folder} is not a folder", remedy="Use `.` for this one.")
