@@ -101,7 +101,10 @@ def fetch(
         try:
             done = wanted.write(folder, before=before, overwrite=overwrite)
         except FilesDiffer as error:
-            error.remedy = "Add --force to replace local files, or choose another folder with --to."
+            error.remedy = (
+                "Name only the files that you need, choose another folder with --to, or add "
+                "--force to replace your files."
+            )
             raise
     was_here = before is not None and done.size_bytes and not done.received_bytes
     if edited and done.files and not was_here:

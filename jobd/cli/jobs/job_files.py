@@ -203,7 +203,7 @@ def download(
     attempt: int | None,
     force: bool,
 ) -> None:
-    """Download the files that a job has left as artifacts, in its kept folder or in its checkpoint.
+    """Download a job's artifacts, its kept folder (--folder) or its checkpoint (--checkpoint).
 
     A PATH is a file, a folder or a glob pattern. Without one, all files are downloaded. If a
     download is interrupted, run the same command again to resume it. Artifacts that could not be
