@@ -88,6 +88,13 @@ def test_an_adopted_attempt_is_never_started(tmp_path):
     assert not Supervisor(tmp_path, left=Left(KEY, None)).connect().may_start
 
 
+def test_an_attempt_without_its_launch_is_killed_in_the_pool(tmp_path):
+    supervisor = Supervisor(tmp_path, Launch(argv=()))  # as for a kill after `LetGo`
+    supervisor.runner.terminate(supervisor.attempt, "killed", "cancelled", 10)
+    assert not supervisor.connect().may_start
+    assert supervisor.pool.kill.call_args.args[0] == KEY
+
+
 def test_an_attempt_that_has_left_the_store_is_not_handed_over_again(tmp_path):
     supervisor = Supervisor(tmp_path)
     assert supervisor.connect().may_start
