@@ -20,6 +20,7 @@ from pathlib import Path
 from tests.bench.consensus import failover, jobs, restart, unchanged
 from tests.bench.consensus.puts import ByActors, ByUsers
 from tests.bench.etcd import Load, etcd, missing
+from tests.bench.peers import peer_python
 from tests.bench.processes import cpu_s, tree
 from tests.bench.report import Report, percentile
 from tests.cluster.cluster import DEFAULTS, Cluster, running
@@ -61,7 +62,7 @@ def writes(report: Report, directory: Path, rounds: int, counts: Sequence[int]) 
             peer = stack.enter_context(etcd(directory / "etcd"))
             puts["etcd"] = lambda clients: peer.put(clients, _SECONDS, _VALUE)
             puts["etcd from Python"] = lambda clients: peer.put_from_python(
-                clients, _SECONDS, _VALUE
+                peer_python(), clients, _SECONDS, _VALUE
             )
             pids["etcd"] = pids["etcd from Python"] = peer.pids
             ceiling = peer.get(64, _SECONDS)

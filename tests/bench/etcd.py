@@ -20,8 +20,6 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from tests.bench.peers import peer_python
-
 _NODES: Final = 3
 _START_S: Final = 20.0
 KEYS: Final = 10_000
@@ -55,9 +53,9 @@ class Etcd:
         """Have so many clients put a value of 8 bytes' key, each when its last put is answered."""
         return self._load(PUT, put_request(b"bench/01", value), clients, seconds)
 
-    def put_from_python(self, clients: int, seconds: float, value: bytes) -> Load:
-        """Do the same with grpcio, over as many keys as JobD gets."""
-        command = [peer_python(), "-m", "tests.bench.peer.etcd_puts"]
+    def put_from_python(self, python: str, clients: int, seconds: float, value: bytes) -> Load:
+        """Do the same with a Python that has grpcio, over as many keys as JobD gets."""
+        command = [python, "-m", "tests.bench.peer.etcd_puts"]
         command += [
             self.urls[0].removeprefix("http://"),
             str(clients),
