@@ -7,7 +7,8 @@
 # …
 # $ jobctl stream produce sales < sales.ndjson
 # 3 records produced
-# $ timeout 60 sh -c 'until jobctl logs -f revenue 2> /dev/null; do sleep 1; done'
+# $ timeout 60 sh -c 'until jobctl stream groups sales -o json | grep -q "lag_records.: *0"; do sleep 1; done'
+# $ jobctl logs revenue
 # berlin: 42
 # paris: 8
 # $ jobctl delete revenue
