@@ -182,7 +182,8 @@ def dataset(report: Report, both: Machines, count: int, file_bytes: int) -> tupl
         ("peak of jobctl", jobctl_mib, "MiB", None),
         ("peak of the node", node_mib, "MiB", None),
     ):
-        report.add(f"{count:,} x {file_bytes // 1024:,} KiB: {label}", value, unit, at_most=most)
+        title = f"{count:,} x {file_bytes // 1024:,} KiB: {label}"
+        report.add(title, value, unit, at_most=most, signed=label.startswith("delay"))
     # Nothing is deleted yet: after many deletions, ext4 creates files slowly for a while.
     return push_s, jobctl_mib, node_mib
 
