@@ -61,6 +61,14 @@ def test_every_job_type_that_can_make_calls_has_its_cases():
     assert callers == {"python", "js"}
 
 
+def lose_with_its_node(family, attempt):
+    """Call this in one turn of the node, whose controller may otherwise give the attempt up."""
+    node, state = family.node.node, family.state
+    now_ms = node.clock.time_ms
+    node.commit(session.end_session(state, "n1", "lost", now_ms))
+    node.commit(job.lose(state, attempt, now_ms=now_ms + 10**8, rand=0))
+
+
 def end(family, attempt, event):
     node, job_id = family.node, keys.attempt_parts(attempt)[0]
     match event:
@@ -75,9 +83,7 @@ def end(family, attempt, event):
             node.call("POST", "/nodes/n1/drain", {"deadline": "1ms"})
             node.pass_time(0.01)
         case "lost node":
-            state, now_ms = family.state, node.node.clock.time_ms
-            node.do(node.node.commit, session.end_session(state, "n1", "lost", now_ms))
-            node.do(node.node.commit, job.lose(state, attempt, now_ms=now_ms + 10**8, rand=0))
+            node.do(lose_with_its_node, family, attempt)
             return
     limit = event if event in ("timeout", "idle_timeout") else ""
     family.stop(attempt, limit, machine_stops=event == "reboot")
