@@ -175,7 +175,7 @@ def test_successes_with_warnings_are_marked(memory_tab) -> None:
     tab.log_in("/jobs")
     expect(tab.row("train")).to_contain_text("succeeded with warnings")
     tab.link("1 with warnings").click()
-    tab.sees("the disk was slow")
+    tab.sees("The disk was slow")
 
 
 def test_unfinished_jobs_come_first_and_a_definition_has_one_row_of_successes(memory_tab) -> None:
