@@ -38,29 +38,35 @@ def the_others(cluster: Cluster, but: ClusterNode) -> list[ClusterNode]:
 def test_losses_leaves_and_leaders_are_told_once_and_soon(tmp_path: Path) -> None:
     with running([tmp_path / f"n{number}" for number in (1, 2, 3)], network=Direct()) as cluster:
         ids = {id_of(node): node for node in cluster.nodes}
-        until(lambda: names(cluster.nodes[0], "jobd:leader:changed"))
-        (first,) = names(cluster.nodes[0], "jobd:leader:changed")
-        _dies(cluster, ids[first], first)
+        first, earlier = until(lambda: _announced_leader(cluster))
+        _dies(cluster, ids[first], first, earlier)
         still = the_others(cluster, ids[first])[0]
         _stands_still(cluster, still, id_of(still))
         _stops(cluster, still, id_of(still))
         leaders = names(ids[first], "jobd:leader:changed")
-        assert leaders[0] == leaders[2] == first
+        assert leaders[earlier - 1] == leaders[earlier + 1] == first
         assert all(a != b for a, b in itertools.pairwise(leaders))
 
 
-def _dies(cluster: Cluster, node: ClusterNode, id_: str) -> None:
+def _announced_leader(cluster: Cluster) -> tuple[str, int] | None:
+    """Return the agreed leader, and the number of changes. A joining voter may take the lead."""
+    leaders = names(cluster.nodes[0], "jobd:leader:changed")
+    present = {node.call("GET", "/cluster")["leader"] for node in cluster.nodes}
+    return (leaders[-1], len(leaders)) if present == set(leaders[-1:]) else None
+
+
+def _dies(cluster: Cluster, node: ClusterNode, id_: str, earlier: int) -> None:
     """Who leads is killed: lost and led by another in time, and it leads again when it is back."""
     other = the_others(cluster, node)[0]
     killed_s = time.time()
     node.kill()
     until(lambda: names(other, "jobd:node:lost") == [id_])
-    until(lambda: len(names(other, "jobd:leader:changed")) == 2)
+    until(lambda: len(names(other, "jobd:leader:changed")) == earlier + 1)
     for kind in ("jobd:node:lost", "jobd:leader:changed"):
         assert told(other, kind)[-1][1] - killed_s < TIMEOUT_S + 1 + _BUSY_S
     node.launch()
     cluster.await_ready()
-    until(lambda: names(other, "jobd:leader:changed")[2:] == [id_])
+    until(lambda: names(other, "jobd:leader:changed")[earlier + 1 :] == [id_])
 
 
 def _stands_still(cluster: Cluster, node: ClusterNode, id_: str) -> None:
