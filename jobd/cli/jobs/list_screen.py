@@ -40,7 +40,7 @@ def jobs_layout(session: Session, *, is_filtered: bool) -> Layout:
 
 
 def overview_lines(layout: Layout, overview: dict[str, Any]) -> list[str]:
-    """Return the screen of `jobctl ps`, which ends with a line about what it leaves out."""
+    """Return the screen of `jobctl ps`. A last line counts omitted jobs, or points to warnings."""
     lines = item_lines("table", (), overview["items"], layout)
     warned = next(filter(None, (row.get("last_warned") for row in overview["items"])), None)
     hint = f"`jobctl get {short(warned)}` shows that job's warnings" if warned else ""

@@ -53,7 +53,10 @@ def check_files(client: Client, kind: str, id_: str, occasion: Occasion) -> None
 
 
 def run_check(client: Client, check: Flow[None]) -> None:
-    """Say what a check finds out about new work. That has begun, so its id must be printed."""
+    """Print a check's findings about a new job or run.
+
+    The check never waits for an unreachable node, because the new work's id must still be printed.
+    """
     with without_waiting(), collecting_facts() as facts:
         run_flow(check, client.call)
     for fact in facts:
