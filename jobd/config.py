@@ -9,7 +9,6 @@ key. There are no keys for features that don't exist.
 
 from __future__ import annotations
 
-import difflib
 import os
 import re
 from collections.abc import Mapping
@@ -543,6 +542,8 @@ def _declared(key: str, kind: Any) -> Any:
 
 
 def _unknown(name: str, known: list[str], noun: str, place: str) -> ConfigError:
+    import difflib  # only a wrong key needs it
+
     near = difflib.get_close_matches(name, known, 1)
     hint = f"did you mean {near[0]}?" if near else f"known: {', '.join(known)}"
     return ConfigError(f"{name} (from {place}) is not a known {noun}", remedy=hint)

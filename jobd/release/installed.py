@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-import os
-import shlex
 import sys
 import sysconfig
-from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, NamedTuple
 
 from actors.errors import InvalidInput
 from jobd.release.installer.failure import InstallError
-from jobd.release.installer.installation import COMMANDS, SYSTEM, saved_command, user_installation
 from jobd.release.installer.manifest import (
     ARCHIVE_COPY,
     Manifest,
@@ -70,15 +66,3 @@ def lasting_program(name: str) -> Path:
     if installation is None:
         return Path(sysconfig.get_path("scripts"), name)
     return installation / "current" / "bin" / name
-
-
-def remains_of_installation() -> Iterator[str]:
-    """Yield the lines that tell the owner how to remove the programs, if the installer put them."""
-    for each in (SYSTEM, user_installation()):
-        if each.root.resolve() == own_installation():
-            paths = [str(each.root), *(str(each.commands / name) for name in COMMANDS)]
-            yield "Kept the programs. To remove them as well, run:"
-            yield f"  {'sudo ' if each is SYSTEM else ''}rm -r {shlex.join(paths)}"
-            for command in (each.commands / name for name in COMMANDS):
-                if os.path.lexists(saved := saved_command(command)):
-                    yield f"Your earlier {command} is in {saved}. Move it back if you need it."

@@ -6,7 +6,6 @@ environment variables. It never changes: each change of the settings writes a ne
 
 from __future__ import annotations
 
-import difflib
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
@@ -114,6 +113,8 @@ def _not_remote(key: str) -> str:
 
 
 def _instead_of(key: str) -> str:
+    import difflib  # only a wrong key needs it
+
     if configuration.is_key(key):
         return "Only the machine's owner can change it, in the node's configuration file."
     if key.startswith("node.labels."):

@@ -141,3 +141,9 @@ def test_the_history_process_loads_no_more_than_it_needs() -> None:
     assert {"duckdb", "zmq", "pykka"} <= modules
     heavy = {"aiohttp", "cryptography", "docker", "numpy", "pandas", "prometheus_client", "yaml"}
     assert not modules & heavy
+
+
+def test_a_node_starts_without_the_code_that_it_seldom_needs() -> None:
+    modules = loaded_by("import jobd.__main__, jobd.node.boot")
+    assert "jobd.node.wiring.diagnostics" in modules
+    assert not modules & {"difflib", "jobd.doctor.examination", "jobd.release.installer.uv"}

@@ -6,7 +6,6 @@ class methods and static methods are excluded, so that only ordinary methods are
 
 from __future__ import annotations
 
-import difflib
 import inspect
 from collections.abc import Callable, Iterable
 from typing import Any, Final, TypeVar
@@ -63,5 +62,7 @@ def waits(cls: type) -> bool:
 
 def did_you_mean(name: str, known: Iterable[str]) -> str:
     """Return "; did you mean 'x'?" for the closest known name, "" when none is close."""
+    import difflib  # only a wrong name needs it
+
     close = difflib.get_close_matches(name, list(known), n=1)
     return f"; did you mean {close[0]!r}?" if close else ""

@@ -17,7 +17,6 @@ from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLogLine
 from jobd.api.views.node_views import NodeView
 from jobd.config import Config
-from jobd.doctor.examination import examine
 from jobd.doctor.subject import Running, Subject
 from jobd.node.telemetry.own_log import read_own_log
 from jobd.node.wiring.actors import PinnedActors
@@ -52,7 +51,7 @@ class NodeDiagnostics:
             pools, recovery = self._pools(), self._recovery()
             running = Running(node, cluster, cgroups, pools, recovery, self._commands)
             subject = Subject(self._config, dict(os.environ), running)
-            self._examining = asyncio.ensure_future(asyncio.to_thread(examine, subject))
+            self._examining = asyncio.ensure_future(asyncio.to_thread(_examine, subject))
         try:
             return await asyncio.wait_for(asyncio.shield(self._examining), limits.DOCTOR_S)
         except TimeoutError:
@@ -64,3 +63,9 @@ class NodeDiagnostics:
     async def read_log(self, after: int | None, limit: int) -> list[NodeLogLine]:
         """Return messages of the node's own log."""
         return await asyncio.to_thread(read_own_log, self._log_folder, after, limit)
+
+
+def _examine(subject: Subject) -> Diagnosis:
+    from jobd.doctor.examination import examine  # most nodes never need the checks in memory
+
+    return examine(subject)

@@ -11,6 +11,7 @@ from opentelemetry.sdk.trace.export import SpanExportResult
 
 from actors.core.topic.requests import Lag
 from jobd.config import Config
+from jobd.doctor import examination
 from jobd.node.telemetry.group_metrics import GroupMetrics
 from jobd.node.telemetry.otlp import SpanExport
 from jobd.node.wiring import diagnostics
@@ -55,7 +56,7 @@ def test_checks_that_hang(tmp_path, monkeypatch) -> None:
         assert await doctor.diagnose(None, None)
 
     responds = threading.Event()
-    monkeypatch.setattr(diagnostics, "examine", lambda _: responds.wait(60))
+    monkeypatch.setattr(examination, "examine", lambda _: responds.wait(60))
     links = SimpleNamespace(get=lambda *_: SimpleNamespace(cgroups=None))
     doctor = diagnostics.NodeDiagnostics(Config(), tmp_path, links, list, None, lambda: None)
     asyncio.run(scenario())
