@@ -52,8 +52,9 @@ _SPREAD_MS: Final = 10  # is added for each such subject, which bounds the rate 
 _DEFINED: Final = tuple(f"{kind}/" for kind in DEFINED_KINDS)
 _REFERRED: Final = tuple(f"{kind}/" for kind in REFERRED_KINDS)
 _OF_NODES: Final = (keys.NODES, keys.SESSIONS, keys.health(keys.NODES))
+_FOLLOWED_KINDS: Final = ("health", "session", "cluster", "node", "usual")
 _OTHER_KINDS: Final = ("template", "job", "run", "step", "deploy", "deleted", "group")
-_READ_KINDS: Final = tuple(dict.fromkeys((*DEFINED_KINDS, *REFERRED_KINDS, *_OTHER_KINDS)))
+_READ_KINDS: Final = (*_FOLLOWED_KINDS, *DEFINED_KINDS, *REFERRED_KINDS, *_OTHER_KINDS)
 
 
 class _Look(msgspec.Struct, frozen=True):
@@ -67,7 +68,7 @@ def _conditions_of(problems: Mapping[str, NodeProblem]) -> set[tuple[str, str]]:
 class HealthWatch(StoreActor):
     """One per node. `rooms` returns the live nodes, and `conditions` this node's conditions."""
 
-    follows: ClassVar = ("health", "session", "cluster", "node", "usual")
+    follows: ClassVar = _FOLLOWED_KINDS
 
     def __init__(
         self,
@@ -93,7 +94,7 @@ class HealthWatch(StoreActor):
 
     def needed(self) -> tuple[str, ...]:
         """Read more kinds than those that wake the actor."""
-        return (*self.follows, *(_READ_KINDS if self._is_owner else ()))
+        return _READ_KINDS if self._is_owner else self.follows
 
     def rescan(self) -> None:
         """Start a new index, which reads the state over the next turns."""
@@ -130,7 +131,7 @@ class HealthWatch(StoreActor):
                 self._unread.append(key)
         elif key.startswith(keys.SPECS):
             self._spec_changed(change)
-        else:
+        elif keys.kind(key) in _READ_KINDS:  # the feed also has the other keys of their commits
             self._other_changed(change)
 
     def _spec_changed(self, change: Change) -> None:

@@ -60,24 +60,24 @@ def keys_with_needs(job_type: str) -> dict[str, DeclaredKey]:
 
 def schema_of_spec(spec: JobSpec) -> int:
     """Return the oldest schema version whose nodes handle this spec correctly."""
-    read, defaults, own_keys, schema = _plain_job(spec.type)
-    if read(spec) == defaults and own_keys.isdisjoint(spec.backend):
-        return schema
-    return _newest_schema(spec)
+    read, defaults, schema = _plain_job(spec.type)
+    if read(spec) != defaults:
+        return _newest_schema(_needs(spec))
+    return max(schema, _newest_schema(_of_own_keys(spec))) if spec.backend else schema
 
 
 @cache
-def _plain_job(job_type: str) -> tuple[Callable[[JobSpec], object], object, frozenset[str], int]:
-    """Return the means to recognize a spec that sets no key with needs, and that spec's schema.
+def _plain_job(job_type: str) -> tuple[Callable[[JobSpec], object], object, int]:
+    """Return the means to recognize a spec that sets no common key with needs, and its schema.
 
     Most specs are like that, and looking at each key in turn would slow down every submission.
     """
     plain, read = JobSpec(name="", type=job_type), attrgetter(*_with_needs(JobSpec))
-    return read, read(plain), frozenset(_with_needs(TYPE_KEYS.get(job_type))), _newest_schema(plain)
+    return read, read(plain), _newest_schema(_needs(plain))
 
 
-def _newest_schema(spec: JobSpec) -> int:
-    return max((need.schema for need in _needs(spec)), default=1)
+def _newest_schema(needs: Iterator[Requires]) -> int:
+    return max([need.schema for need in needs], default=1)
 
 
 def capabilities_of_spec(spec: JobSpec) -> list[str]:
@@ -91,6 +91,10 @@ def _needs(spec: JobSpec) -> Iterator[Requires]:
         yield POOL_FILES
     if spec.gpu is not None and spec.backend.get("reuse"):
         yield _GPU_WORKER
+    yield from _of_own_keys(spec)
+
+
+def _of_own_keys(spec: JobSpec) -> Iterator[Requires]:
     for name, key in _with_needs(TYPE_KEYS.get(spec.type)).items():
         if name in spec.backend:
             yield from _of_value(key, spec.backend[name], spec.type)

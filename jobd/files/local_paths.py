@@ -19,24 +19,21 @@ def has_local_paths(spec: Any) -> bool:
 
     def look(job: dict[str, Any]) -> dict[str, Any]:
         found.append(unlisted_module(job) or large_modules(job) or has_project(job))
-        found.append(local_build(job) or names_workspace(job))
+        found.append(local_build(job) or names_workspace(job) or _names_env_file(job))
         return map_files(job, lambda _written, _target: found.append(True))
 
     map_jobs(spec, look)
-    return any(found) or has_env_files(spec)
+    return any(found)
 
 
 def has_env_files(spec: Any) -> bool:
     """Return whether a spec names an env file, also in the `defaults` of a pipeline."""
-    found: list[str] = []
+    return any(map(_names_env_file, jobs_in(spec)))
 
-    def look(job: dict[str, Any]) -> dict[str, Any]:
-        for level in (job, job.get("defaults")):
-            found.extend(env_files_of(level) if isinstance(level, dict) else ())
-        return job
 
-    map_jobs(spec, look)
-    return bool(found)
+def _names_env_file(job: dict[str, Any]) -> bool:
+    defaults = job.get("defaults")
+    return bool(env_files_of(job) or (isinstance(defaults, dict) and env_files_of(defaults)))
 
 
 def env_files_of(job: dict[str, Any]) -> tuple[str, ...]:

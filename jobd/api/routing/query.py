@@ -78,13 +78,12 @@ def parse_query(pairs: Collection[tuple[str, str]], into: type[_Q]) -> _Q:
         values.setdefault(name, []).append(text)
     taken: dict[str, Any] = {}
     for name, texts in values.items():
-        field = fields.get(name)
-        if field is None:
+        type_ = fields.get(name)
+        if type_ is None:
             known = ", ".join(sorted(fields)) or "none"
             raise InvalidInput(
                 f"unknown query parameter {name!r}", remedy=f"This route takes: {known}."
             )
-        type_ = _without_none(field.type)
         if isinstance(type_, inspect.ListType | inspect.VarTupleType):
             taken[name] = [_coerce(name, text, type_.item_type) for text in texts]
         elif len(texts) > 1:
@@ -128,18 +127,18 @@ def period_of(since: str | None, until: str | None, now_ms: int) -> tuple[int, i
 
 
 @cache
-def _fields(struct: type[msgspec.Struct]) -> dict[str, inspect.Field]:
-    """Return the fields of a query by name. The number of routes bounds the cache."""
+def _fields(struct: type[msgspec.Struct]) -> dict[str, inspect.Type]:
+    """Return the types of a query's fields by name. The number of routes bounds the cache."""
     info = inspect.type_info(struct)
     assert isinstance(info, inspect.StructType)
-    return {field.encode_name: field for field in info.fields}
+    return {field.encode_name: _without_none(field.type) for field in info.fields}
 
 
-def _in_words(error: str, fields: dict[str, inspect.Field]) -> str:
+def _in_words(error: str, fields: dict[str, inspect.Type]) -> str:
     """Rephrase an error of msgspec in terms of the query's parameters."""
     where = _PLACE.search(error)
     name = where[1] if where is not None else ""
-    type_ = _without_none(fields[name].type) if name in fields else None
+    type_ = fields.get(name)
     if isinstance(type_, inspect.IntType) and type_.ge is not None and type_.le is not None:
         return f"{name} must be {type_.ge} to {type_.le}"
     return f"query parameter {name or '?'}: {_PLACE.sub('', error)}"
