@@ -21,7 +21,7 @@ from __future__ import annotations
 import logging
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from itertools import dropwhile, islice
+from itertools import chain, dropwhile, islice
 from typing import ClassVar, Final
 
 import msgspec
@@ -39,6 +39,7 @@ from actors.core.history.history_port import (
     Write,
 )
 from actors.core.history.history_source import next_batch
+from actors.core.job.work import ENDED
 from actors.core.storage.ports import EventPage
 from actors.core.store.state import State
 from actors.core.store.view import Change, Entry
@@ -68,6 +69,7 @@ from actors.store.store_actor import StoreActor
 
 _log: Final = logging.getLogger(__name__)
 _KINDS: Final[tuple[Key[Job | Run], ...]] = (keys.JOBS, keys.RUNS)
+_ENDS: Final = {f"jobd:{noun}:{word}" for noun in ("job", "pipeline") for word in ENDED.values()}
 _ROWS_PER_TURN: Final = 250
 _EVENTS: Final = 4_096  # more than a transaction can emit
 _NEVER: Final = 1 << 62  # above every revision
@@ -202,7 +204,7 @@ class History(StoreActor):
         self._ended = deque(sorted([*self._state.jobs.finished(), *runs]))
         if self._stored is not None:
             self._drop(self._stored)
-        if self._ended:
+        if self._ended or self._state.emitted > self._emitted:
             self._begin_late()
         return None
 
@@ -354,7 +356,7 @@ class History(StoreActor):
             return
         assert isinstance(message.tag, _Upto), "history asks for events, and other histories"
         page: EventPage = message.value
-        self._is_copying = page.gap or self._has_missed_records()
+        self._is_copying = page.gap or self._has_missed_records(page.events)
         if self._is_copying:
             yield from self._answer(_NEVER, ReadRange)  # two nodes must not wait for each other
             donor = next((n for n in self._donors() if n not in self._empty_handed), None)
@@ -399,10 +401,14 @@ class History(StoreActor):
         yield from self._tell_home(upto)
         yield from self.decide()
 
-    def _has_missed_records(self) -> bool:
-        """Return whether the other nodes may have evicted records that were waiting here."""
-        waiting = islice(self._ended, limits.HISTORY_BATCH_ROWS)
-        return self._deadline.is_late and any(self._state.raw(key) is None for _, key in waiting)
+    def _has_missed_records(self, events: Sequence[Event]) -> bool:
+        """Return whether the other nodes may have evicted records that this history still lacks.
+
+        After a restart or a gap in the change feed, only the events tell that those have existed.
+        """
+        waiting = (key for _, key in islice(self._ended, limits.HISTORY_BATCH_ROWS))
+        ended = chain(waiting, (event.subject for event in events if event.type in _ENDS))
+        return self._deadline.is_late and any(self._state.raw(key) is None for key in ended)
 
     def _waits_for_others(self) -> bool:
         """Return whether to keep waiting for another node that may have the missing history."""

@@ -242,6 +242,26 @@ def test_a_node_that_replays_the_end_and_the_eviction_of_a_job_together_copies_i
     assert (returned.count("jobs"), returned.count("events")) == (1, node.count("events"))
 
 
+def test_a_node_that_never_saw_an_evicted_job_finish_copies_it(cluster, node):
+    gone, _ = cluster.finish_job(), cluster.finish_job()
+    cluster.host.call(node.address, CatchUp())
+    cluster.evict(gone)
+    restarted = cluster.node("b").start("a")  # it has replayed the eviction from its own log
+    cluster.host.run_for(5)
+    assert (restarted.count("jobs"), restarted.count("events")) == (2, node.count("events"))
+
+
+def test_a_node_that_falls_behind_its_change_feed_copies_an_evicted_job(cluster, node):
+    behind = cluster.node("b").start("a")
+    cluster.notifies = False
+    job_id = cluster.finish_job()
+    cluster.host.call(node.address, CatchUp())
+    with cluster.given.state.unfollowed():
+        cluster.evict(job_id)
+    cluster.host.call(behind.address, CatchUp())
+    assert behind.count("jobs") == 1
+
+
 def test_two_nodes_that_lack_the_same_job_do_not_wait_for_each_other(cluster):
     gone, _ = cluster.finish_job(), cluster.finish_job()
     nodes = cluster.node("a"), cluster.node("b")
