@@ -56,10 +56,9 @@ class Connections:
         """Have a connection cut off unless it is forgiven in time."""
         if connection.is_tunnel:
             return
-        loop = asyncio.get_running_loop()
-        self._deadlines[connection] = loop.time() + within_s
+        self._deadlines[connection] = asyncio.get_running_loop().time() + within_s
         if self._sweep is None:
-            self._sweep = loop.call_later(_SWEEP_S, self._cut_off_late)
+            self._plan_sweep()
 
     def forgive(self, connection: _Connection) -> None:
         """It did what was expected of it."""
@@ -69,13 +68,18 @@ class Connections:
         """Return whether something is expected of a connection."""
         return connection in self._deadlines
 
-    def _cut_off_late(self) -> None:
+    def _plan_sweep(self) -> None:
         loop = asyncio.get_running_loop()
-        now_s = loop.time()
-        for connection in [c for c, at_s in self._deadlines.items() if at_s <= now_s]:
+        self._sweep = loop.call_later(_SWEEP_S, self._cut_off_late, loop.time() + _SWEEP_S)
+
+    def _cut_off_late(self, planned_s: float) -> None:
+        """Judge by the sweep's planned time: a node that has stalled must first read its input."""
+        for connection in [c for c, at_s in self._deadlines.items() if at_s <= planned_s]:
             del self._deadlines[connection]
             connection.cut_off()
-        self._sweep = loop.call_later(_SWEEP_S, self._cut_off_late) if self._deadlines else None
+        self._sweep = None
+        if self._deadlines:
+            self._plan_sweep()
 
 
 class _Connection(asyncio.Protocol):

@@ -7,7 +7,10 @@ import random
 import signal
 import time
 from collections.abc import Iterator
+from contextlib import ExitStack, closing
+from http.client import HTTPConnection
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -98,6 +101,20 @@ def test_a_stopped_node_goes_on_where_it_was(node: NodeProcess) -> None:
     assert (job["state"], job["attempt"]) == ("succeeded", 1)
     assert node.logs(job_id)[-1]["text"] == "done\n"
     assert node.ended(node.submit(cmd="true"))["state"] == "succeeded"
+
+
+def test_a_stopped_node_answers_a_request_that_was_sent_in_time(tmp_path: Path) -> None:
+    node = NodeProcess(tmp_path / "data").lower(HEAD_TIMEOUT_S=3)
+    with ExitStack() as stack:
+        stack.callback(node.end)
+        link = stack.enter_context(closing(HTTPConnection(urlsplit(node.start().url).netloc)))
+        link.connect()
+        node.call("GET", "/status")  # by now, the node has accepted the connection
+        os.kill(node.pid, signal.SIGSTOP)
+        link.request("GET", "/healthz")
+        time.sleep(3.5)
+        os.kill(node.pid, signal.SIGCONT)
+        assert link.getresponse().status == 200
 
 
 def test_sigterm_leaves_a_running_job_to_its_supervisor(node: NodeProcess, tmp_path: Path) -> None:
