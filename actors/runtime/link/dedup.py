@@ -41,9 +41,7 @@ class DedupWindow:
             return "expired"
         self._known[number] = _NO_ANSWER_YET
         if len(self._known) > self._size:
-            oldest, left = self._known.popitem(last=False)
-            self._forgotten = max(self._forgotten, oldest)
-            self._room += len(left) if left != _NOT_KEPT else 0
+            self._forget(next(iter(self._known)))
         return "new"
 
     def answered(self, number: int, answer: bytes | None) -> None:
@@ -63,3 +61,17 @@ class DedupWindow:
                     self._room += len(dropped)
         if len(self._kept) > 2 * self._size:
             self._kept = deque(each for each in self._kept if each in self._known)
+
+    def keep_newest(self, count: int) -> None:
+        """Forget the answered questions, except for those with the last answers."""
+        self._kept = deque(list(self._kept)[-count:])
+        newest = set(self._kept)
+        for number, answer in list(self._known.items()):
+            if answer != _NO_ANSWER_YET and number not in newest:
+                self._forget(number)
+        self._known = self._known.copy()  # a dictionary's table never shrinks
+
+    def _forget(self, number: int) -> None:
+        left = self._known.pop(number)
+        self._forgotten = max(self._forgotten, number)
+        self._room += len(left) if left != _NOT_KEPT else 0

@@ -197,6 +197,7 @@ class Link:
                     self.losses.lose_lane(lane, f"silent for {silent_s:.1f} s")
             for lane in peer.lanes:
                 self.sockets.send(lane, ping)  # one that broke is told so
+        self._table.shrink_windows()
         self.handshake.tick()
         self.relay.make_up()
 

@@ -7,7 +7,8 @@ when a process connects. Rules:
 2. Messages are sent on the first main channel, or on the first bulk channel if they have blobs.
    They are accepted on any channel, because two nodes that dial each other have two connections.
 3. The name, key and deduplication window of a lost process are kept for a while, so that it can
-   reconnect and no other process can take its name.
+   reconnect and no other process can take its name. Most such processes have exited, so the window
+   soon shrinks to its last requests, which a process may repeat after its machine has slept.
 """
 
 from __future__ import annotations
@@ -133,6 +134,7 @@ class Peers:
         self.processes: dict[str, Peer] = {}
         self.lanes: dict[Lane, Peer] = {}
         self.remembered: OrderedDict[str, tuple[Hello, DedupWindow]] = OrderedDict()
+        self._lost_s: dict[str, float] = {}  # of remembered processes whose windows are still whole
 
     def add(self, peer: Peer) -> None:
         """Add a peer. A process that was here before keeps its window of questions."""
@@ -143,9 +145,11 @@ class Peers:
         self.processes[peer.node] = peer
         self.remembered[peer.node] = known
         self.remembered.move_to_end(peer.node)
+        self._lost_s.pop(peer.node, None)
         if len(self.remembered) > len(self.processes) + _REMEMBERED:
             gone = next((name for name in self.remembered if name not in self.processes), "")
             self.remembered.pop(gone, None)
+            self._lost_s.pop(gone, None)
 
     def add_lane(
         self, peer: Peer, lane: Lane, *, is_bulk: bool = False, is_first: bool = True
@@ -190,6 +194,15 @@ class Peers:
         """Remove a peer, and mark it as lost."""
         del self.processes[peer.node]
         peer.is_lost = True
+        self._lost_s[peer.node] = self._now_s()
+
+    def shrink_windows(self) -> None:
+        """Free the older responses of the processes that haven't reconnected."""
+        before_s = self._now_s() - limits.DEDUP_LOST_S
+        for process in [each for each, lost_s in self._lost_s.items() if lost_s <= before_s]:
+            del self._lost_s[process]
+            if known := self.remembered.get(process):
+                known[1].keep_newest(limits.DEDUP_LOST_IDS)
 
 
 def _choose(peer: Peer) -> None:

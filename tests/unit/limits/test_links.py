@@ -139,6 +139,25 @@ def test_a_repeat_whose_response_is_forgotten(monkeypatch, window) -> None:
     run(scenario)
 
 
+@pytest.mark.slow
+@pytest.mark.limits(DEDUP_LOST_S=0, DEDUP_LOST_IDS=2)
+def test_a_process_that_stays_away_keeps_only_its_last_responses() -> None:
+    async def scenario(cluster: Cluster) -> None:
+        host, link = await cluster.linked("a")
+        for _ in range(10):
+            await host.ask("jobd://n1/porter", Count())
+        _, window = cluster.link.outbound.peers.remembered["a"]
+        await asyncio.sleep(1.5 * limits.HEARTBEAT_S)
+        numbers = list(window._known)
+        assert len(numbers) == 10
+        link.close()
+        await eventually(lambda: window.admit(numbers[0]) == "expired")
+        verdicts = [type(window.admit(number)) for number in numbers]
+        assert verdicts == [str] * 8 + [bytes] * 2
+
+    run(scenario)
+
+
 @pytest.mark.limits(MAILBOX_MESSAGES=2)
 def test_a_mailbox() -> None:
     class Small(Counter):

@@ -129,6 +129,17 @@ def test_answers_are_kept_within_their_room(
         assert window._room == room - sum(map(len, kept))
 
 
+def test_a_shrunken_window_keeps_open_questions_and_late_answers() -> None:
+    window = DedupWindow()
+    for number in range(1, 6):
+        window.admit(number)
+    for number in (3, 4, 5, 1):
+        window.answered(number, b"answer %d" % number)
+    window.keep_newest(2)
+    verdicts = [window.admit(number) for number in range(1, 7)]
+    assert verdicts == [b"answer 1", "under way", "expired", "expired", b"answer 5", "new"]
+
+
 class Producer(LoopActor):
     """Sends numbers in bursts, as many as it may; `most` is how far it was ahead."""
 
