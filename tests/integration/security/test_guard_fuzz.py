@@ -64,7 +64,7 @@ def test_any_request_gets_an_answer_or_a_problem(shared: Facade, data: st.DataOb
             headers["Content-Type"] = data.draw(st.sampled_from([*route.accepts, "text/plain"]))
     answer = shared.ask(route.method, path, body, headers=headers)
     # The facade runs only some of a node's actors, so it can't take the push of a dataset.
-    lacks_actor = "node_unreachable" in route.errors and b"reached from here" in answer.body
+    lacks_actor = "node_unreachable" in route.errors and b"no actor at /files" in answer.body
     assert answer.status < 500 or lacks_actor, (route.method, path, body, headers, answer.body)
     if answer.status >= 400:
         assert answer.headers["Content-Type"] == "application/problem+json"
