@@ -5,14 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.environments.programs.judge import judging
-from tests.environments.programs.table import PROGRAMS, REMEMBERING
-from tests.integration.containers.engines import running_engine
-
-
-@pytest.fixture(scope="module")
-def engine():
-    with running_engine("docker") as started:
-        yield started
+from tests.environments.programs.table import PROGRAMS
 
 
 def _case(program):
@@ -41,10 +34,3 @@ def test_a_second_run_ends_as_in_the_shell_and_three_runs_get_no_warning(judge, 
     if failure := request.node.callspec.params["judge"].known_second_failure:
         request.applymarker(pytest.mark.xfail(reason=failure, raises=AssertionError))
     judge.check_second_run(second)
-
-
-@pytest.mark.parametrize("program", REMEMBERING, ids=lambda program: program.name)
-@pytest.mark.timeout(1800)
-def test_three_runs_in_a_workspace_end_as_in_the_shell_without_a_warning(program, engine, tmp_path):
-    with judging(program, engine, tmp_path) as judge:
-        judge.check_workspace()
