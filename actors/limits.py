@@ -51,9 +51,9 @@ CONNECTIONS: Final = 4_096
 CLIENTS: Final = 1_000
 # Responses that are cached for each process. A repeat of an older request is rejected.
 DEDUP_ANSWER_BYTES: Final = 4 * 1024 * 1024
-# How long all those responses stay after their process has disconnected.
+# How long all cached responses for a process stay after it has disconnected.
 DEDUP_LOST_S: Final = 15
-# The newest responses, which stay for longer. A repeat of an older request is rejected.
+# Responses that stay cached after DEDUP_LOST_S. A repeat of an older request is rejected.
 DEDUP_LOST_IDS: Final = 64
 # A larger byte string in a call travels in a frame of its own.
 BLOB_FROM_BYTES: Final = 64 * 1024
