@@ -1,3 +1,5 @@
+"""The modules share one engine, and with it the images that they import."""
+
 import pytest
 
 from tests.integration.containers.engines import running_engine
