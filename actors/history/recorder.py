@@ -233,10 +233,7 @@ class History(StoreActor):
     def _drop(self, stored: Position) -> None:
         self._dropped = stored.revision
         while self._ended and self._ended[0][0] < stored.revision:
-            _, key = self._ended.popleft()
-            if keys.is_under(key, keys.JOBS):  # decoded, a job takes several times the memory
-                self._state.uncache(key)
-                self._state.uncache(keys.spec(keys.last(key)))
+            self._ended.popleft()
 
     # -- when to write
 

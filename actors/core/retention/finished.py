@@ -93,11 +93,13 @@ class Finished:
             if record.resumes and record.retry_of:
                 self._kept.resumed(keys.job(record.retry_of))
             if record.state in TERMINAL:
-                spec = self._state.peek(keys.spec(keys.last(key)))
+                spec = self._state.peek(spec_key := keys.spec(keys.last(key)))
                 assert spec is not None, "a job has its spec"
                 holder = job.held_by(self._state, record)
                 self._add("job", key, job.kept_since_ms(record, spec.record), holder)
                 self._recent["job"].release(key)
+                # It is seldom read again, and takes several times the memory while it is decoded.
+                self._state.uncache(key, spec_key)
         elif isinstance(record, Run):
             self._update_run(key, record)
         elif record.state in BROADCAST_TERMINAL:

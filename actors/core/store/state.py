@@ -85,9 +85,10 @@ class State:
             return None
         return self._records.get(key) or Entry(stored[0], decode(keys.kind(key), stored[1]))
 
-    def uncache(self, key: str) -> None:
-        """Free the decoded copy of a record that won't be read again soon."""
-        self._records.pop(key, None)
+    def uncache(self, *unused: str) -> None:
+        """Free the decoded copies of the records at these keys."""
+        for key in unused:
+            self._records.pop(key, None)
 
     def raw(self, key: str) -> tuple[int, bytes] | None:
         """Return (revision, stored bytes) of a key, or None."""

@@ -16,7 +16,7 @@ from actors.core.storage.ports import EventPage
 from actors.core.store.txn import Txn
 from actors.history import recorder
 from actors.history.store import HistoryWriter
-from actors.model import keys, topic
+from actors.model import topic
 from actors.model.event import EventDraft
 from actors.model.spec import JobSpec
 from actors.runtime import LoopActor, Reply, SimHost, handles
@@ -149,16 +149,6 @@ def test_many_finished_jobs_are_recorded_at_once(cluster, node, monkeypatch):
     for count in range(1, 12):
         cluster.finish_job()
         assert node.count("jobs") == count // 5 * 5
-
-
-def test_a_recorded_job_keeps_no_decoded_copy_in_memory(cluster, node):
-    state, job_id = cluster.given.state, cluster.finish_job()
-    decoded = {key: state.get(key) for key in (keys.job(job_id), keys.spec(job_id))}
-    assert all(state.peek(key) is entry for key, entry in decoded.items())
-    cluster.host.call(node.address, CatchUp())
-    for key, entry in decoded.items():
-        assert state.peek(key) == entry
-        assert state.peek(key) is not entry
 
 
 def test_events_wait_until_they_are_old_or_many(cluster, node):

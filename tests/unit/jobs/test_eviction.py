@@ -1,4 +1,4 @@
-"""Whose turn it is to evict, and what a majority has in history."""
+"""Whose turn it is to evict, what a majority has in history, and what stays decoded until then."""
 
 from __future__ import annotations
 
@@ -7,8 +7,10 @@ import pytest
 from actors.core.history.history import watermark
 from actors.core.ownership.eviction import EvictionTurns
 from actors.core.records.buckets import FINE_MS
+from actors.core.retention.finished import Finished
+from actors.model import keys
 from actors.model.ids import make_id
-from tests.unit.jobs.given import NOW
+from tests.unit.jobs.given import NOW, Given
 
 ONE = [make_id(NOW, n) for n in range(2)]
 OTHER = [make_id(NOW + FINE_MS, n) for n in range(2)]
@@ -53,3 +55,15 @@ def test_the_watermark_is_what_a_majority_of_voters_has(
     recorded: dict[str, int], revision: int
 ) -> None:
     assert watermark(recorded, ("a", "b", "c")) == revision
+
+
+def test_a_finished_job_keeps_no_decoded_copy_in_memory() -> None:
+    given = Given()
+    state, waiting, ended = given.state, given.accept(), given.accept()
+    given.finish(given.claim(ended))
+    places = [key(job_id) for job_id in (waiting, ended) for key in (keys.job, keys.spec)]
+    decoded = {key: state.get(key) for key in places}
+    Finished(state).advance(given.now, 100)
+    assert [state.peek(key) == entry for key, entry in decoded.items()] == [True] * 4
+    are_cached = [state.peek(key) is entry for key, entry in decoded.items()]
+    assert are_cached == [True, True, False, False]
