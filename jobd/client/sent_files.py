@@ -24,6 +24,7 @@ from jobd.files.local_paths import has_local_paths
 from jobd.files.spec_values import default_warnings, read_spec_values, with_whole_jobs
 
 T = TypeVar("T")
+_HERE: Final = Path()
 _BEFORE_RUN_FILES: Final = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.", "0.6.")
 
 
@@ -33,7 +34,7 @@ def with_spec(
     """Perform an operation whose body is a spec, with file sets instead of local paths."""
     written = spec
     values = _values(spec)
-    start = Path(spec).absolute().parent if isinstance(spec, os.PathLike) else Path()
+    start = Path(spec).absolute().parent if isinstance(spec, os.PathLike) else _HERE
     if isinstance(spec, os.PathLike) and isinstance(values, dict):
         from jobd.client.started_files import check_spec_files
 

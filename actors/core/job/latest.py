@@ -36,10 +36,10 @@ def is_outdated(view: View, job_id: str) -> bool:
     job, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
     if job is None or spec is None or spec.record.batch or spec.record.server:
         return False
-    own = spec.record
-    template, essence = template_of(view, job.record), _essence(own)
+    template = template_of(view, job.record)
     if template is None or _first(view, job.record).cause is None:
         return False
+    own, essence = spec.record, _essence(spec.record)
     while job and job.record.retry_of:  # a plain retry has only copied the spec
         earlier = view.get(keys.spec(job.record.retry_of))
         if earlier is None or _essence(earlier.record) != essence:

@@ -474,18 +474,24 @@ def _open(view: View, task: int, n: int, entry: Entry[Attempt]) -> AttemptView:
     )
 
 
-_fields_of = cache(msgspec.structs.fields)  # which evaluates every annotation
+@cache
+def _defaults_of(record: type[msgspec.Struct]) -> list[tuple[str, object, bool]]:
+    """Return the name and the default of each field, and whether it may be anything."""
+    defaults = []
+    for field in msgspec.structs.fields(record):
+        is_made = field.default_factory is not msgspec.NODEFAULT
+        default = field.default_factory() if is_made else field.default
+        defaults.append((field.name, default, field.type is Any))
+    return defaults
 
 
 def normal_form(struct: msgspec.Struct) -> dict[str, Any]:
     """Return a record as an object of the fields that were set; it is stored as an array."""
     shown = {}
-    for field in _fields_of(type(struct)):
-        value = getattr(struct, field.name)
-        made = field.default_factory is not msgspec.NODEFAULT
-        if value != (field.default_factory() if made else field.default):
-            # What may be anything is JSON, and perhaps large.
-            shown[field.name] = value if field.type is Any else _plain(value)
+    fields = zip(msgspec.structs.astuple(struct), _defaults_of(type(struct)), strict=True)
+    for value, (name, default, is_json) in fields:
+        if value != default:
+            shown[name] = value if is_json else _plain(value)  # JSON is plain, and perhaps large
     if isinstance(struct, JobSpec):
         shown.pop("source", None)  # it has a route of its own
         shown.pop("origin", None)  # it must not make two specs differ
