@@ -101,7 +101,7 @@ class LaunchBuilder:
         if entry is not None:
             made = with_reuse(made, self._view, spec, entry.record.principal, gpus)
             if self._directories is not None and is_call(spec):
-                top = str(self._directories.store.path(attempt))
+                top = str(self._directories.store.running_path(attempt))
                 made = with_value_folders(made, self._view, spec, entry.record, top)
             if spec.durable:
                 made = with_calls(made, self._view, job_id, spec, entry.record.fails)

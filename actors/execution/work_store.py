@@ -18,6 +18,9 @@ class WorkStore(Protocol):
     def path(self, attempt: str) -> Path:
         """Return an attempt's directory."""
 
+    def running_path(self, attempt: str) -> Path:
+        """Return the path at which a job sees a directory. This doesn't block."""
+
     def stage(self, attempt: str) -> Stage:
         """Return how far an attempt has got."""
 

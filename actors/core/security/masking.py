@@ -63,5 +63,9 @@ def with_texts(record: _Record, change: Callable[[str], str]) -> _Record:
         return value
 
     fields = msgspec.structs.asdict(record).items()
-    texts = {name: changed(value) for name, value in fields if value and name not in _CODES}
+    texts = {
+        name: changed(value)
+        for name, value in fields
+        if value and type(value) is not int and name not in _CODES  # most fields are numbers
+    }
     return msgspec.structs.replace(record, **texts)

@@ -53,13 +53,14 @@ def _strings(texts: Sequence[str]) -> tuple[array[int], bytes]:
 
     Raises ValueError for what C would cut short. A `c_char_p` array takes three times as long.
     """
-    data = os.fsencode("".join([f"{text}\0" for text in texts]))
-    parts = data.split(b"\0")
-    if len(parts) != len(texts) + 1:
+    data = os.fsencode("\0".join([*texts, ""]))
+    *parts, _ = data.split(b"\0")
+    if len(parts) != len(texts):
         raise ValueError("embedded null byte")
     begin = ctypes.c_void_p.from_buffer(ctypes.c_char_p(data)).value or 0
-    *places, _ = accumulate((len(part) + 1 for part in parts[:-1]), initial=begin)
-    return array("L", (*places, 0)), data
+    places = array("L", accumulate([len(part) + 1 for part in parts], initial=begin))
+    places[-1] = 0
+    return places, data
 
 
 def memory_file(name: str) -> int:
