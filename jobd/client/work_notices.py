@@ -8,7 +8,7 @@ from typing import Any, Final
 from actors.model.notice import Notice
 from jobd.notices import log_notice
 
-_FIELDS: Final = ("state", "detail", "notices", "warning", "warnings", "file_warnings", "graph")
+_FIELDS: Final = ("detail", "notices", "warning", "warnings", "file_warnings", "graph")
 
 
 def shown_notices(work: Mapping[str, Any]) -> list[Notice]:
@@ -20,10 +20,12 @@ def shown_notices(work: Mapping[str, Any]) -> list[Notice]:
 
 def notices_of(work: object) -> list[Notice]:
     """Do the same as `shown_notices` for a result of the client library."""
+    fields = {name: value for name in _FIELDS if (value := getattr(work, name, None))}
+    if not fields:
+        return []
     import msgspec
 
-    fields = {name: value for name in _FIELDS if (value := getattr(work, name, None))}
-    return shown_notices(msgspec.to_builtins(fields))
+    return shown_notices(msgspec.to_builtins(fields | {"state": getattr(work, "state", "")}))
 
 
 def log_notices(work: object, about: str) -> None:

@@ -263,7 +263,7 @@ def _stands_alone(state: State, job_id: str, record: Job) -> bool:
     """Return whether a job is a whole unit of its own, which a retry or its folders need."""
     if record.run or is_partly_evicted(state, job_id, record):
         return False
-    spec = state.peek(keys.spec(job_id))
+    spec = state.get(keys.spec(job_id))  # its measurement reads it several times
     assert spec is not None, "a job has its spec"
     if not part_of(record) and spec.record.batch is None and spec.record.server is None:
         return True

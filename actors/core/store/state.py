@@ -80,10 +80,12 @@ class State:
 
     def peek(self, key: Key[_Record]) -> Entry[_Record] | None:
         """Like `get`, but leave the cache alone, for a record that won't be read again soon."""
+        if (entry := self._records.get(key)) is not None:
+            return entry
         stored = self._values.get(key)
         if stored is None or not is_readable(stored[1]):
             return None
-        return self._records.get(key) or Entry(stored[0], decode(keys.kind(key), stored[1]))
+        return Entry(stored[0], decode(keys.kind(key), stored[1]))
 
     def uncache(self, *unused: str) -> None:
         """Free the decoded copies of the records at these keys."""

@@ -52,8 +52,10 @@ def with_kept(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
 
     `view` is the store's, and `jobs` has the job.
     """
-    job = _with_deleted(view, jobs, job, now_ms)
-    keep_ms, work = kept_until_ms(view, job.id), load_job(view, job.id)
+    keep_ms = kept_until_ms(view, job.id)
+    if not (keep_ms or _may_have_had_files(view, jobs, job)):
+        return job
+    job, work = _with_deleted(view, jobs, job, now_ms), load_job(view, job.id)
     parts = [*_sets(view, keys.artifacts_of(job.id), now_ms)]
     outputs = chain(
         _sets(view, keys.stored_outputs_of(job.id), now_ms),
@@ -72,6 +74,15 @@ def with_kept(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
     kept = [_kept_view(part, keep_ms) for part in parts]
     left = [replace(e, expires_at=None) for e in job.left_files] if keep_ms > now_ms else None
     return replace(job, kept=kept, is_kept=keep_ms > now_ms, left_files=left or job.left_files)
+
+
+def _may_have_had_files(view: View, jobs: View, job: JobDetail) -> bool:
+    """Recognize the many jobs without results, for which a client that waits shouldn't pay."""
+    spec = jobs.get(keys.spec(job.id))
+    if job.left_files or job.checkpoints or spec is None or spec.record.artifacts:
+        return True
+    outputs, deletions = jobs.scan(keys.outputs_of(job.id)), view.scan(keys.deletion(job.id))
+    return any(chain(outputs, deletions, records_of(view, job.id)))
 
 
 def _kept_view(part: _Kept, keep_ms: int) -> KeptView:
