@@ -102,6 +102,8 @@ def test_running_a_command_loads_nothing_for_files_or_other_commands(data: str) 
     assert below("actors.core", modules) == {"supervisor", "text"}
     assert below("jobd.cli.base.drawing", modules) == {"display", "layout", "words"}
     assert not modules & {"encodings.idna", "jobd.cli.jobs.job_batch", "jobd.cli.jobs.job_exec"}
+    assert not below("jobd.cli.base", modules) & {"job_lookup", "namesakes"}
+    assert "module_files" not in below("jobd.cli.specs", modules)
     assert not below("jobd.cli", modules) & {"access", "cluster", "pipelines", "triggers"}
 
 

@@ -21,7 +21,6 @@ from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id, is_short_id
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
-from jobd.cli.base.namesakes import other_kind_remedy, peek
 from jobd.cli.base.output import items_of, note
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.job_names import without_namesake_steps
@@ -148,6 +147,8 @@ class Session:
         """Say that a command uses only the first of several tasks, unless --task was given."""
         if click.get_current_context().get_parameter_source("task") != ParameterSource.DEFAULT:
             return
+        from jobd.cli.base.namesakes import peek
+
         job = self.listed.get(job_id) or peek(self.client, "job", job_id)
         if job and job["tasks"] > 1:
             note(f"jobctl: using task 0 of the job's {job['tasks']} tasks; --task chooses another")
@@ -196,6 +197,8 @@ class Session:
         try:
             run_id = find_run(run)
         except JobdError as failure:
+            from jobd.cli.base.namesakes import other_kind_remedy
+
             if of_error(failure) == NOT_FOUND and (remedy := other_kind_remedy(run, step)):
                 cause = f"{reference!r} is not a job or a step of a run"
                 raise Failure(cause, remedy=remedy, exit_code=NOT_FOUND) from None

@@ -18,7 +18,6 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import CONFLICT, NOT_FOUND, USAGE, Failure
-from jobd.cli.base.job_lookup import UNFINISHED, look_up
 from jobd.cli.base.output import note
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.follow import ENDED, WAIT_S
@@ -81,6 +80,8 @@ def forward(
             remedy=f"For a job, add its port: `jobctl job forward {reference} 8888`.",
             exit_code=USAGE,
         )
+    from jobd.cli.base.job_lookup import UNFINISHED, look_up  # a plain `run` needn't load it
+
     client, job_id = session.client, look_up(session, reference, UNFINISHED)
     job = client.call(Ops.get_job(job_id))
     if job["state"] in ENDED:

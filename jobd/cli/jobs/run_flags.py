@@ -12,7 +12,6 @@ from click.core import ParameterSource
 
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.job_lookup import FROM_JOB, RESUME, look_up
 from jobd.cli.base.options import follow_option, wait_option
 from jobd.cli.base.output import (
     output_option,
@@ -152,6 +151,10 @@ def take_request(ctx: click.Context, options: dict[str, Any]) -> Request:
             remedy="Put the spec in a file.",
             exit_code=USAGE,
         )
+    if not options["from_jobs"] and request.resume is None:
+        return request
+    from jobd.cli.base.job_lookup import FROM_JOB, RESUME, look_up
+
     session = ctx.ensure_object(Session)
     beside_file = [Path(request.file).parent] if request.file else []
     sent_folder = options["project"] or options["build"]

@@ -29,7 +29,6 @@ from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note, note_problems, note_warnings, warn
 from jobd.cli.specs.job_spec import read_spec
-from jobd.cli.specs.module_files import map_steps, with_module_names
 from jobd.files.spec_values import default_warnings, read_spec_values
 from jobd.notices import ignored_by, ignoring
 
@@ -200,6 +199,8 @@ def has_local_cwd(job: dict[str, Any]) -> bool:
 
 def map_inner_jobs(spec: dict[str, Any], change: Callable[[dict[str, Any]], Any]) -> dict[str, Any]:
     """Return a spec in which the steps of a pipeline, or the job of a hook, are changed."""
+    from jobd.cli.specs.module_files import map_steps
+
     if isinstance(job := spec.get("job"), dict):
         return spec | {"job": change(job)}
     return map_steps(spec, change)
@@ -299,6 +300,7 @@ def findings(document: Document) -> tuple[Sequence[Problem], Sequence[SpecWarnin
     if not isinstance(values, dict):
         return problems, ()
     from actors.core.spec.form import UNREAD_ENV_FILE
+    from jobd.cli.specs.module_files import with_module_names
     from jobd.files.env_files import with_env_files
 
     local = {*relative_paths(values), *_local_cwds(values)}

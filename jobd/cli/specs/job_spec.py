@@ -15,7 +15,6 @@ from typing import Any
 from actors.core.supervisor.volume import is_name, volume_of
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key, read_argument
-from jobd.cli.specs.module_files import module_files, python_file, python_spec
 from jobd.cli.specs.spec_command import missing_image_remedy
 from jobd.client.spec_changes import changed
 from jobd.notices import ignoring, report_once
@@ -53,6 +52,8 @@ def make_spec(
 
         spec = with_settings(spec, options["settings"])
     if type_ == "python":
+        from jobd.cli.specs.module_files import python_spec
+
         return python_spec(spec, Path((*words, *(argv or ()))[0]))
     return spec
 
@@ -232,6 +233,8 @@ def container_command(before: Sequence[str], argv: Sequence[str]) -> dict[str, A
 
 
 def _js(module: str | None, words: Sequence[str]) -> dict[str, Any]:
+    from jobd.cli.specs.module_files import module_files
+
     if module is None and len(words) == 1 and Path(words[0]).is_file():
         module = words[0]
     elif module is None or words:
@@ -243,6 +246,8 @@ def _js(module: str | None, words: Sequence[str]) -> dict[str, Any]:
 
 
 def _python(words: Sequence[str]) -> dict[str, Any]:
+    from jobd.cli.specs.module_files import python_file
+
     if not words or not Path(words[0]).is_file():
         raise Failure(
             f"there is no file {words[0]}" if words else "no script was given",

@@ -40,7 +40,6 @@ from jobd.cli.specs.documents import (
 )
 from jobd.cli.specs.file_notes import note_files
 from jobd.cli.specs.job_spec import read_spec
-from jobd.cli.specs.module_files import map_steps, with_module_files
 from jobd.cli.specs.program import local_program, sending_program, with_program
 from jobd.client.endpoints import Ops
 from jobd.discovery import local_nodes, node_in
@@ -86,6 +85,7 @@ def _settled(session: Session, document: Document) -> Document:
         return document
     if not isinstance(values, dict):
         return document
+    from jobd.cli.specs.module_files import map_steps, with_module_files
     from jobd.client.started_files import check_spec_files  # a plain `run` needn't load it
 
     start = document.folder
