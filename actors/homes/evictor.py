@@ -79,7 +79,8 @@ class Evictor(StoreActor):
         """Update the index."""
         key = change.key
         if keys.is_under(key, PREFIXES):
-            if (stored := self._state.raw(key)) and stored[0] > change.revision:
+            stored = None if change.deleted else self._state.raw(key)
+            if stored is not None and stored[0] > change.revision:
                 return  # the feed has a later change of this key
             self._finished.update(key)
             if change.deleted:
