@@ -34,14 +34,18 @@ def declared_keys(record: type[msgspec.Struct]) -> dict[str, DeclaredKey]:
     declared = {}
     for field in msgspec.structs.fields(record):
         facts = getattr(field.type, "__metadata__", ())
-        is_made = field.default_factory is not msgspec.NODEFAULT
-        declared[field.name] = DeclaredKey(
-            field.default_factory() if is_made else field.default,
-            tuple([fact for fact in facts if isinstance(fact, Requires)]),
-            next((fact for fact in facts if isinstance(fact, CachePart)), CachePart(field.name)),
-            _with_needs(field.type),
-        )
+        requires = tuple([fact for fact in facts if isinstance(fact, Requires)])
+        cache_parts = (fact for fact in facts if isinstance(fact, CachePart))
+        cache_part = next(cache_parts, CachePart(field.name))
+        inner = _with_needs(field.type)
+        declared[field.name] = DeclaredKey(default_of(field), requires, cache_part, inner)
     return declared
+
+
+def default_of(field: msgspec.structs.FieldInfo) -> object:
+    """Return the value that a field has unless it is set."""
+    is_made = field.default_factory is not msgspec.NODEFAULT
+    return field.default_factory() if is_made else field.default
 
 
 @cache

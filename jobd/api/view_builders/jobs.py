@@ -43,6 +43,7 @@ from actors.model.job_files import Artifacts, Upload
 from actors.model.leftovers import LeftFiles
 from actors.model.origin import Origin
 from actors.model.spec import JobSpec
+from actors.model.spec_needs import default_of
 from actors.model.topic import Batch
 from actors.model.trigger import ServeSource
 from actors.model.used_image import UsedImage
@@ -477,12 +478,8 @@ def _open(view: View, task: int, n: int, entry: Entry[Attempt]) -> AttemptView:
 @cache
 def _defaults_of(record: type[msgspec.Struct]) -> list[tuple[str, object, bool]]:
     """Return the name and the default of each field, and whether it may be anything."""
-    defaults = []
-    for field in msgspec.structs.fields(record):
-        is_made = field.default_factory is not msgspec.NODEFAULT
-        default = field.default_factory() if is_made else field.default
-        defaults.append((field.name, default, field.type is Any))
-    return defaults
+    fields = msgspec.structs.fields(record)
+    return [(field.name, default_of(field), field.type is Any) for field in fields]
 
 
 def normal_form(struct: msgspec.Struct) -> dict[str, Any]:
