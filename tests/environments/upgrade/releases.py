@@ -28,6 +28,7 @@ COMMITS = {
     "0.5.0": "6a7673b1",
     "0.6.0": "aa14df18",
     "0.7.0": "26999f86",
+    "0.8.0": "07ac6a4d",
 }
 _PACKAGES = Path(sysconfig.get_path("purelib", "venv", {"base": "."}))
 

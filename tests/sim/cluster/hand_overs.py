@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from actors.core.hand_over import HAND_OVER_SCHEMA
 from actors.core.ownership.homes import ranks
 from actors.core.store.level import level_of
 from actors.model import keys
@@ -36,7 +37,7 @@ class Steps(_Cluster):
     """Nodes a, b and c, which read the present schema, except for those that are `older`."""
 
     def __init__(self, order: type[SharedOrder] = TempoOrder, older: str = "") -> None:
-        self._levels = {name: SCHEMA - (name in older) for name in "abc"}
+        self._levels = {name: HAND_OVER_SCHEMA - 1 if name in older else SCHEMA for name in "abc"}
         super().__init__(order)
         self.wait(lambda: level_of(self.monitor.truth) == min(self._levels.values()), 10)
         self.run_id = ""

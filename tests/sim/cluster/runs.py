@@ -13,6 +13,7 @@ from functools import partial
 from multiprocessing import get_context
 from typing import Any, Final
 
+from actors.core.hand_over import HAND_OVER_SCHEMA
 from actors.model import keys
 from actors.model.codec import SCHEMA
 from tests.sim.cluster.hand_overs import chain, on
@@ -122,7 +123,7 @@ class ChainCampaign(RunCampaign):
             machine.level = SCHEMA
         if seed % 4 == 3:
             older = sim.machines[rng.choice(sim.names)]
-            older.level = SCHEMA - 1
+            older.level = HAND_OVER_SCHEMA - 1
             sim.host.call_later(rng.uniform(5, 30), self._upgrade, older)
         steps = [self._draw_link(rng) for _ in range(rng.randint(4, 10))]
         sim.clients.put_pipeline({"name": "chain", "jobs": chain(*steps)})

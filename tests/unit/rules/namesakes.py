@@ -130,7 +130,7 @@ class Desk:
             (top / folder).mkdir()
             monkeypatch.chdir(top / folder)
             self._site = _Site(served, jobctl, caplog, case.of_site)
-        set_level(served, SCHEMA - 1 if case.between == "upgrade" else SCHEMA)
+        set_level(served, 10 if case.between == "upgrade" else SCHEMA)
         with self.client() as client:
             self._result = ArtifactRecord(set=client.upload(top / "result"), files=1, size_bytes=1)
         self._more = {"artifacts": ["model"]} if case.keeps_files else {}
