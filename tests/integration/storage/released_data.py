@@ -3,8 +3,9 @@
     python -m tests.integration.storage.released_data VERSION
 
 `released/VERSION.tar.xz` gets the data directory, with each kind of record that the release stores,
-the answers, and a folder of specs that was applied. The node was killed while a job ran, and its
-job supervisor after that job had ended. A call of a deployed app was queued behind that job.
+the answers, a folder of specs that was applied, and the local folder of a workspace. The node was
+killed while a job ran, and its job supervisor after that job had ended. A call of a deployed app
+was queued behind that job.
 """
 
 from __future__ import annotations
@@ -154,6 +155,21 @@ def square(n: int) -> int:
 if __name__ == "__main__":
     print(list(square.map([7])))
 """
+_CALLING: Final = """
+import jobd
+
+@jobd.job
+def inner() -> int:
+    return 1
+
+@jobd.job
+def outer() -> int:
+    return inner.submit().result() + 1
+
+if __name__ == "__main__":
+    print(outer.submit().result())
+"""
+_BIRDS: Final = {"labels": "crow\n", "rate": "1\n", "draft": "", "train.sh": "echo $1 > model\n"}
 _SENDING: Final = "type: command, shell: sh run.sh, files: [run.sh]"
 _SPECS: Final = {
     "run.sh": "echo 5 > $JOBD_OUTPUT",
@@ -247,6 +263,14 @@ def _questions_about_definitions(ids: dict[str, str]) -> list[str]:
         *(f"/schedules/{name}" for name in ("backup", "resting")),
         *(f"/triggers/{name}" for name in ("tally", "image", "broken")),
         *(f"/jobs/{ids['group']}{part}" for part in ("", "/output")),
+    ]
+
+
+def _questions_about_notices(ids: dict[str, str]) -> list[str]:
+    return [
+        *(f"/jobs/{ids[name]}" for name in ("warned", "silenced", "callee", "first_run")),
+        f"/runs/{ids['warned_run']}",
+        f"/workspaces/{ids['workspace']}",
     ]
 
 
@@ -363,9 +387,9 @@ def _fill_tls(node: NodeProcess) -> dict[str, str]:
     return {"invite": invite_of(node, "read", ttl="7d")}
 
 
-def _run_client(node: NodeProcess, *command: str | Path) -> str:
+def _run_client(node: NodeProcess, *command: str | Path, inside: str = "") -> str:
     environment = os.environ | {"JOBD_DATA": str(node.data)}
-    folder = node.data.with_name("laptop")
+    folder = node.data.with_name("laptop") / inside
     return subprocess.check_output(command, cwd=folder, env=environment, text=True).strip()
 
 
@@ -487,6 +511,43 @@ def _fill_definitions(node: NodeProcess, programs: Path) -> dict[str, str]:
     return {"token": token, "group": group["id"]}
 
 
+def _fill_notices(node: NodeProcess, programs: Path) -> dict[str, str]:
+    """Store notices of a job and a run, `ignore`, a call with its submitter, and a raised age."""
+    unmatched = {"cmd": "true", "artifacts": ["absent"]}
+    warned = succeeded(node, node.submit(**unmatched))
+    silenced = succeeded(node, node.submit(ignore=["unmatched_artifacts"], **unmatched))
+    steps = {"only": {"type": "command", **unmatched}}
+    node.call("PUT", "/pipelines/warned", {"name": "warned", "jobs": steps})
+    run = node.call("POST", "/pipelines/warned/trigger", {})["run_id"]
+    node.call("GET", f"/runs/{run}?wait=60s")
+    (node.data.with_name("laptop") / "calling.py").write_text(_CALLING)
+    _run_client(node, programs / "python", "calling.py")
+    (callee,) = node.call("GET", "/jobs?name=inner")["items"]
+    node.call("POST", "/cluster/retention", {"logs": "90d"})
+    return {"warned": warned, "silenced": silenced, "warned_run": run, "callee": callee["id"]}
+
+
+def _fill_workspace(node: NodeProcess, programs: Path) -> dict[str, str]:
+    """Store a workspace whose second run has rewritten the model that the first run downloaded."""
+    birds = node.data.with_name("laptop") / "birds"
+    birds.mkdir()
+    for name, text in _BIRDS.items():
+        (birds / name).write_text(text)
+    run = (programs / "jobctl", "run", "--workspace", ".")
+    first = ("--name", "first", "--get", "model", "--", "sh", "train.sh", "first")
+    _run_client(node, *run, *first, inside="birds")
+    _run_client(node, *run, "--", "sh", "train.sh", "second", inside="birds")
+    (workspace,) = node.call("GET", "/workspaces")["items"]
+    (job,) = node.call("GET", "/jobs?name=first")["items"]
+    return {"workspace": workspace["id"], "first_run": job["id"]}
+
+
+def _exact_times(place: Path) -> dict[str, int]:
+    """An archive rounds the times by which both sides of a workspace recognize unchanged files."""
+    files = (*place.glob("birds/**/*"), *place.glob("data/work/workspace-*/**/*"))
+    return {str(file.relative_to(place)): file.lstat().st_mtime_ns for file in files}
+
+
 def main(name: str) -> None:
     """Write the archive of a release."""
     with tempfile.TemporaryDirectory() as place:
@@ -500,7 +561,9 @@ def main(name: str) -> None:
                 ids = fill(node, programs, receiver.url, holder="data", sleep="4m")
                 ids |= _fill_newer_kinds(node, programs) | _fill_saved_work(node, programs)
                 ids |= _fill_definitions(node, programs)
+                ids |= _fill_notices(node, programs) | _fill_workspace(node, programs)
             questions = _questions(ids) + _questions_about_definitions(ids)
+            questions += _questions_about_notices(ids)
             answers = {path: node.call("GET", path) for path in questions}
             go = Path(place) / "go"
             wait = f"until test -e {go}; do sleep 0.1; done; echo end"
@@ -518,6 +581,8 @@ def main(name: str) -> None:
         finally:
             node.end()
         noted = {"made_ms": time.time_ns() // 1_000_000, "ids": ids, "answers": answers}
+        birds = Path(place, "laptop/birds").rename(Path(place, "birds"))
+        noted["times"] = _exact_times(Path(place))
         file = Path(place) / "noted.json"
         file.write_text(json.dumps(noted))
         RELEASED.mkdir(exist_ok=True)
@@ -525,13 +590,14 @@ def main(name: str) -> None:
             archive.add(file, file.name)
             archive.add(node.data, "data", filter=_but_run)
             archive.add(Path(place, "laptop/specs"), "specs", filter=_but_run)
+            archive.add(birds, birds.name, filter=_but_run)
 
 
 def _but_run(file: tarfile.TarInfo) -> tarfile.TarInfo | None:
-    """Leave out what belongs to the processes that ran."""
+    """Leave out what belongs to the processes that ran, and to this machine's Python."""
     file.uid = file.gid = 0
     file.uname = file.gname = ""
-    return None if file.name == "data/run" else file
+    return None if file.name in ("data/run", "data/python/environments") else file
 
 
 if __name__ == "__main__":

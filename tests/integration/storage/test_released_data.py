@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import ssl
 import time
 from collections.abc import Iterator
@@ -13,6 +14,7 @@ import pytest
 
 from actors.core.security.invite_text import parse_person_invite
 from jobd.dev.free_port import free_port
+from jobd.files.local_workspace import LocalWorkspace
 from tests.environments.upgrade.releases import COMMITS, unpack
 from tests.integration.access.conftest import public_url
 from tests.integration.access.https import fetch
@@ -28,7 +30,7 @@ from tests.integration.storage.released_data import (
     VOLUME,
     WEIGHTS,
 )
-from tests.support.jobctl import Jobctl
+from tests.support.jobctl import Jobctl, Laptop
 
 VERSIONS = [*reversed(COMMITS), "format_2"]
 NO_CHECK_TIME = 0x200000  # OpenSSL's flag; the node's clock stays at the day of the release
@@ -49,6 +51,8 @@ def opened(
     place = tmp_path_factory.mktemp(request.param)
     unpack(RELEASED / f"{request.param}.tar.xz", place)
     noted = json.loads((place / "noted.json").read_text())
+    for path, modified in noted.get("times", {}).items():
+        os.utime(place / path, ns=(modified, modified), follow_symlinks=False)
     clock = place / "clock"  # it is opened five minutes after it was made: nothing is too old
     clock.write_text(str(noted["made_ms"] + 300_000 - time.time_ns() // 1_000_000))
     node = NodeProcess(place / "data")
@@ -354,6 +358,26 @@ def test_its_narrow_token_starts_the_saved_job_that_finds_its_volume(opened, tmp
     as_service = {"Authorization": f"Bearer {opened.ids['token']}"}
     job = node.start().call("POST", "/triggers/tally/fire", {}, as_service)["id"]
     assert node.call("GET", f"/jobs/{succeeded(node, job)}/output") == 2
+
+
+@since("0.8.0")
+def test_its_workspace_keeps_the_newest_model_and_gets_edits_and_deletions(opened):
+    birds = opened.node.data.with_name("birds")
+    LocalWorkspace(birds).adopt(opened.ids["workspace"])  # as you confirm that it has moved
+    (birds / "labels").write_text("raven\n")
+    (birds / "draft").unlink()
+    reading = ("sh", "-c", "cat model labels rate; test ! -e draft")
+    ran = Laptop(opened.node, birds)("run", "--workspace", ".", "--", *reading, code=0)
+    assert ran.text == "second\nraven\n1\n"
+    assert (birds / "model").read_text() == "first\n"
+
+
+@since("0.8.0")
+def test_its_notices_are_shown_unless_they_are_ignored(opened):
+    jobctl = Jobctl(opened.node.data)
+    for name in ("warned", "warned_run"):
+        assert "[unmatched_artifacts]" in jobctl("get", opened.ids[name], code=0).both
+    assert "[unmatched_artifacts]" not in jobctl("get", opened.ids["silenced"], code=0).both
 
 
 @since("0.4.0")
