@@ -156,8 +156,9 @@ class Upgrade:
         jobctl("pipeline", "trigger", "p", "--wait", code=0)
 
 
-# CI has time for six releases, and test_everything.py upgrades a cluster of 0.4.0.
-ROLLED = [each for each in COMMITS if each != "0.4.0" or "JOBD_TEST_SEEDS" in os.environ]
+# CI has time for six releases. Other files upgrade clusters of these two.
+ONLY_IN_SEEDS = () if "JOBD_TEST_SEEDS" in os.environ else ("0.4.0", "0.6.0")
+ROLLED = [each for each in COMMITS if each not in ONLY_IN_SEEDS]
 
 
 @pytest.fixture(params=ROLLED)
