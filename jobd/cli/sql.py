@@ -78,6 +78,11 @@ def sql(
     body = {"sql": text, "parameters": parameters, "timeout_s": timeout, "max_rows": max_rows}
     result = session.client.call(Ops.run_query(body=body))
     _print(form, result)
+    if result.get("behind"):
+        note(
+            "jobctl: the history can't be written, so the newest jobs and events may be missing",
+            "  `jobctl node doctor NODE` checks the node's disk.",
+        )
     if result["truncated"]:
         note(
             f"jobctl: showing only the first {len(result['rows'])} rows; use --max-rows to get more"

@@ -8,9 +8,13 @@ import msgspec
 
 
 class QueryResult(msgspec.Struct, frozen=True):
-    """A query's columns, their types, and its rows. `truncated` is true if rows were left out."""
+    """A query's columns, their types, and its rows. `truncated` is true if rows were left out.
+
+    `behind` is true if the history can't be written, and may lack the newest jobs and events.
+    """
 
     columns: list[str]
     types: list[str]
     rows: list[list[Any]]
     truncated: bool
+    behind: bool = False

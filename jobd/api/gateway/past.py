@@ -8,6 +8,8 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Any, Final, Protocol, TypeVar
 
+from msgspec.structs import replace
+
 from actors import addresses, limits
 from actors.core.history.history import EndedTask
 from actors.core.history.history_port import (
@@ -199,14 +201,15 @@ class NodeHistory:
 
         Raises InvalidInput, TooLarge.
         """
+        is_current = False
         with suppress(JobdError):  # what it has must do
-            await self._host.ask(addresses.HISTORY, CatchUp(), timeout_s=_CATCH_UP_S)
+            is_current = await self._host.ask(addresses.HISTORY, CatchUp(), timeout_s=_CATCH_UP_S)
         timeout_s = query.timeout_s + _SLACK_S
         try:
             result: QueryResult = await self._process.ask(QUERIES, query, timeout_s=timeout_s)
         except TypeError as error:  # a parameter of any kind that JSON has
             raise InvalidInput(f"a parameter can't be used: {error}") from None
-        return result
+        return replace(result, behind=not is_current)
 
     async def _look(self, query: Any, nothing: Any, *lower_bounds: str) -> Any:
         is_needed = self.has_evicted(*lower_bounds)

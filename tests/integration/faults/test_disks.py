@@ -20,7 +20,7 @@ from tests.integration.hooks.receiver import receiving
 from tests.integration.job_files.conftest import kept_files
 from tests.integration.job_files.folder_scenarios import WAITS, hold
 from tests.integration.node_process import NodeProcess, Refused, running, until
-from tests.support.jobctl import Laptop
+from tests.support.jobctl import Jobctl, Laptop
 
 
 def test_the_oldest_logs_go_before_the_disk_is_full(small_disk: Path) -> None:
@@ -130,6 +130,20 @@ def test_a_history_without_room_waits_quietly_and_leaves_no_debris(
         node.call("POST", "/query", query)
         assert node.log().count("history process exited") == 1 and "Traceback" not in node.log()
         assert not list(node.data.glob("history/*aside*"))
+
+
+def test_a_query_says_while_the_history_cannot_be_written(small_disk: Path, tmp_path: Path) -> None:
+    (small_disk / "data.log").symlink_to(tmp_path / "log")
+    without_reserve = {"JOBD_CFG_STORAGE__MIN_FREE": "0B"}
+    with running(small_disk / "data", environment=without_reserve) as node:
+        jobctl, query = Jobctl(node.data, tmp_path), ("sql", "select count(*) from jobs")
+        assert not jobctl(*query, code=0).err
+        node.ended(node.submit(cmd="true"))
+        filler = fill(small_disk)
+        until(lambda: "may be missing" in jobctl(*query).err)
+        filler.unlink()
+        until(lambda: not jobctl(*query).err)
+        assert jobctl(*query, code=0).text.split()[-1] == "1"
 
 
 def test_a_history_asks_to_be_reopened_after_a_checkpoint_without_room(small_disk: Path) -> None:
