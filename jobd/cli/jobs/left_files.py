@@ -65,7 +65,8 @@ def _flags(job: dict[str, Any], left: dict[str, Any]) -> str:
 def _description(left: dict[str, Any]) -> str:
     amount = files_text(left["files"], left["size_bytes"])
     until = f" until {_time(left['expires_at'])}" if left["expires_at"] else ""
-    return f"{amount}{until}: {_paths(left)}"
+    longer = ", and then while there is room" if left.get("stays_longer") else ""
+    return f"{amount}{until}{longer}: {_paths(left)}"
 
 
 def _paths(left: dict[str, Any]) -> str:

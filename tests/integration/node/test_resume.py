@@ -132,7 +132,9 @@ def test_a_fixed_script_continues_and_its_model_comes_back(client, jobctl, tmp_p
     said = jobctl("run", "--resume", "fit.sh", "--send", ".", "--timeout", "20h", code=0).err
     assert Path("model/best").read_text() == "3\n2\n2\n"
     assert re.search("warning: .*epochs", said), said
-    hint = re.search("keeps 1 file .*: epochs.\n.*\n  jobctl (.*)", said)
+    hint = re.search(
+        "keeps 1 file .*, and then while there is room: epochs.\n.*\n  jobctl (.*)", said
+    )
     assert hint, said
     jobctl(*hint[1].split(), "--to", "kept", code=0)
     assert Path("kept/epochs").read_text() == "3\n2\n2\n"
