@@ -28,6 +28,7 @@ from actors.core.cluster.pool_lease import heir, node_of
 from actors.core.security.invite_text import NodeInvite
 from actors.core.security.url_policy import parse_networks
 from actors.core.store.state import State
+from actors.core.text.starting_over import CLEAR_DATA
 from actors.errors import (
     ConfigError,
     Conflict,
@@ -209,16 +210,18 @@ async def _enter(config: Config, directory: NodeDirectory, options: Options) -> 
         if joins and not is_of_a_cluster:
             raise Conflict(
                 f"{directory.path} already contains data, so this node can't join another cluster",
-                remedy="join with an empty directory; `jobctl store export` and `import` move data",
+                remedy="join with another directory, and first move work/ there to keep the "
+                "workspaces; `jobctl store export` and `import` move other data",
             )
         if joins:  # as after each restart by the same command
             _log.info(
                 "--join %s: %s is already node %s of cluster %s; to join as a new node, "
-                "use an empty directory",
+                "stop it and %s",
                 "is ignored" if options.invite is None else "only supplies addresses",
                 directory.path,
                 directory.node_id,
                 directory.cluster_id,
+                CLEAR_DATA,
             )
         return config
     if not (forms or joins):
@@ -231,9 +234,9 @@ async def _enter(config: Config, directory: NodeDirectory, options: Options) -> 
         if keys is not None:  # it may have been of a cluster, and have lost its disk but for them
             _log.info(
                 "%s was empty, so this node is starting a new cluster; to join an existing "
-                "cluster instead, empty the directory except for keys/, and start the node with "
-                "--join and a token",
+                "cluster instead, stop the node, %s, and start it with --join and a token",
                 directory.path,
+                CLEAR_DATA,
             )
         return config
     if forms and joins:

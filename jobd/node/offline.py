@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from actors.core.text.starting_over import CLEAR_DATA
 from actors.errors import Conflict, DataDirectory
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 
@@ -36,8 +37,8 @@ def force_alone(
             say(f"  the other voters ({len(others)}) will be removed and can't come back:")
             for node in others:
                 say(f"    {node}")
-            say("  acknowledged writes that only they had will be lost; to reuse their machines,")
-            say("  empty their data directories and join them to the cluster again")
+            say("  acknowledged writes that only they had will be lost; to reuse such a node,")
+            say(f"  {CLEAR_DATA}, and join it again")
         for sentence in found.lacking:
             say(f"  {sentence}")
         if confirm is not None and not confirm("Is the quorum permanently lost?"):

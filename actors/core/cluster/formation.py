@@ -23,6 +23,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from actors.core.text.starting_over import CLEAR_DATA
 from actors.errors import ConfigError, Conflict, JobdError
 from actors.model.epoch import Epoch, Member
 from actors.model.ids import id_time_ms, make_id
@@ -148,8 +149,8 @@ class Formation:
                 "with an empty data directory",
                 remedy=(
                     "to add this node, or to bring it back after it lost its disk, start it "
-                    "without bootstrap_peers and with --join and a token; to start over, empty "
-                    "the data directories of all nodes"
+                    "without bootstrap_peers and with --join and a token; to start over, stop "
+                    f"each node and {CLEAR_DATA}"
                 ),
             )
         )

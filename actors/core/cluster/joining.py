@@ -17,6 +17,7 @@ from actors import limits
 from actors.core.store.level import check_level
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import View
+from actors.core.text.starting_over import CLEAR_DATA
 from actors.errors import Busy, Conflict, Unauthenticated
 from actors.model import keys
 from actors.model.codec import encode
@@ -87,7 +88,7 @@ def admit(view: View, ask: JoinCluster, *, needs_token: bool, now_ms: int) -> Tx
         if known.record.key != ask.record.key:
             raise Conflict(
                 f"node {ask.node} is registered with a different key",
-                remedy="two data directories have the same node id: empty this one and join again",
+                remedy=f"two nodes have the same id: stop this one, {CLEAR_DATA}, and join again",
             )
         return None
     checks: list[Check] = [absent(place)]

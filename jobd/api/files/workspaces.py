@@ -6,9 +6,8 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
-from actors.core.cluster.node_names import name_of
 from actors.core.job.files.file_sets import is_up
-from actors.core.job.files.workspace import find_workspace, is_lost, unfinished_runs
+from actors.core.job.files.workspace import find_workspace, is_lost, node_name_of, unfinished_runs
 from actors.core.store.view import Entry, View
 from actors.errors import InvalidInput
 from actors.model import keys
@@ -43,7 +42,7 @@ def _shown(view: View, workspace_id: str, workspace: Workspace) -> WorkspaceView
     return WorkspaceView(
         id=workspace_id,
         folder=workspace.folder,
-        node=name_of(view, workspace.node) if workspace.node else None,
+        node=node_name_of(view, workspace) if workspace.node else None,
         lost=is_lost(view, workspace),
         away=bool(workspace.node) and not is_up(view, workspace.node),
         size_bytes=workspace.size_bytes,

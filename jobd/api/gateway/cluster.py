@@ -21,11 +21,12 @@ from actors.core.cluster.absence import is_waited_for
 from actors.core.cluster.peers import Peers
 from actors.core.files import references
 from actors.core.job import newer_state
+from actors.core.job.files.workspace_life import name_removed_node
 from actors.core.ownership.homes import home_key, ranks
 from actors.core.records.buckets import evicted_before_ms
 from actors.core.security import client_keys
 from actors.core.store.level import holding_back, level_of
-from actors.core.store.txn import Txn, at
+from actors.core.store.txn import Txn, at, merged
 from actors.core.topic.grants import check_removal
 from actors.errors import Conflict, NotFound
 from actors.model import keys
@@ -301,7 +302,9 @@ class Cluster:
         invites = revocation.own_invites(self._state, {keys.last(key) for key, _ in tokens})
         ops = (*((name, None) for name, _ in known), *tokens, *invites)
         release = references.drop_all(self._state, keys.node(node))  # of an unfinished upgrade
-        return Txn(checks, (*ops, *release), now_ms=self._clock.now_ms())
+        now_ms = self._clock.now_ms()
+        removal = Txn(checks, (*ops, *release), now_ms=now_ms)
+        return merged(now_ms, removal, *name_removed_node(self._state, node, now_ms))
 
     async def at_a_voter(self, operation: str, params: dict[str, str], body: bytes) -> int | None:
         """Have a voter make a change of members where this node is none; None where it is."""

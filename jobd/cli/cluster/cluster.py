@@ -173,10 +173,15 @@ def remove(session: Session, references: tuple[str, ...], yes: bool) -> None:
             f"A removed node had the key for these secrets: {', '.join(exposed)}",
             "  Unless you wipe its disk, give them new values with `jobctl secret put`.",
         )
-    if lost := _lost_datasets(session):
+    if lost := _lost(session, Ops.list_datasets(), "name"):
         note(
             f"No node has these datasets any more: {', '.join(lost)}",
             "  Push them again before you wipe the disk of a removed node.",
+        )
+    if lost := _lost(session, Ops.list_workspaces(), "folder"):
+        note(
+            f"Only a removed node has the workspaces of these folders: {', '.join(lost)}",
+            "  Keep the work/ of its data directory, so that they return when it joins again.",
         )
 
 
@@ -212,15 +217,18 @@ def _exposed_secrets(session: Session) -> list[str]:
         return []
 
 
-def _lost_datasets(session: Session) -> list[str]:
+def _lost(session: Session, listed: Operation[Any], name: str) -> list[str]:
     try:
-        return _names_with(session, Ops.list_datasets(), "lost")
-    except JobdError:  # the node is older than datasets, or the token was revoked as above
+        return _names_with(session, listed, "lost", name)
+    except JobdError:  # the node is older than that list, or the token was revoked as above
         return []
 
 
-def _names_with(session: Session, listed: Operation[Any], flag: str) -> list[str]:
-    return [item["name"] for item in session.client.run(all_items(listed)) if item.get(flag)]
+def _names_with(
+    session: Session, listed: Operation[Any], flag: str, name: str = "name"
+) -> list[str]:
+    items = session.client.run(all_items(listed))
+    return [item[name] or item["id"] for item in items if item.get(flag)]
 
 
 cluster.add_command(adopt)

@@ -30,6 +30,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.cluster.lineage import Start, extended
+from actors.core.text.starting_over import CLEAR_DATA
 from actors.errors import DataDirectory, Unavailable
 from actors.model.ids import make_id
 from jobd.node.data.entries import DATA_ENTRIES
@@ -40,8 +41,8 @@ from jobd.system.atomic_file import write_atomically
 FORMAT: Final = 2
 _READ: Final = ("1", str(FORMAT))
 REPLACE_NODE: Final = (
-    "start the node from its original directory; if that is gone, join with an empty directory "
-    "and remove the old node with `jobctl cluster remove`"
+    "start the node from its original directory; if that is gone, remove the node with "
+    f"`jobctl cluster remove`, {CLEAR_DATA}, and join again"
 )
 _NONCE_BITS: Final = 63
 _UNFINISHED: Final = "restore not finished"

@@ -24,6 +24,7 @@ from actors.core.cluster.formation import Form, Formation, Refuse
 from actors.core.cluster.joining import NO_TOKEN, JoinCluster, Joined, not_let_in
 from actors.core.consensus.recovery_of_log import found
 from actors.core.security.invite_text import NodeInvite
+from actors.core.text.starting_over import CLEAR_DATA
 from actors.errors import (
     ActorUnavailable,
     AskTimeout,
@@ -79,7 +80,8 @@ def is_empty(directory: NodeDirectory) -> bool:
     if directory.incarnation and not any((data / "log").glob("*.seg")):
         raise DataDirectory(
             f"{data} belonged to a node, but its log is missing",
-            remedy="start with an empty directory: join the cluster again, or restore a backup",
+            remedy=f"{CLEAR_DATA}, and join the cluster again; or restore a backup into another "
+            "directory, and move work/ there",
         )
     if holds_state(data):
         return False

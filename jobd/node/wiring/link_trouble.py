@@ -6,6 +6,7 @@ import logging
 from collections.abc import Callable, Iterable
 from typing import Final
 
+from actors.core.text.starting_over import CLEAR_DATA
 from actors.runtime import LoopHost
 from actors.runtime.link.mesh import LinkRow
 from actors.runtime.transport.monitor import UNKNOWN_KEY
@@ -19,9 +20,9 @@ def warn_of_foreign_invite(addresses: Iterable[str]) -> None:
     """Log that the node doesn't dial the addresses of an invite."""
     _log.warning(
         "the invite for %s is ignored, because this node knows none of its keys: it is from "
-        "another cluster, or the nodes have been replaced; to join as a new node, use an empty "
-        "data directory",
+        "another cluster, or the nodes have been replaced; to join as a new node, stop it and %s",
         ", ".join(addresses),
+        CLEAR_DATA,
     )
 
 

@@ -21,6 +21,7 @@ from actors.core.job.carryover import CARRYOVER_TYPES
 from actors.core.job.newer_state import NEWER_STATE_TYPES
 from actors.core.snapshot import SNAPSHOT_TYPES
 from actors.core.store.view import View
+from actors.core.text.starting_over import CLEAR_DATA
 from actors.core.topic.messages import COPY_TYPES
 from actors.core.topic.requests import REQUEST_TYPES
 from actors.core.tunnel import TUNNEL_TYPES
@@ -77,8 +78,8 @@ NODE_TYPES: Final = (
 )
 _REMOVED: Final = (
     "if the cluster was restored from a backup, run `jobctl cluster adopt` for this node; "
-    "if this node was removed from the cluster, empty its data directory and start it with --join"
-    " and a new token"
+    f"if this node was removed from the cluster, stop it, {CLEAR_DATA}, and start it with --join "
+    "and a new token"
 )
 
 
@@ -242,7 +243,7 @@ class NodeLinks:
         if hello.node not in found:
             raise Forbidden(
                 f"node {hello.node[:64]} {NOT_OF_IT}",
-                remedy="start it with --join, on an empty data directory",
+                remedy=f"stop it, {CLEAR_DATA}, and start it with --join",
             )
         if found[hello.node] and found[hello.node] != key:
             raise Forbidden(f"node {hello.node[:64]} connected with a key that is not its own")

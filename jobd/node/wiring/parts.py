@@ -17,6 +17,7 @@ from actors.core.consensus.chain import Chain
 from actors.core.security.sealing import Vault
 from actors.core.server.stopping import Served
 from actors.core.storage.disk_users import DiskUser
+from actors.core.text.starting_over import CLEAR_DATA
 from actors.core.timing.cluster_clock import ClusterClock
 from actors.errors import DataDirectory, JobdError, StorageFailed
 from actors.execution.gpus import Gpus
@@ -63,7 +64,8 @@ def _warn_of_late_peers(config: Config, epoch: Epoch) -> None:
     if len(config.cluster.bootstrap_peers) > 1 and len(epoch.members) == 1:
         _log.warning(
             "bootstrap_peers is ignored, because this node is already a cluster of its own; add "
-            "other nodes to it with --join, or empty its data directory to form a new cluster"
+            "other nodes to it with --join; to form a new cluster instead, stop it and %s",
+            CLEAR_DATA,
         )
 
 

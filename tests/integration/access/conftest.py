@@ -15,7 +15,7 @@ from tests.support.jobctl import InProcess
 
 def public_node(data: Path, *args: str, has_keys: bool = True) -> NodeProcess:
     """Return a node that serves TLS on loopback, and is not started yet."""
-    data.mkdir(mode=0o700)
+    data.mkdir(mode=0o700, exist_ok=True)
     if has_keys:
         LinkKeys(data).make()
     node = NodeProcess(data, f"--name={data.name}", f"--cluster=127.0.0.1:{free_port()}", *args)

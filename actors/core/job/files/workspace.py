@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from actors.core.cluster.adoption import former_of, is_member
 from actors.core.cluster.node_names import name_of
@@ -11,6 +12,10 @@ from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.job import TERMINAL, Job
 from actors.model.workspace import Workspace
+
+_RETURN: Final = (
+    "the workspace returns if that machine joins again with the work/ of its data directory"
+)
 
 
 def workspace_of(view: View, workspace_id: str) -> Workspace | None:
@@ -52,10 +57,15 @@ def check_not_lost(view: View, workspace: Workspace) -> None:
     """Raise Conflict if the node that has a workspace has left the cluster."""
     if is_lost(view, workspace):
         raise Conflict(
-            f"the workspace was on node {name_of(view, workspace.node)}, which has been removed "
+            f"the workspace was on node {node_name_of(view, workspace)}, which has been removed "
             "or replaced by a restore",
-            remedy=lost_files_remedy(view),
+            remedy=f"{_RETURN}; {lost_files_remedy(view)}",
         )
+
+
+def node_name_of(view: View, workspace: Workspace) -> str:
+    """Return the name of a workspace's node, even if that node has been removed."""
+    return workspace.removed_node or name_of(view, workspace.node)
 
 
 def is_unfinished(view: View, job_id: str) -> bool:

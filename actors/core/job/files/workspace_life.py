@@ -13,12 +13,14 @@ Rules:
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import Literal
 
 from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.adoption import is_member
+from actors.core.cluster.node_names import name_of
 from actors.core.job.files.workspace import find_workspace, is_lost, open_attempt, unfinished_runs
 from actors.core.job.work import put
 from actors.core.store.txn import Txn, absent, at, exists
@@ -103,8 +105,18 @@ def recover(view: View, workspace_id: str, node: str, generation: int, now_ms: i
     known = entry.record if entry else Workspace(folder="", used_ms=now_ms)
     # Jobs that the store has forgotten may have written there, so no job can be resumed.
     owner = known.owner if open_attempt(view, known) else ""
-    found = replace(known, node=node, generation=generation or 1, owner=owner)
+    found = replace(known, node=node, generation=generation or 1, owner=owner, removed_node="")
     return _written(workspace_id, entry, found, now_ms)
+
+
+def name_removed_node(view: View, node: str, now_ms: int) -> list[Txn]:
+    """Return the parts of a node's removal that keep its name in its workspaces' records."""
+    name = name_of(view, node)
+    own = ((key, entry) for key, entry in view.scan(keys.WORKSPACES) if entry.record.node == node)
+    return [
+        _written(keys.last(key), entry, replace(entry.record, removed_node=name), now_ms)
+        for key, entry in islice(own, limits.TXN_OPS // 4)  # any others show the node's id
+    ]
 
 
 def record_size(view: View, workspace_id: str, size_bytes: int, now_ms: int) -> Txn | None:
