@@ -29,6 +29,7 @@ from actors.core.job.files.moves import (
     is_current,
     moved_work,
 )
+from actors.core.job.files.workspace import workspaces_on
 from actors.core.job.kept_files.artifacts import recorded_work
 from actors.core.job.kept_files.folder_dates import job_folder_of
 from actors.core.job.work import load
@@ -123,11 +124,19 @@ class Moves:
             self._fill(attempt, entries, lambda e: worker.call(read([e]))[e], worker.check)
 
         entries = await self._entries(await self._others.digest(source), read)
+        await self._fit_into_share(entries)
         await self._threads.run_long("disk", fill)
         work_ms = recorded_work(self._view, attempt)
         await self._kept.keep(attempt, is_uncollected=True, work_ms=work_ms)
         if left := own_folder(self._view, attempt):
             await self._kept.record(attempt, left)
+
+    async def _fit_into_share(self, files: Sequence[FileEntry]) -> None:
+        """Refuse the files of an evacuation if they would fill this node. Raises ReadOnly."""
+        workspaces_bytes = sum(each.size_bytes for each in workspaces_on(self._view, self._node))
+        folders_bytes = workspaces_bytes + await self._kept.total_bytes()
+        size_bytes = sum(each.size_bytes for each in files)
+        await self._files.holdings.fit_into_share(size_bytes, folders_bytes)
 
     async def bring(self, attempt: str) -> str:
         """Fetch the state that an attempt awaits, if any. Return why that failed, or ""."""
@@ -204,6 +213,8 @@ class Moves:
     async def _receive(self, fetch: Fetch, arrival: Arrival) -> None:
         on_disk = self._threads.run_long
         manifest, files = await self._listing(fetch)
+        if not fetch.move.is_awaited:
+            await self._fit_into_share(files)
         await self._files.holdings.spare_disk(sum(each.size_bytes for each in files))
         sizes = await on_disk("disk", lambda worker: arrival.begin(manifest, files, worker.check))
         fetch.total_bytes, batches = sum(sizes.values()), _batches(sizes)

@@ -351,6 +351,20 @@ class Holdings:
         """Return whether this node keeps a set for a recovery."""
         return is_backed_up_by(self._view, digest, self._peers.node, self._peers.voters())
 
+    async def fit_into_share(self, size_bytes: int, folders_bytes: int) -> None:
+        """Let an evacuated folder displace spare sets and old inputs. Raises ReadOnly.
+
+        It has to fit into the share for files, beside the sets and the node's other folders.
+        """
+        usage = await self._usage()
+        free_bytes = usage.budget_bytes - usage.used_bytes - folders_bytes
+        if size_bytes <= max(0, free_bytes) or await self._free_unneeded(size_bytes - free_bytes):
+            return
+        raise ReadOnly(
+            f"only {size_text(max(0, free_bytes))} of its share for files is free "
+            "(storage.files.max_percent)"
+        )
+
     async def spare_disk(self, size_bytes: int) -> None:
         """Evict sets if that may let the disk spare this many bytes for a working directory."""
         usage = await self._usage()

@@ -116,6 +116,18 @@ def test_a_workspace_waits_through_a_drain_and_moves_when_asked(home, tmp_path):
     assert not any(any(node.data.glob("work/workspace-*")) for node in (home.pc, home.rented))
 
 
+def test_an_evacuation_says_that_the_new_node_cannot_run_a_workspaces_jobs(home, tmp_path):
+    jobctl = Jobctl(home.cloud.data, tmp_path)
+    home.tell("rented", "uncordon")
+    hourly = "--set", "placement.labels={cost: hourly}"
+    jobctl("run", "--workspace", ".", *hourly, "--", "touch", "model", code=0)
+    told = jobctl("node", "drain", "rented", "--evacuate", code=0).err
+    assert re.search(r"moved the workspace .* to node \w+\n.*needs label cost=hourly", told)
+    home.tell("rented", "uncordon")
+    jobctl("run", "--workspace", ".", *hourly, "--node", "rented", "--", "cat", "model", code=0)
+    jobctl("workspace", "delete", ".", code=0)
+
+
 def test_a_queued_run_fails_if_the_first_run_has_chosen_a_node_where_it_never_fits(home, tmp_path):
     run = partial(Jobctl(home.cloud.data, tmp_path), "run", "-d", "--workspace", ".", code=0)
     for name in ("pc", "rented"):

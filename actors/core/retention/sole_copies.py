@@ -19,6 +19,7 @@ from actors.core.job.files.leftovers import own_folder
 from actors.core.job.files.moves import earlier_move
 from actors.core.job.files.workspace import unfinished_runs, workspace_of
 from actors.core.job.work import Work, load, load_job
+from actors.core.placement import Reason
 from actors.core.retention.remaining import possible_files
 from actors.core.retention.uptime import away_ms
 from actors.core.store.txn import Txn, as_read
@@ -127,12 +128,30 @@ def takers(
         return sorted(order, key=lambda node: (node not in voters, node))
     if item.kind == "workspace":
         spec = _next_spec(view, item.name)
-        return sorted(order, key=lambda node: obstacles(view, node, spec) != [])
+        return sorted(order, key=lambda node: _unfitness(view, node, spec))
     if item.kind not in ("checkpoint", "abandoned") or (work := load_job(view, item.name)) is None:
         return order
     freed = custody_of(view, directory_of(item.name, work.job)).freed
     able = (node for node in order if node not in freed)
-    return sorted(able, key=lambda node: obstacles(view, node, work.spec) != [])
+    return sorted(able, key=lambda node: _unfitness(view, node, work.spec))
+
+
+def _unfitness(view: View, node: str, spec: JobSpec) -> int:
+    """Return 0 if a node could run a job, 1 if only its cordon is in the way, and otherwise 2."""
+    reasons = obstacles(view, node, spec)
+    if reasons is None or _without_cordon(reasons):
+        return 2
+    return 1 if reasons else 0
+
+
+def _without_cordon(reasons: Iterable[Reason]) -> list[Reason]:
+    return [reason for reason in reasons if reason.code != "cordoned"]
+
+
+def why_unfit(view: View, workspace_id: str, node: str) -> str:
+    """Return why a node couldn't run a workspace's next or last job, or ""."""
+    reasons = obstacles(view, node, _next_spec(view, workspace_id)) or ()
+    return "; ".join(reason.message for reason in _without_cordon(reasons))
 
 
 def _next_spec(view: View, workspace_id: str) -> JobSpec:

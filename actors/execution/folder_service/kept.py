@@ -408,11 +408,19 @@ class KeptFolders:
         """List the folders that aren't needed, with the sizes in their markers where possible."""
         groups = with_superseded(self._view, self.node, await self._groups(), self._clock.now_ms())
         groups = [each for each in groups if not each.result.is_needed]
+        sizes = await self._known_sizes(groups)
+        return [self._item(each, sizes) for each in groups]
+
+    async def total_bytes(self) -> int:
+        """Return the size of all listed folders, from their markers where possible."""
+        sizes = await self._known_sizes(await self._groups())
+        return sum(each.size_bytes for each in sizes.values())
+
+    async def _known_sizes(self, groups: Iterable[FolderGroup]) -> dict[str, FolderSize]:
         known = {each.attempt: each.size_bytes for group in groups for each in group.folders}
         in_engine = await self._threads.run(lambda: set(filter(self._store.is_in_engine, known)))
         sizes = {name: FolderSize(size, name in in_engine) for name, size in known.items()}
-        sizes |= await self._measure([name for name, size in known.items() if not size])
-        return [self._item(each, sizes) for each in groups]
+        return sizes | await self._measure([name for name, size in known.items() if not size])
 
     # -- deleting
 

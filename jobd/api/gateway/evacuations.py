@@ -4,12 +4,13 @@ An evacuation is a task of the node that got the request, and stores nothing. On
 whether data is safe, so an interrupted evacuation can simply be repeated.
 
 Results go to the node with the most room. An original goes even if another node has a cache.
+Folders go last, because they only get what the file sets leave of a node's share for files.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
 from typing import Any, Final
@@ -46,6 +47,7 @@ from actors.core.retention.sole_copies import (
     of_workspace,
     takers,
     to_evacuate,
+    why_unfit,
 )
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
@@ -59,7 +61,7 @@ from actors.model.checkpoint import MOVES_SCHEMA
 from actors.model.job import TERMINAL
 from actors.runtime import LoopHost
 from jobd.api.gateway.writer import Writer
-from jobd.api.views.node_views import SoleCopies, SoleCopyView
+from jobd.api.views.node_views import MovedWorkspaceView, SoleCopies, SoleCopyView
 
 _PAGE: Final = 100  # records between two turns of the loop
 _LOOK_S: Final = 0.5
@@ -77,6 +79,7 @@ _TEXTS: Final = {
 _LOGS_STAY: Final = (
     "only a worker that is up copies them; save those that you need with `jobctl job logs`"
 )
+_MOVE_BY_RUN: Final = "to move it anyway, run `jobctl run --workspace DIR --node NODE -- true`"
 
 
 class Evacuations:
@@ -92,6 +95,7 @@ class Evacuations:
         self._folders = folders
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._problems: dict[str, dict[SoleCopy, str]] = {}  # of each node's last evacuation
+        self._workspaces: dict[str, set[str]] = {}  # that each node's last evacuation has found
 
     # -- listing
 
@@ -114,7 +118,20 @@ class Evacuations:
             problem = None if logs.has_more else _LOGS_STAY
             views.append(self._shown(SoleCopy("logs"), logs.has_more, problem))
         progress = logs.progress + files.progress if has_answered else None
-        return SoleCopies(views, omitted, is_evacuating, progress, await self._stranded(node))
+        stranded, moved = await self._stranded(node), list(self._moved(node))
+        return SoleCopies(views, omitted, is_evacuating, progress, stranded, moved)
+
+    def _moved(self, node: str) -> Iterator[MovedWorkspaceView]:
+        for id_ in sorted(self._workspaces.get(node, ())):
+            workspace = workspace_of(self._view, id_)
+            if workspace is not None and workspace.node != node:
+                yield MovedWorkspaceView(
+                    id=id_,
+                    description=self._description(SoleCopy("workspace", id_)),
+                    size_bytes=workspace.size_bytes or None,
+                    node=name_of(self._view, workspace.node),
+                    problem=why_unfit(self._view, id_, workspace.node) or None,
+                )
 
     async def _stranded(self, node: str) -> dict[str, str]:
         found: dict[str, str] = {}
@@ -127,16 +144,21 @@ class Evacuations:
         return found
 
     def _shown(self, item: SoleCopy, is_copying: bool, problem: str | None) -> SoleCopyView:
+        name, size_bytes = item.name or None, item.size_bytes or None
+        moves = item.kind == "workspace"
+        kind = "folder" if moves else item.kind  # clients know only those
+        text = self._description(item)
+        return SoleCopyView(kind, name, text, size_bytes, is_copying, problem, moves)
+
+    def _description(self, item: SoleCopy) -> str:
         job = named(self._view, item.name) + (f", task {item.task}" if item.task else "")
         text = _TEXTS["output" if item.is_output else item.kind].format(job=job, **item._asdict())
         entry = self._view.get(keys.job(item.name)) if item.kind == "checkpoint" else None
         if entry is not None and copies_of(self._view, item.name, entry.record).kept:
             text = f"the changes to {text} since its last copy"
-        name, size_bytes = item.name or None, item.size_bytes or None
         if item.kind == "workspace" and (workspace := workspace_of(self._view, item.name)):
             text += f" of {workspace.folder}" if workspace.folder else ""
-        kind = "folder" if item.kind == "workspace" else item.kind  # clients know only those
-        return SoleCopyView(kind, name, text, size_bytes, is_copying, problem)
+        return text
 
     def _is_on_its_way(self, node: str, item: SoleCopy) -> bool:
         if item.digest:
@@ -179,7 +201,7 @@ class Evacuations:
     def start(self, node: str) -> None:
         """Evacuate a drained node in the background, unless that is under way."""
         if not self._is_evacuating(node):
-            self._problems[node] = {}
+            self._problems[node], self._workspaces[node] = {}, set()
             self._tasks[node] = self._host.beside(self._evacuate(node))
 
     def _is_evacuating(self, node: str) -> bool:
@@ -193,7 +215,9 @@ class Evacuations:
         while is_draining(view, node):
             is_idle = not running_on(view, node)
             found = await self._find(node, with_originals=True)
+            self._workspaces[node].update(e.name for e in found if e.kind == "workspace")
             items = [item for item in found if item not in problems]
+            items.sort(key=lambda item: not item.digest)
             if is_idle and not items:
                 return
             for item in items if is_idle else ():
@@ -215,8 +239,11 @@ class Evacuations:
             return request
         able = takers(view, item, await self._staying(node, item), self._peers.voters())
         problem = await self._folders.offer(able, request, actor)
-        is_outdated = isinstance(request, TakeState) and not is_current(view, request.move)
-        return "" if is_outdated else problem
+        if isinstance(request, TakeState) and not is_current(view, request.move):
+            return ""
+        if problem and able and item.kind == "workspace":
+            return f"{problem}; {_MOVE_BY_RUN}"
+        return problem
 
     async def _move_original(self, node: str, item: SoleCopy) -> str:
         """Give artifacts to the node with the most room. Return why no node took them, or ""."""

@@ -43,6 +43,7 @@ class SoleCopyView(msgspec.Struct, frozen=True):
     `kind` is `artifacts`, `dataset`, `files`, `checkpoint`, `abandoned`, `folder` or `logs`. `name`
     is a dataset's name, or the id of a job or a workspace. `copying` means that another node
     fetches the data even without an evacuation. `problem` says why an evacuation doesn't copy it.
+    A workspace is a `folder` that `moves`: the node doesn't keep its copy.
     """
 
     kind: str
@@ -51,15 +52,26 @@ class SoleCopyView(msgspec.Struct, frozen=True):
     size_bytes: int | None
     copying: bool
     problem: str | None
+    moves: bool = False
+
+
+class MovedWorkspaceView(msgspec.Struct, frozen=True):
+    """A workspace that is now on `node`. `problem` says why that node can't run its jobs."""
+
+    id: str
+    description: str
+    size_bytes: int | None
+    node: str
+    problem: str | None
 
 
 class SoleCopies(msgspec.Struct, frozen=True):
     """The data that would be lost with a node. `omitted` counts the entries that didn't fit.
 
-    `evacuating` is known only to the node that got the request for the evacuation. `progress`
-    changes as long as data leaves the node, and is null if that node can't be asked. `stranded`
-    has the unfinished jobs that can run on no other node, each with a node that could take it,
-    or else an empty name.
+    Only the node that got the request for an evacuation knows `evacuating`, and the workspaces
+    that the last evacuation has `moved`. `progress` changes as long as data leaves the node, and is
+    null if that node can't be asked. `stranded` has the unfinished jobs that can run on no other
+    node, each with a node that could take it, or else an empty name.
     """
 
     data: list[SoleCopyView]
@@ -67,6 +79,7 @@ class SoleCopies(msgspec.Struct, frozen=True):
     evacuating: bool
     progress: int | None
     stranded: dict[str, str] = {}
+    moved: list[MovedWorkspaceView] = []
 
 
 class LastChange(msgspec.Struct, frozen=True):

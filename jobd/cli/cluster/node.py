@@ -37,7 +37,12 @@ from jobd.cli.cluster.attention import attention_lines
 from jobd.cli.cluster.draining import await_drain
 from jobd.cli.cluster.node_names import node_id
 from jobd.cli.cluster.node_screen import NODES, node_screen, node_state
-from jobd.cli.cluster.sole_copies import await_transfers, note_sole_copies, note_stranded
+from jobd.cli.cluster.sole_copies import (
+    await_transfers,
+    note_moved,
+    note_sole_copies,
+    note_stranded,
+)
 from jobd.cli.cluster.status_screen import read_overview, status_notices, status_screen
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
@@ -239,7 +244,7 @@ def uncordon(session: Session, reference: str, form: str) -> None:
     "--evacuate",
     is_flag=True,
     help="Requeue the jobs, unless you give --mode or --deadline. Then copy the data that only "
-    "this node has to other nodes, or fail.",
+    "this node has to other nodes and move its workspaces, or fail.",
 )
 @output_option
 @pass_session
@@ -262,6 +267,8 @@ def drain(
         return
     shown = await_drain(session, shown)
     found = await_transfers(session, shown["id"])
+    if evacuate:
+        note_moved(found)
     note_stranded(shown["name"], found)
     has_data = note_sole_copies(shown["name"], found)
     if evacuate and (has_data or not shown["drain"] or found is None or found["progress"] is None):

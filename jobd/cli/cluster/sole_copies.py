@@ -29,7 +29,8 @@ def await_transfers(session: Session, node: str) -> Any:
         elif not going:
             break
         if going and told != _described(going[0]):
-            note(f"copying {(told := _described(going[0]))}")
+            told = _described(going[0])
+            note(f"{'moving' if going[0].get('moves') else 'copying'} {told}")
         time.sleep(_LOOK_S)
         found = session.client.persist(read)
     return found
@@ -45,8 +46,21 @@ def note_sole_copies(name: str, found: Any) -> bool:
         lines.append(f"and {more:,} more")
     note(f"Only node {name} has:", *(f"  {line}" for line in lines))
     if not all(each["problem"] for each in found["data"]):
-        note(f"While it is up, `jobctl node drain {name} --evacuate` copies data to other nodes.")
+        has_workspace = any(each.get("moves") for each in found["data"])
+        does = "copies data and moves workspaces" if has_workspace else "copies data"
+        note(f"While it is up, `jobctl node drain {name} --evacuate` {does} to other nodes.")
     return True
+
+
+def note_moved(found: Any) -> None:
+    """Name the node to which an evacuation has moved each workspace."""
+    for each in (found or {}).get("moved", ()):
+        note(f"moved {_described(each)} to node {each['node']}")
+        if each["problem"]:
+            note(
+                f"  That node can't run its jobs: {each['problem']}",
+                "  To move the workspace again, add `--node NODE` to its next run.",
+            )
 
 
 def note_stranded(name: str, found: Any) -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 
+import msgspec
 import pytest
 from msgspec.structs import replace
 
@@ -16,9 +17,9 @@ from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.job import steering
 from actors.core.job.files import moves, workspace_life
 from actors.core.job.files.checkpoint_wait import bound_to
-from actors.core.job.files.workspace import workspace_of, workspaces_on
+from actors.core.job.files.workspace import node_name_of, workspace_of, workspaces_on
 from actors.core.job.isolated_children import as_isolated_child
-from actors.core.retention.sole_copies import of_task, of_workspace
+from actors.core.retention.sole_copies import SoleCopy, of_task, of_workspace, takers, why_unfit
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
@@ -26,7 +27,7 @@ from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, Forbidden, NotFound
 from actors.model import keys
-from actors.model.codec import SCHEMA
+from actors.model.codec import SCHEMA, encode
 from actors.model.gpu import GpuRequest
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
@@ -137,6 +138,36 @@ def test_a_run_waits_through_a_drain_until_an_evacuation_moves_the_workspace(it)
     assert it.waits_for(waiting, **it.elsewhere) == "checkpoint"
     it.commit(moves.arrive(it.state, moves.workspace_move(it.state, ID), OTHER, it.now))
     assert (it.waits_for(waiting), it.waits_for(waiting, **it.elsewhere)) == ("checkpoint", "")
+
+
+@pytest.mark.parametrize(
+    ("nodes", "order"),
+    [
+        ("large small", "large small"),
+        ("small large", "large small"),
+        ("large larger", "large larger"),
+        ("small cordoned", "cordoned small"),
+        ("cordoned small larger", "larger cordoned small"),
+        ("unknown large", "large unknown"),
+        ("small", "small"),
+    ],
+)
+def test_an_evacuation_prefers_a_node_that_could_run_a_workspaces_jobs(it, nodes, order):
+    for node, cores in {"small": 1, "large": 4, "larger": 8, "cordoned": 8}.items():
+        profile = NodeProfile(4, Resources(cpu_milli=cores * 1000), ("command",))
+        record = NodeRecord(node, profile=profile, cordoned=node == "cordoned")
+        it.commit(Txn((), ((keys.node(node), encode(record)),)))
+    it.run(resources=Resources(cpu_milli=2000), placement=Placement(node=NODE))
+    assert takers(it.state, SoleCopy("workspace", ID), nodes.split(), ()) == order.split()
+    assert [node for node in nodes.split() if why_unfit(it.state, ID, node)] in ([], ["small"])
+    assert "cpu" in why_unfit(it.state, ID, "small")
+
+
+def test_a_record_of_an_earlier_release_names_a_removed_node_by_its_id(it):
+    stored = msgspec.msgpack.encode(msgspec.structs.astuple(it.workspace)[:11])
+    opened = msgspec.msgpack.decode(stored, type=type(it.workspace))
+    assert opened == it.workspace
+    assert node_name_of(it.state, replace(opened, node="gone")) == "gone"
 
 
 def test_a_run_for_another_node_waits_until_the_workspace_can_follow(it):
