@@ -81,7 +81,7 @@ def parse_url(text: str) -> Url:
     scheme = parts.scheme.lower()
     if scheme not in _PORTS:
         raise InvalidInput(f"{text}: only http and https are allowed")
-    if parts.username is not None or parts.password is not None or "@" in parts.netloc:
+    if "@" in parts.netloc:
         raise InvalidInput(
             "a URL must not contain a user name", remedy="Put credentials into headers."
         )
@@ -155,7 +155,7 @@ def _why_refused(text: str, allowed: Networks) -> str:
         address = ipaddress.ip_address(text.partition("%")[0])
     except ValueError:
         return "no address"
-    if any(address.version == net.version and address in net for net in allowed):
+    if any(address in net for net in allowed):
         return ""
     # An IPv6 address that embeds an IPv4 address leads there, so both must be public.
     for each in (address, *_within(address)):
@@ -197,6 +197,6 @@ def _not_public(address: Address) -> str:
         return "a shared address"
     if address.is_private:
         return "a private address"
-    special = any(address.version == net.version and address in net for net in _SPECIAL)
+    special = any(address in net for net in _SPECIAL)
     reserved = special or address.is_reserved or not address.is_global
     return "a reserved address" if reserved else ""
