@@ -114,11 +114,12 @@ def moment_or_ago(name: str, text: str | None, now_ms: int) -> int:
     """
     if text is None:
         return 0
-    ago_ms, moment = duration_ms(text), moment_ms(text)
-    if ago_ms is None and moment is None:
+    if (ago_ms := duration_ms(text)) is not None:
+        return now_ms - ago_ms
+    if (moment := moment_ms(text)) is None:
         wanted = "a timestamp such as 2026-12-01T09:00:00Z or a duration such as 10m"
         raise InvalidInput(f"{name} must be {wanted}, not {text!r}")
-    return moment or now_ms - (ago_ms or 0)
+    return moment or 1  # 0 would mean that there is no bound
 
 
 def period_of(since: str | None, until: str | None, now_ms: int) -> tuple[int, int]:
