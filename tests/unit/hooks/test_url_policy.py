@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from actors.core.security.git_url import parse_git_url
 from actors.core.security.url_policy import check_addresses, parse_networks, parse_url, redirected
 from actors.errors import InvalidInput
+from tests.unit.tables import Fails, cases, outcome
 
 REFUSED = [
     "0.0.0.0",
@@ -134,3 +136,51 @@ def test_a_redirect_is_judged_as_the_first_url() -> None:
         redirected(url, 302, "file:///etc/passwd")
     moved = redirected(url, 302, "http://127.0.0.1/")
     assert moved is not None and moved.origin != url.origin
+
+
+@cases(
+    {
+        "loopback": ("127.0.0.1", "a loopback address"),
+        "link-local": ("169.254.0.9", "a link-local address"),
+        "unspecified": ("0.0.0.0", "an unspecified address"),
+        "a carrier's or a VPN's": ("100.64.0.1", "a shared address"),
+        "a local NAT64 prefix": ("64:ff9b:1::1", "a private address"),
+        "IPv4 within IPv6": ("::8.8.8.8", "a reserved address"),
+        "a resolver's nonsense": ("nonsense", "no address"),
+    }
+)
+def test_a_refusal_names_the_kind_of_address(address, kind):
+    assert outcome(check_addresses, "x", [address], ()) == Fails(InvalidInput, f"is {kind}")
+
+
+@cases(
+    {
+        "the longest": ("http://a/".ljust(2048, "x"), "a"),
+        "longer": ("http://a/".ljust(2049, "x"), Fails(InvalidInput, "at most 2048")),
+        "a backslash, which browsers read as a slash": (
+            "http://a/\\b",
+            Fails(InvalidInput, "visible"),
+        ),
+        "an empty user": ("http://@a/", Fails(InvalidInput, "user name")),
+        "a zone": ("http://[fe80::1%25eth0]/", Fails(InvalidInput, "not an address")),
+    }
+)
+def test_the_edges_of_a_url(text, expected):
+    assert outcome(lambda: parse_url(text).host) == expected
+
+
+@cases(
+    {
+        "https": ("https://git.example/app.git", ("https", "git.example", 443)),
+        "ssh with a port": ("ssh://git@git.example:2222/app.git", ("ssh", "git.example", 2222)),
+        "the form of scp": ("git@git.example:app.git", ("ssh", "git.example", 22)),
+        "a parent folder in disguise": (
+            "https://git.example/a/%2E%2e/b",
+            Fails(InvalidInput, "`..`"),
+        ),
+        "a login": ("https://me:pw@git.example/app", Fails(InvalidInput, "credential helper")),
+        "a local folder": ("file:///srv/app.git", Fails(InvalidInput, "expected a Git URL")),
+    }
+)
+def test_the_host_of_a_git_url(text, expected):
+    assert outcome(lambda: parse_git_url(text).origin) == expected

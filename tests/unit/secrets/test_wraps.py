@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from actors.backends.seal_box import KeyFileBox
-from actors.core.security.sealing import Vault, exposed_generations
+from actors.core.security.sealing import Vault, exposed_generations, rewrapped
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Conflict, Txn
 from actors.errors import SealingKeyLost, Unavailable
@@ -168,3 +168,32 @@ def test_two_nodes_do_not_both_begin_a_generation(cluster: Cluster) -> None:
     first, second = b.seal("one", b"1", 7), a.seal("two", b"2", 7)
     assert isinstance(cluster.state.apply(Txn(first.checks, first.ops)), Committed)
     assert isinstance(cluster.state.apply(Txn(second.checks, second.ops)), Conflict)
+
+
+def test_a_node_wraps_once_for_each_node_that_has_published_a_key(cluster: Cluster) -> None:
+    cluster.add("a")
+    cluster.add("b")
+    cluster.put("a", "db")
+    cluster.add("late")
+    cluster.say("keyless", b"")
+    cluster.say("a", b"an outdated key")
+    assert [place for place, _ in cluster.vaults["a"].wraps(7)] == ["sealkey/00001/late"]
+
+
+def test_a_node_that_has_lost_its_key_passes_nothing_on(cluster: Cluster) -> None:
+    cluster.add("a")
+    cluster.put("a", "db")
+    cluster.add("late")
+    blank = Vault(cluster.state, "a", lambda: KeyFileBox(cluster.data / "blank"))
+    blank.make_ready()
+    assert not list(blank.wraps(7))
+    assert not rewrapped(cluster.state, KeyFileBox(cluster.data / "blank"), "a", "restored")
+    with pytest.raises(SealingKeyLost, match="not the key"):  # no other node could share it
+        blank.open("db")
+
+
+def test_a_restart_keeps_the_key_and_a_lone_node_exposes_nothing(cluster: Cluster) -> None:
+    assert cluster.add("a").public_key == cluster.add("a").public_key
+    cluster.put("a", "db")
+    cluster.state.apply(Txn((), ((keys.node("a"), None),)))
+    assert not exposed_generations(cluster.state, "a")
