@@ -25,6 +25,7 @@ from actors.core.store.state import State
 from actors.core.store.view import Change
 from actors.execution.agent import LookAtSlots
 from actors.execution.pool_link import PoolOffered, StartedInPool
+from actors.execution.restart_watch import Restarted
 from actors.execution.servers import Serve
 from actors.execution.slot import Begin, CutOff, Look, MachineStops, SlotFree
 from actors.model import keys
@@ -173,6 +174,8 @@ class SlotKeeper(StoreActor):
         if self._machine_stops:
             yield Tell(addresses.slot(slot), MachineStops())
         yield Tell(addresses.slot(slot), Begin(attempt, fence))
+        if keys.attempt_parts(attempt)[2] > 1:
+            yield Tell(addresses.RESTART_WATCH, Restarted(attempt))
         if spec.server is not None:
             yield Tell(addresses.SERVERS, Serve(attempt))
 

@@ -14,6 +14,7 @@ SEEN_SCHEMA: Final = 9
 SKIPPED_SCHEMA: Final = 11
 SKIPPED: Final = "skipped"  # the finding and the news of scheduled times without a run
 UNPROCESSED: Final = "unprocessed"  # the finding and the news of records that a group has passed
+STARTED_OVER: Final = "started over"  # the finding and the news of a job that hasn't resumed
 MOVED: Final = "moved"  # the finding and the news of work that has left its usual node
 
 

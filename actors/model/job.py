@@ -21,9 +21,11 @@ JobState = Literal[
 ]
 Outcome = Literal["succeeded", "failed", "lost", "superseded", "cancelled", "preempted"]
 Standing = Literal["running", "queued", "waiting", "held"]  # of an unfinished job, in the queue
+CounterName = Literal["epoch", "step"]
 
 TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 OWNER: Final = "jobd.owner"  # the label that ties a job to its submitter
+STARTED_OVER_SCHEMA: Final = 12
 SUBMITTER_SCHEMA: Final = 11
 IGNORED_JSON_SCHEMA: Final = 10
 UNUSED_GPU_SCHEMA: Final = 9
@@ -81,6 +83,16 @@ class UnusedGpu(msgspec.Struct, frozen=True, array_like=True, gc=False):
     task: int
     n: int
     is_long: bool  # for `GPU_UNUSED_RUNNING_S`
+
+
+class StartedOver(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """An attempt whose epochs or steps began with `first`, after another had `reached` more."""
+
+    task: int
+    n: int
+    counter: CounterName
+    first: float
+    reached: float
 
 
 class Progress(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=True):
@@ -161,6 +173,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     after_failure: str = ""  # the run for which it has waited there, if that didn't succeed
     submitter: str = ""  # the key of the attempt that has submitted it, unless it is detached
     replaces: str = ""  # the call that an earlier attempt of its parent had made in its place
+    started_over: StartedOver | None = None  # the first, of any task
 
     @property
     def original(self) -> str:

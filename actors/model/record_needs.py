@@ -34,6 +34,7 @@ from actors.model.hook import Delivery, HookRecord
 from actors.model.invite import Invite
 from actors.model.job import (
     IGNORED_JSON_SCHEMA,
+    STARTED_OVER_SCHEMA,
     SUBMITTER_SCHEMA,
     Attempt,
     FreshStart,
@@ -230,6 +231,8 @@ def _of_hook(hook: HookRecord) -> int:
 
 
 def _of_job(job: Job) -> int:
+    if job.started_over:
+        return STARTED_OVER_SCHEMA
     if job.submitter:
         return SUBMITTER_SCHEMA
     if job.workspace:

@@ -34,7 +34,7 @@ from actors.core.store.view import View
 from actors.core.trigger.deliveries import OwnMessage, enqueue_own, room_of
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.health import MOVED, SKIPPED, UNPROCESSED, Announced, HealthRecord
+from actors.model.health import MOVED, SKIPPED, UNPROCESSED, Announced, HealthFinding, HealthRecord
 from actors.model.hook import ALERT_NEWS, Delivery, HookRecord
 from actors.model.keys import Key
 
@@ -115,6 +115,19 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
     return _with_deliveries(
         view, record_health(view, {**found, **updated}, now_ms), messages, now_ms
     )
+
+
+def announce_finding(view: View, txn: Txn, subject: str, finding: HealthFinding) -> Txn | None:
+    """Add news for every alert that has room to the transaction that records it for good."""
+    notice = Notice(subject, subject_name(view, subject), finding.state, finding)
+    data = {"notices": msgspec.to_builtins([notice])}
+    messages: dict[str, list[OwnMessage]] = {}
+    for destination in destinations(view):
+        name, secret = destination.split("/")
+        if room_of(view, name) > 0:
+            due_ms = _due_ms(view, name, secret, finding.at_ms, is_patient=False)
+            messages.setdefault(name, []).append(OwnMessage(ALERT_NEWS, secret, data, due_ms))
+    return _with_deliveries(view, txn, messages, finding.at_ms)
 
 
 def _is_more(notice: Notice, known: Mapping[str, HealthRecord], destination: str) -> bool:

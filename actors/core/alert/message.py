@@ -17,11 +17,18 @@ from actors.core.health.losses import LOSSES
 from actors.core.health.results import listed
 from actors.core.python.app_name import APP
 from actors.core.spec.quantity import duration_text
-from actors.model.health import MOVED, SKIPPED, UNPROCESSED, HealthFinding, SeparateFailure
+from actors.model.health import (
+    MOVED,
+    SKIPPED,
+    STARTED_OVER,
+    UNPROCESSED,
+    HealthFinding,
+    SeparateFailure,
+)
 from actors.model.hook import Delivery
 
 FAILED: Final = "failed"  # the news of separate failures
-_BESIDE_STATE: Final = (FAILED, MOVED, SKIPPED, UNPROCESSED)
+_BESIDE_STATE: Final = (FAILED, MOVED, SKIPPED, STARTED_OVER, UNPROCESSED)
 _FOLLOW_UP: Final = "An earlier message was not confirmed, so you may know this already."
 _VERBS: Final = {
     "cancelled": "was cancelled",

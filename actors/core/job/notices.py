@@ -12,6 +12,7 @@ from actors.core.job.files.moves import where_earlier
 from actors.core.job.files.workspace_turns import failure_notice
 from actors.core.job.notice_groups import by_code, ignoring, listed, within
 from actors.core.job.output import output_notice, truncation_notice
+from actors.core.job.started_over import started_over_notice
 from actors.core.job.unused_gpu import unused_gpu_notice
 from actors.core.store.view import View
 from actors.core.text.stored_notices import notices_in_detail, stored_notice
@@ -92,6 +93,8 @@ def _of_job(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> Iterator
             yield notice._replace(text=f"{notice.text}; {earlier}")
         else:
             yield notice
+    if started_over := started_over_notice(view, job_id, job):
+        yield started_over
     if earlier_failure := failure_notice(job):
         yield earlier_failure
     is_readable = job.state == "succeeded" and (reads_tasks or job.tasks == 1)

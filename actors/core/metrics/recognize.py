@@ -95,6 +95,11 @@ class Epoch(msgspec.Struct, frozen=True):
     has_results: bool
     is_over: bool
 
+    @property
+    def is_named(self) -> bool:
+        """Whether its line says `epoch`. A bar's `[3/8]` may as well count files."""
+        return self.label.startswith("Epoch")
+
 
 class Reading(NamedTuple):
     """The contents of one line, or of one drawing of a bar. `epochs` is a setting of the job.

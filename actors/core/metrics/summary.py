@@ -9,6 +9,7 @@ from typing import Final, Protocol
 import msgspec
 
 from actors import limits
+from actors.core.metrics.course import Course, follow
 from actors.core.metrics.line_index import LineIndex, LineMark
 from actors.core.metrics.names import detail, importance, may_have_metrics
 from actors.core.metrics.phases import Source, curve_of
@@ -51,6 +52,7 @@ class AttemptMetrics(msgspec.Struct, frozen=True):
     recent: list[LogRecord] = []
     usage: UsageHistory | None = None
     line_marks: tuple[LineMark, ...] = ()
+    course: Course = {}
 
 
 class SummaryStore(Protocol):
@@ -86,6 +88,7 @@ class LogSummary(msgspec.Struct):
     in_test_failure: bool = False
     is_truncated: bool = False
     line_index: LineIndex = msgspec.field(default_factory=LineIndex)
+    course: Course = {}
 
     def feed(self, record: LogRecord) -> None:
         """Add the next record. A repeated record changes nothing."""
@@ -127,6 +130,7 @@ class LogSummary(msgspec.Struct):
             copies,
             self.is_truncated,
             self.recent.copy() if with_recent else [],
+            course=self.course.copy(),
         )
 
     def _matters(self, output: bytes) -> bool:
@@ -155,6 +159,8 @@ class LogSummary(msgspec.Struct):
         elif reading := reported(line):
             if not self.is_exact:
                 self.is_exact, self.curves, self.sources, self.progress = True, {}, {}, None
+                self.course = {}
+            follow(self.course, reading)
             if reading.progress:
                 self.progress = self._paced(reading.progress)
             for each in reading.values:
@@ -177,6 +183,7 @@ class LogSummary(msgspec.Struct):
         return Completion(now.done, total, left_s if math.isfinite(left_s) else None, now.label)
 
     def _guess(self, reading: Reading) -> None:
+        follow(self.course, reading)
         if self.bars.read(reading):
             now = self.bars.progress()
             if now and self.bars.needs_pace:

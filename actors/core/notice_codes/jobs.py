@@ -40,6 +40,11 @@ CODES: Final[dict[str, str]] = {
         "The job ran the node's copy of a `latest` image, although the registry has a newer image."
     ),
     "skipped_links": "Symbolic links among the artifacts were not uploaded to the bucket.",
+    "started_over": (
+        "The numbered epochs or steps of a restarted attempt have "
+        "[returned to their beginning](curves.md#starting-over), so it repeats its work and may "
+        "overwrite its checkpoint."
+    ),
     "stranded_artifacts": (
         "An attempt that failed or was lost wrote artifacts that the job's artifacts lack."
     ),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from actors.core.cluster.node_names import name_of
+from actors.core.job.started_over import started_over_notice
 from actors.core.job.unused_gpu import unused_gpu_notice
 from actors.core.job.work import load
 from actors.core.store.view import View
@@ -16,12 +17,16 @@ from jobd.api.view_builders.jobs import node_of_attempt
 
 def notices_during(view: View, job_id: str, task: int, attempt: int) -> Iterator[str]:
     """Yield the notices about a running attempt."""
-    entry = view.get(keys.job(job_id))
-    if entry is None or entry.record.unused_gpu != UnusedGpu(task, attempt, is_long=True):
+    if (entry := view.get(keys.job(job_id))) is None:
         return
-    notice, spec = unused_gpu_notice(view, job_id, entry.record), view.get(keys.spec(job_id))
-    if notice and spec and notice.code not in spec.record.ignore:
-        yield f"warning: {notice.line}"
+    job, notices = entry.record, []
+    if job.unused_gpu == UnusedGpu(task, attempt, is_long=True):
+        notices.append(unused_gpu_notice(view, job_id, job))
+    if job.started_over and (job.started_over.task, job.started_over.n) == (task, attempt):
+        notices.append(started_over_notice(view, job_id, job))
+    for notice in filter(None, notices):
+        if (spec := view.get(keys.spec(job_id))) and notice.code not in spec.record.ignore:
+            yield f"warning: {notice.line}"
 
 
 def notices_after(view: View, job_id: str, task: int, attempt: int) -> Iterator[str]:

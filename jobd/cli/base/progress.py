@@ -44,11 +44,11 @@ _NOT_STARTED: Final = ("scheduled", "waiting", "pending")
 
 @contextmanager
 def telling_why(
-    client: Client, job_id: str, on_start: Callable[[], None] | None = None
+    client: Client, job_id: str, on_running: Callable[[dict[str, Any]], None] | None = None
 ) -> Iterator[StatusLine]:
     """Say from time to time how a job stands, and why it does not run, until the line is closed.
 
-    A thread asks, since the waiting one is in a read. It calls `on_start` whenever the job runs.
+    A thread asks, since the waiting one is in a read. While the job runs, `on_running` gets it.
     """
     line, may_explain = StatusLine(), True
 
@@ -67,8 +67,8 @@ def telling_why(
             pause = AGAIN_S if line.on else min(2 * pause, SELDOM_S)
             with suppress(JobdError), without_waiting():
                 job = client.call(Ops.get_job(job_id))
-                if on_start and job["state"] == "running":
-                    on_start()
+                if on_running and job["state"] == "running":
+                    on_running(job)
                 why = explain(job)
                 if not is_told and not _NO_NODE.isdisjoint(each["code"] for each in why["reasons"]):
                     is_told = True

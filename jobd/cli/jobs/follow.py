@@ -44,14 +44,15 @@ def follow_log(
     task: int | None = None,
     since: str | None = None,
     tail: int = 0,
-    on_start: Callable[[], None] | None = None,
+    on_running: Callable[[dict[str, Any]], None] | None = None,
     on_record: _Write,
+    on_notice: Callable[[str], None],
 ) -> dict[str, Any]:
     """Copy a job's log until the job is over; return the job as it ended.
 
     `attempt` is the first one to tell, 0 the last there is; `tail` how many of the lines that it
     has written, 0 all. Until the first output comes, a terminal is told what the job waits for.
-    `on_record` shows a record.
+    `on_record` shows a record, and `on_notice` the node's news about the job.
     """
     query = {"attempt": attempt, "task": task, "since": since, "stream": None}
     after = ""
@@ -61,13 +62,13 @@ def follow_log(
             client, job_id, tail, on_record, task=task, attempt=attempt or None, since=since
         )
         after = f"{task}.{page['attempt']}.{page['next_from']}" if page["attempt"] else ""
-    with telling_why(client, job_id, on_start) as line:
+    with telling_why(client, job_id, on_running) as line:
         if tail and page["items"]:
             line.close()
         while True:
             for event, place, data in client.stream(Ops.stream_logs(job_id, **query), after):
                 if event == "notice":
-                    note(f"jobctl: {data['message']}")
+                    on_notice(data["message"])
                     continue
                 line.close()
                 if event == "end":
@@ -210,7 +211,7 @@ def wait_for(
     *,
     until: str = "terminal",
     deadline: float | None = None,
-    on_start: Callable[[], None] | None = None,
+    on_running: Callable[[dict[str, Any]], None] | None = None,
 ) -> dict[str, Any]:
     """Return the job once it has ended, or runs. Raises Failure at the deadline (monotonic).
 
@@ -218,7 +219,7 @@ def wait_for(
     """
     reached = ENDED if until == "terminal" else ENDED | {"running"}
     remedy = f"`jobctl job why {job_id}` shows what it is waiting for."
-    with outlasting(deadline_s=deadline or math.inf), telling_why(client, job_id, on_start):
+    with outlasting(deadline_s=deadline or math.inf), telling_why(client, job_id, on_running):
         read = Ops.get_job(job_id, until=until)
         return poll(client, read, reached, deadline, what=f"job {job_id}", remedy=remedy)
 

@@ -43,7 +43,7 @@ from jobd.cli.jobs.job_details import (
     output_files,
     shown_output,
 )
-from jobd.cli.jobs.job_ending import end_job
+from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.job_exec import exec_
 from jobd.cli.jobs.job_files import download, files
 from jobd.cli.jobs.job_forward import forward
@@ -52,6 +52,7 @@ from jobd.cli.jobs.job_list import list_
 from jobd.cli.jobs.job_metrics import last_values, metrics, progress_text
 from jobd.cli.jobs.job_screen import job_screen, why_screen
 from jobd.cli.jobs.left_files import note_left_files
+from jobd.cli.jobs.log_warnings import LogWarnings
 from jobd.cli.jobs.queue import hold, next_, release, update
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
@@ -191,10 +192,13 @@ def wait(
     If you give several jobs, the command waits for all of them. It exits with the code of the first
     job in your list that did not succeed. A sweep's name means all of its jobs.
     """
-    reached = wait_for(session.client, job_id, until=until, deadline=deadline)
+    warnings = LogWarnings()
+    reached = wait_for(
+        session.client, job_id, until=until, deadline=deadline, on_running=warnings.watch
+    )
     if until != "terminal":
         return reached, 0
-    return reached, end_job(session.client, reached)
+    return reached, end_job(session.client, reached, Stay(shown_codes=warnings.codes))
 
 
 def cancel(session: Session, jobs: list[Target], *, reason: str) -> None:

@@ -121,6 +121,7 @@ def logs(
             since=since,
             tail=tail or 0,
             on_record=warnings.copy,
+            on_notice=warnings.tell,
         )
     if is_watched():
         end_job(session.client, ended, Stay(has_shown_log=True, shown_codes=warnings.codes))

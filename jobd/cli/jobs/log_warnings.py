@@ -1,4 +1,4 @@
-"""Remember the warnings that a job's log has shown, so that a command doesn't repeat them."""
+"""Remember the warnings that were shown while a job ran, so that a command doesn't repeat them."""
 
 from __future__ import annotations
 
@@ -6,14 +6,17 @@ import re
 from typing import Any, Final
 
 from actors.model.notice import Notice
+from jobd.cli.base.output import note, warn
 from jobd.cli.base.progress import lines_of
-from jobd.cli.jobs.follow import write_record
+from jobd.cli.jobs.follow import end_open_line, write_record
+from jobd.client.work_notices import shown_notices
 
 _LINE: Final = r"warning: (.*) \[([a-z0-9_]+)\]"
+_URGENT: Final = "started_over"  # it can't wait for the job's end, and doesn't change until then
 
 
 class LogWarnings:
-    """The `codes` of the warnings among the records that one command has printed."""
+    """The `codes` of the warnings that one command has printed."""
 
     def __init__(self) -> None:
         self.codes: set[str] = set()
@@ -27,6 +30,26 @@ class LogWarnings:
         """Note a record that is about to be printed. It may have several lines."""
         if record["stream"] == "jobd":
             self.codes |= {each.code for each in map(warning_in, lines_of(record)) if each}
+
+    def tell(self, news: str) -> None:
+        """Print the node's news about a job whose log is followed."""
+        notice = warning_in(news)
+        if notice and notice.code == _URGENT:
+            self._warn_once(notice)
+        else:
+            note(f"jobctl: {news}")
+
+    def watch(self, job: dict[str, Any]) -> None:
+        """Print the urgent notice of a running job."""
+        for notice in shown_notices(job):
+            if notice.code == _URGENT:
+                self._warn_once(notice)
+
+    def _warn_once(self, notice: Notice) -> None:
+        if notice.code not in self.codes:
+            self.codes.add(notice.code)
+            end_open_line()
+            warn(notice)
 
 
 def warning_in(line: str) -> Notice | None:

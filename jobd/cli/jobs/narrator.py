@@ -62,6 +62,11 @@ class Narrator:
         remark(joined(running, _gpu_of(self._client, job), self._purpose))
         self.has_shown_start = True
 
+    def watch(self, job: dict[str, Any]) -> None:
+        """Show the news of a running job whose log isn't shown."""
+        self.show_preparation()
+        self.warnings.watch(job)
+
     def show_preparation(self) -> None:
         """Show the start, and JobD's notes up to the job's own output, if the log isn't shown."""
         self.started()

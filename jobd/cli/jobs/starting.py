@@ -88,10 +88,15 @@ def see_job_end(
     with closing(narrator.line):
         if follow:
             ended = follow_log(
-                client, job_id, attempt=1, on_start=narrator.started, on_record=narrator.logged
+                client,
+                job_id,
+                attempt=1,
+                on_running=lambda _: narrator.started(),
+                on_record=narrator.logged,
+                on_notice=narrator.warnings.tell,
             )
         else:
-            ended = wait_for(client, job_id, on_start=narrator.show_preparation)
+            ended = wait_for(client, job_id, on_running=narrator.watch)
             if ended.get("started_at"):
                 narrator.show_preparation()
     narrator.ended(ended)

@@ -17,6 +17,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.gpu.meter import GpuMeter
 from actors.core.store.state import State
 from actors.execution.outbox_sender import OutboxSender
+from actors.execution.restart_watch import RestartWatch
 from actors.execution.run_log import Copies, RunLog
 from actors.execution.usage_sampler import UsageSampler
 from jobd.config import Config
@@ -33,7 +34,7 @@ def start_job_logs(
     meter: Callable[[], GpuMeter],
     on_output: Callable[[str], object],
 ) -> None:
-    """Spawn the actors that own the logs and outputs in `data`, send them, and sample the usage."""
+    """Spawn the actors that own, send and watch the logs and outputs, and sample the usage."""
 
     def run_log() -> RunLog:
         logs = JobLogs(data, config.execution.pools)
@@ -43,5 +44,6 @@ def start_job_logs(
 
     actors.spawn(addresses.RUN_LOG, run_log)
     actors.spawn(addresses.OUTBOX_SENDER, lambda: OutboxSender(state, peers))
+    actors.spawn(addresses.RESTART_WATCH, lambda: RestartWatch(state, peers))
     attempts = partial(attempts_in, spools_of(data))
     actors.spawn(addresses.USAGE_SAMPLER, lambda: UsageSampler(attempts, usages_of))

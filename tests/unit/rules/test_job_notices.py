@@ -26,7 +26,7 @@ from actors.errors import NodeUnreachable
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.file_set import FileSet
-from actors.model.job import FreshStart, Output
+from actors.model.job import FreshStart, Output, StartedOver
 from actors.model.job_files import ArtifactRecord
 from actors.model.leftovers import Leftovers
 from actors.model.notice import NOTICES_SCHEMA, Notice
@@ -140,6 +140,11 @@ def is_interrupted_unsaved(node, attempt):
     change(node, keys.job(keys.attempt_parts(attempt)[0]), unsaved=3)
 
 
+def starts_over(node, attempt):
+    job = keys.job(keys.attempt_parts(attempt)[0])
+    change(node, job, started_over=StartedOver(0, 1, "epoch", 1, 15))
+
+
 def cannot_move(node, attempt):
     node.end(
         attempt, Ending("preempted", "interrupted", detail="its disk is full", cause="unmoved")
@@ -150,8 +155,9 @@ def cannot_copy(node, attempt):
     node.commit(record_copy(node.state, attempt, "no other node has room", node.clock.time_ms))
 
 
-# Only a job with one task has these, and only until it has finished.
+# These come before a job has finished.
 UNFINISHED = {
+    "started_over": starts_over,
     "uncopied_checkpoint": cannot_copy,
     "unmoved_checkpoint": cannot_move,
     "unsaved_interruptions": is_interrupted_unsaved,
