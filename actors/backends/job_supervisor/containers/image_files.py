@@ -30,7 +30,7 @@ from actors.backends.sent_files import (
     stamp_at,
 )
 from actors.core.files.work_port import Check
-from actors.core.job.files.leftovers import named_paths
+from actors.core.text.named_paths import named_paths
 from actors.model.notice import Notice
 
 _SECOND_NS: Final = 10**9

@@ -15,6 +15,7 @@ from actors.core.job.work import Work, load
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
+from actors.core.text.named_paths import NAMED_PATHS, named_paths, shown_path
 from actors.core.text.tensorboard_names import is_event_file
 from actors.model import keys
 from actors.model.checkpoint import FOLDERS_SCHEMA, Custody
@@ -32,8 +33,6 @@ LEFT_IN_POOL: Final = Notice(
     "the pool has deleted the job's folder, with any files that the job wrote there",
     "to keep them, use --get or --resumable",
 )
-_NAMED: Final = 5  # files
-_PATH_CHARS: Final = 120
 _ENTRIES: Final = 4  # in a record
 
 
@@ -56,7 +55,7 @@ class Tally:
         for file in files:
             self.files += 1
             self.size_bytes += file.size_bytes
-            self._largest = sorted([*self._largest, (-file.size_bytes, file.path)])[:_NAMED]
+            self._largest = sorted([*self._largest, (-file.size_bytes, file.path)])[:NAMED_PATHS]
             if is_event_file(file.path):
                 self._events = (file.path,)
         self.is_complete = True
@@ -67,21 +66,7 @@ class Tally:
         paths = [path for _, path in self._largest]
         if self._events and not any(map(is_event_file, paths)):
             paths[-1:] = self._events
-        return tuple(map(_shown, paths))
-
-
-def _shown(path: str) -> str:
-    """Leave out whole names of a long path, because a part of a secret wouldn't be masked."""
-    name = path.rpartition("/")[2]
-    path = path if len(path) <= _PATH_CHARS or name == path else f"…/{name}"
-    return "".join(each if each.isprintable() else "?" for each in path)
-
-
-def named_paths(paths: Sequence[str], count: int = 0) -> str:
-    """Name the first paths, and count the others."""
-    others = (count or len(paths)) - _NAMED
-    named = ", ".join(map(_shown, sorted(paths)[:_NAMED]))
-    return f"{named} and {others:,} more" if others > 0 else named
+        return tuple(map(shown_path, paths))
 
 
 def discarded_notice(tally: Tally) -> Notice:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from actors.core.job.files.leftovers import named_paths
+from actors.core.text.named_paths import named_paths
 from actors.model.notice import Notice
 
 

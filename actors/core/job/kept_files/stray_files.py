@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from actors.core.job.files.leftovers import named_paths
 from actors.core.job.kept_files.artifacts import has_own_folder, runs_apart
+from actors.core.text.named_paths import named_paths
 from actors.model import keys
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec

@@ -54,8 +54,8 @@ from actors.backends.job_supervisor.containers.problems import (
 from actors.backends.job_supervisor.containers.volumes import has_dataset_in_work
 from actors.backends.job_supervisor.containers.work import WORK
 from actors.backends.sent_files import Stamp
-from actors.core.job.files.leftovers import named_paths
 from actors.core.supervisor.launch import Launch
+from actors.core.text.named_paths import named_paths
 from actors.model.notice import Notice
 
 _READ_BYTES: Final = 64 * 1024
