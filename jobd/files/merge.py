@@ -12,8 +12,8 @@ Rules:
 - With a `Before`, nothing is written over or into local credentials or a folder such as `.git`,
   unless they were sent or downloaded. The job's version gets another name.
 - A file that the job didn't start with is set aside before it is replaced, because it may be the
-  only copy. That includes the downloads of other jobs, and the files of a build, whose Dockerfile
-  may not have copied them.
+  only copy. That includes the downloads of other jobs, the files of a build, whose Dockerfile may
+  not have copied them, and those of a workspace, which may have kept an earlier job's version.
 
 The client's caches only ever allow it to replace a file, so losing them can't lose an edit.
 """
@@ -92,7 +92,7 @@ class Merge:
     ) -> None:
         self.entries: list[FileEntry] = []
         self.unseen: dict[str, Version] = {}  # the files to set aside
-        self.maybe_seen: set[str] = set()  # those of them that were sent to the job's build
+        self.maybe_seen: set[str] = set()  # those of them that were sent to a build or a workspace
         self.kept: list[str] = []  # the user's changes to files that the job left as they were
         self._present = present
         self._sent = sent
@@ -180,7 +180,7 @@ class Merge:
         if (job_id := self._received.job_of(path)) and self._sent.continues(job_id):
             return
         was_sent = self._was_sent(path)
-        if was_sent and not self._sent.is_built:  # so the job has replaced this version itself
+        if was_sent and not self._sent.may_have_dropped:  # so the job has replaced it itself
             return
         self.unseen[path] = self._present.different[path]
         if was_sent:

@@ -78,7 +78,8 @@ class Sent:
         self._has_other_files = any(source.job or source.url or source.git for source in sources)
         # Other files may have taken the place of sent files, which the job then never saw.
         self.may_be_hidden = is_retry or self._has_other_files
-        self.is_built = build is not None  # its Dockerfile may have copied only some files
+        # A Dockerfile may copy only some files, and a workspace may keep a job's version instead.
+        self.may_have_dropped = build is not None or bool((spec or {}).get("workspace"))
         self._has_spec = spec is not None
         self._folder = folder
         self._ask = ask
