@@ -75,6 +75,7 @@ class SentFiles(msgspec.Struct, frozen=True, array_like=True):
     was_isolated: bool = False
     missing: tuple[str, ...] = ()  # the sent files that jobs had deleted by the last update
     notices: tuple[Notice, ...] = ()  # of that update
+    sendings: dict[str, str] = {}  # the `sends` of the updates so far
 
     def find(self, path: str, found: Stamp) -> Stamp | None:
         """Return the stamp with which a file arrived, or None if the job has written it."""

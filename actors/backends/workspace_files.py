@@ -14,6 +14,7 @@ from pathlib import Path, PurePosixPath
 
 from msgspec.structs import replace
 
+from actors import limits
 from actors.backends.sent_files import (
     FOLDER,
     SentFiles,
@@ -26,7 +27,9 @@ from actors.backends.sent_files import (
     stamp_at,
     stamps_in,
 )
+from actors.backends.workspace_comparison import Comparison
 from actors.core.files.sending import Sending
+from actors.core.files.unreceived import Unreceived, by_job, lost_sending, unreceived_notice
 from actors.core.files.work_port import FILES, Check
 from actors.core.files.workspace_update import REPLACED, Visit, is_deleted, replaces
 from actors.core.job.files.workspace_notices import missing_notice, moved_notice, replaced_notice
@@ -58,8 +61,13 @@ class WorkspaceUpdate:
         )
         arriving |= {path: [] for path in going}
         was_isolated = self._before.was_isolated or self._visit.is_isolated
+        sends = self._visit.changes.sends
         begun = SentFiles(
-            dict(self._received), arriving, path=self._before.path, was_isolated=was_isolated
+            dict(self._received),
+            arriving,
+            path=self._before.path,
+            was_isolated=was_isolated,
+            sendings={path: it for path, it in self._before.sendings.items() if path not in sends},
         )
         commit(self._folder, begun)
         for path in going:
@@ -79,6 +87,7 @@ class WorkspaceUpdate:
             path=self._visit.path,
             missing=tuple(self._missing),
             notices=tuple(self._notices()),
+            sendings=dict([*begun.sendings.items(), *sends.items()][-limits.FILE_SET_ENTRIES :]),
         )
         commit(self._folder, done)
 
@@ -172,3 +181,18 @@ class WorkspaceUpdate:
             yield replaced_notice(self._replaced, f"{REPLACED}/{self._aside.name}")
         if newly_missing := set(self._missing).difference(before.missing):
             yield missing_notice(sorted(newly_missing))
+        if before.job_id != job_id and (unreceived := list(self._unreceived())):
+            yield unreceived_notice(unreceived)
+
+    def _unreceived(self) -> Iterator[Unreceived]:
+        """Check what the client had to leave open."""
+        changes = self._visit.changes
+        for path, digest in changes.relies_on.items():
+            if self._before.sendings.get(path) != digest:
+                yield lost_sending(path)
+        if changes.unchecked:
+            comparison = Comparison(self._folder, self._check)
+            held = comparison.answers(download.file for download in changes.unchecked)
+            comparison.remember()
+            differing = {path for path, answer in held.items() if answer.differs}
+            yield from by_job(each for each in changes.unchecked if each.file.path in differing)

@@ -257,6 +257,7 @@ class Ops:
     get_workspace = Endpoint("GET /workspaces/{id}", "read")
     put_workspace = Endpoint("PUT /workspaces/{id}", "safe")
     delete_workspace = Endpoint("DELETE /workspaces/{id}", "once", takes_s=30.0)
+    compare_workspace = Endpoint("POST /workspaces/{id}/compare", "read")
     list_datasets = Endpoint("GET /datasets", "read")
     get_dataset = Endpoint("GET /datasets/{name}", "read")
     put_dataset = Endpoint("PUT /datasets/{name}", "safe")

@@ -13,6 +13,7 @@ from actors.model.notice import Notice
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
 from jobd.client.operation import Operation, as_it_is, body_of, json_body
+from jobd.client.workspace_questions import note_choices
 from jobd.files.download import Download, ReadChunks, write_replanning
 from jobd.files.merge import Before
 from jobd.files.outcomes import Downloaded
@@ -161,6 +162,8 @@ class JobDownload:
                 self.written += planned.paths
                 for skipped in files.skipped:
                     self.warn(skipped_file(f"the node could not keep {skipped}"))
+        is_current = before is not None or self.is_kept or self.live is not None
+        note_choices(self.call, folder, self.job_id, job, plans, is_current=is_current)
         unmatched = [path for path in self.paths if all(path in task.unmatched for task in done)]
         return Downloaded(
             sum(task.files for task in done),

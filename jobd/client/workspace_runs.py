@@ -4,35 +4,50 @@ from __future__ import annotations
 
 import os
 import secrets
+import shlex
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from actors import limits
+from actors.core.files.patterns import Patterns
+from actors.core.files.unreceived import Line, unreceived_notice
 from actors.core.files.workspace_update import LOCAL_STATE
+from actors.core.text.sizes import size_text
 from actors.core.text.workspace_refusals import FRESH_FOLDER, workspace_refusal
 from actors.errors import Conflict, Forbidden, InvalidInput, NotFound
 from actors.model.ids import make_id
+from actors.model.notice import Notice
 from jobd.client.endpoints import Ops
-from jobd.client.flow import Call
+from jobd.client.flow import Call, all_items, run_flow
+from jobd.client.workspace_questions import ask_workspace, has_artifacts
 from jobd.files.local_paths import has_project, names_workspace
 from jobd.files.local_workspace import LocalWorkspace, Mark
 from jobd.files.outputs import EarlierJobs
 from jobd.files.selection import check_not_home
 from jobd.files.sendings import record
+from jobd.files.sizes import some_of
 from jobd.files.sources import Source, with_sets
+from jobd.files.workspace_review import Cluster
 from jobd.files.workspace_sending import with_workspace_sets
-from jobd.notices import mention
+from jobd.notices import mention, report
 
 
 class Sender(NamedTuple):
-    """`confirm` asks the user a question, if there is a terminal."""
+    """`confirm` asks the user a question, if there is a terminal. `line` adds flags to a command.
+
+    `discard` gets the sent files in place of which a workspace keeps its own versions.
+    """
 
     call: Call
     send: Callable[[Source], str]
     is_dry_run: bool
     confirm: Callable[[str], bool] | None = None
+    line: Line | None = None
+    discard: Callable[[Sequence[Path]], object] = lambda _: None
 
 
 def with_all_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> Any:
@@ -52,23 +67,43 @@ def with_all_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) 
 def _with_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> Any:
     if (local := _local_workspace(spec, start)) is None:
         return with_sets(spec, start, sender.send, earlier)
-    mark = _own_mark(local, sender)
+    if (mark := local.mark()) is None:
+        mark = _former_mark(local, sender)
+    elif not sender.is_dry_run:
+        mark = _own_mark(local, mark, sender)
     if mark is None and earlier.resumed:
         raise Conflict(
             f"job {earlier.resumed} didn't run in a workspace of {local.folder}",
             remedy="To resume it in its own folder, use --project instead of --workspace.",
         )
     workspace_id = mark.id if mark else make_id(time.time_ns() // 10**6, secrets.randbits(80))
-    if mark is not None:
-        _greet(sender, mark, spec.get("placement"))
-    elif not sender.is_dry_run:
+    found = _greet(sender, mark, spec.get("placement")) if mark else None
+    if mark is None and not sender.is_dry_run:
         _create(sender.call, local, workspace_id)
     job = spec | {
         "project": spec.get("project") or spec["workspace"],
         "workspace": {"id": workspace_id},
     }
-    return with_workspace_sets(
-        job, start, sender.send, earlier, local, is_dry_run=sender.is_dry_run
+    cluster = None if sender.is_dry_run else _cluster(sender.call, workspace_id, found, earlier)
+    delivery = with_workspace_sets(job, start, sender.send, earlier, local, cluster)
+    sender.discard(delivery.discarded)
+    if delivery.unreceived:
+        has_flags = sender.line is not None
+        report(unreceived_notice(delivery.unreceived, sender.line, has_flags=has_flags))
+    return delivery.job
+
+
+def _cluster(
+    call: Call, workspace_id: str, found: dict[str, Any] | None, earlier: EarlierJobs
+) -> Cluster:
+    @cache
+    def artifacts(job_id: str) -> Patterns:
+        return Patterns(earlier.artifacts_of(job_id) if has_artifacts(call, job_id) else ())
+
+    return Cluster(
+        ask=partial(ask_workspace, call, workspace_id),
+        supplies=lambda job_id, path: artifacts(job_id).covers(path),
+        is_idle=found is not None and not found["runs"],
     )
 
 
@@ -99,12 +134,14 @@ def _local_workspace(spec: Any, start: Path) -> LocalWorkspace | None:
     return local
 
 
-def _own_mark(local: LocalWorkspace, sender: Sender) -> Mark | None:
+def _own_mark(local: LocalWorkspace, mark: Mark, sender: Sender) -> Mark | None:
     """Return a folder's mark, once the user has decided about a mark from elsewhere."""
-    mark = local.mark()
-    if mark is None or mark == (own := local.own_mark(mark.id)) or sender.is_dry_run:
-        return mark
-    origin = mark.folder if mark.machine == own.machine else f"{mark.folder} on another machine"
+    own = local.own_mark(mark.id)
+    if local.is_own(mark):
+        if mark != own:  # the host name has changed, or an earlier version has written the mark
+            local.adopt(mark.id)
+        return own
+    origin = mark.folder if mark.is_on_machine_of(own) else f"{mark.folder} on another machine"
     fact = f"this folder names the workspace of {origin}, so it has been moved or copied"
     if sender.confirm is None:
         raise Conflict(
@@ -119,9 +156,60 @@ def _own_mark(local: LocalWorkspace, sender: Sender) -> Mark | None:
     return None
 
 
+def _former_mark(local: LocalWorkspace, sender: Sender) -> Mark | None:
+    """Offer a folder without a mark the workspaces that were used from its path, newest first."""
+    former = [] if sender.is_dry_run else _workspaces_of(sender.call, local)
+    if sender.confirm is None:
+        if former:
+            report(_left_behind_notice(local, former[0]))
+        return None
+    for found in former:
+        question = "Continue in that workspace, instead of starting a new one?"
+        if sender.confirm(f"{_lost_mark_fact(found)}. {question}"):
+            if gone := local.return_to(found["id"]):
+                report(_kept_files_notice(local, gone))
+            return local.mark()
+    return None
+
+
+def _workspaces_of(call: Call, local: LocalWorkspace) -> list[dict[str, Any]]:
+    try:
+        listed = run_flow(all_items(Ops.list_workspaces(limit=limits.LIST_ITEMS)), call)
+    except (Forbidden, NotFound):  # creating a workspace then says what is wrong
+        return []
+    usable = (found for found in listed if (found["node"] or found["runs"]) and not found["lost"])
+    own = (found for found in usable if found["folder"] == local.name)
+    return sorted(own, key=lambda found: found["used_at"], reverse=True)
+
+
+def _lost_mark_fact(found: dict[str, Any]) -> str:
+    place = f" on node {found['node']}" if found["node"] else ""
+    about = f"{size_text(found['size_bytes'])}{place}, last used on {found['used_at'][:10]}"
+    return f"this folder has no {LOCAL_STATE}/, but its path has workspace {found['id']} ({about})"
+
+
+def _left_behind_notice(local: LocalWorkspace, found: dict[str, Any]) -> Notice:
+    return Notice(
+        "workspace_left_behind",
+        f"{_lost_mark_fact(found)}, whose files a new workspace lacks",
+        f"to return there, run `jobctl workspace delete {shlex.quote(local.as_typed)}` after this "
+        "run, and start the next run in a terminal; to give up the old files, run "
+        f"`jobctl workspace delete {found['id']}`",
+    )
+
+
+def _kept_files_notice(local: LocalWorkspace, gone: Sequence[str]) -> Notice:
+    line = shlex.join(["jobctl", "workspace", "delete", local.as_typed, "--", *sorted(gone)[:20]])
+    return Notice(
+        "workspace_keeps_files",
+        f"your folder no longer has {some_of(gone)}, which the workspace keeps",
+        f"if you have deleted these files on purpose, run `{line}`",
+    )
+
+
 def _create(call: Call, local: LocalWorkspace, workspace_id: str) -> None:
     try:
-        call(Ops.put_workspace(workspace_id, body={"folder": local.own_mark(workspace_id).folder}))
+        call(Ops.put_workspace(workspace_id, body={"folder": local.name}))
     except NotFound:
         raise Conflict(
             "the node is too old for workspaces",
@@ -131,10 +219,11 @@ def _create(call: Call, local: LocalWorkspace, workspace_id: str) -> None:
     mention("the workspace is new")
 
 
-def _greet(sender: Sender, mark: Mark, placement: object) -> None:
-    """Say where a known workspace is, or raise NotFound before any file is sent."""
+def _greet(sender: Sender, mark: Mark, placement: object) -> dict[str, Any] | None:
+    """Say where a known workspace is, and return it. Raises NotFound before any file is sent."""
     with suppress(Forbidden):  # the submission decides what the token may do
-        found = sender.call(Ops.get_workspace(mark.id, consistency="linearizable"))
+        asked = Ops.get_workspace(mark.id, consistency="linearizable")
+        found: dict[str, Any] = sender.call(asked)
         if found["folder"] != mark.folder and not sender.is_dry_run:  # or it would look abandoned
             sender.call(Ops.put_workspace(mark.id, body={"folder": mark.folder}))
         wanted = placement.get("node") if isinstance(placement, dict) else None
@@ -146,3 +235,5 @@ def _greet(sender: Sender, mark: Mark, placement: object) -> None:
             mention(f"continuing in the workspace on node {found['node']}")
         else:
             mention("continuing in the workspace" if found["runs"] else "the workspace is new")
+        return found
+    return None

@@ -82,6 +82,7 @@ class Download:
             for entry in entries
             if workspace and workspace.is_known(entry, overwrite=overwrite)
         }
+        self._brought_before = [entry for entry in entries if entry.path in self._known]
         entries = [entry for entry in entries if entry.path not in self._known]
         merge = Merge(entries, self._present, sent, received, inside, before, overwrite, renew)
         earlier = {entry.path: self._last_job_of(entry.path) for entry in files}
@@ -94,6 +95,11 @@ class Download:
         if cut_off := Links(wanted).dangling().keys() - Links(listing).dangling().keys():
             text = f"these links lead to artifacts that you didn't ask for: {some_of(cut_off)}"
             self.notices.append(Notice("link_target_not_downloaded", text, "download those too"))
+
+    def downloads(self) -> list[FileEntry]:
+        """Return the job's files that are now in the folder as downloads, old or new."""
+        entries = (*self._entries, *self._brought_before)
+        return [entry for entry in entries if self._received.job_of(entry.path) is not None]
 
     def _last_job_of(self, path: str) -> str:
         """A workspace remembers the job that made a file, even if later jobs have had it too."""

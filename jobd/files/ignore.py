@@ -81,6 +81,7 @@ class IgnoreRules:
         self._top = next(filter(is_repository, (folder, *folder.parents)), folder)
         self._names = folder.relative_to(self._top).parts
         self._rules: dict[str, _Rules] = {}
+        self._left_out = {"": ""}  # the outermost part of each folder's path
         if self._names:
             self._lift_exclusions(above)
 
@@ -107,6 +108,15 @@ class IgnoreRules:
             )
             for each in (path, *path.parents[:-1])
         )
+
+    def outermost_left_out(self, path: str, is_folder: bool) -> str:
+        """Return the first part of a path that is left out, or "". The path needn't exist."""
+        parent = path.rpartition("/")[0]
+        if parent not in self._left_out:
+            self._left_out[parent] = self.outermost_left_out(parent, True)
+        if outer := self._left_out[parent]:
+            return outer
+        return path if self.reason_to_leave_out(path, is_folder) else ""
 
     def hides_credentials(self, path: str, is_folder: bool) -> bool:
         """Return whether Git ignores a path whose name suggests credentials. This is a guess."""

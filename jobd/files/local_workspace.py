@@ -3,16 +3,19 @@
     .jobd-workspace/
         workspace.json   the workspace's id, and the machine and path for which it was written
         sent             the paths that runs have been sent, so that their deletion can be sent too
+        contents         the files as they were last sent, so that a run can name those it lacks
         downloads        the files that have come from the workspace
+        choices          the downloads that the workspace may not have
 
-This isn't kept in the user's cache, because a download that is forgotten looks like an edit.
+This isn't kept only in the user's cache, because a download that is forgotten looks like an edit.
+The cache has a copy, for a folder that returns to its workspace after `git clean`.
 """
 
 from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Container, Iterator
 from contextlib import contextmanager, suppress
 from functools import cached_property
 from pathlib import Path
@@ -25,22 +28,33 @@ from actors import limits
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.workspace_update import LOCAL_STATE
 from actors.errors import InvalidInput
-from actors.folders.packing import split
+from actors.folders.packing import is_folder, split
 from actors.folders.resuming import Version, status_of, version_of
 from actors.model.ids import is_id
+from actors.model.workspace_files import AskedFile
 from actors.system.replace_file import replace_file
-from jobd.system.machine import this_machine
+from jobd.files.cache_files import cache_of, save
+from jobd.system.machine import substitute_id, this_machine
 
 T = TypeVar("T")
+State = Literal["unchanged", "edited", "deleted"]
 _MARK: Final = "workspace.json"
+_COPIED: Final = ("sent", "contents", "downloads", "choices")
+UNKNOWN: Final = ""  # the contents of a file that 0.8.0 has sent
 
 
-class Mark(msgspec.Struct, frozen=True):
-    """Names a workspace. `machine` and `folder` show whether this file has been copied or moved."""
+class Mark(msgspec.Struct, frozen=True, omit_defaults=True):
+    """Names a workspace. The other fields show whether this file has been copied or moved."""
 
     id: str
     machine: str
     folder: str
+    substitute_id: str = ""  # unlike `machine`, it outlasts a new host name
+
+    def is_on_machine_of(self, other: Mark) -> bool:
+        """Return whether one machine has written both marks."""
+        has_same_id = self.substitute_id != "" and self.substitute_id == other.substitute_id
+        return has_same_id or self.machine == other.machine
 
 
 class Receipt(msgspec.Struct, frozen=True, array_like=True):
@@ -53,6 +67,22 @@ class Receipt(msgspec.Struct, frozen=True, array_like=True):
     is_deletion_reported: bool = False
     was_edited: bool = False  # the workspace may have got that edit, so undoing it is an edit too
     whole_folder: str = ""  # the outermost folder around it that was downloaded as a whole
+    reported: Version | None = None  # the last ignored edit that a notice has named
+
+
+class Choice(msgspec.Struct, frozen=True, array_like=True):
+    """A download that may be older than the workspace's file, or foreign to the workspace."""
+
+    version: Version
+    job_id: str
+    file: AskedFile
+
+
+class SentContents(msgspec.Struct):
+    """The contents of the sent `files`, and a digest of each path that was `named` for a run."""
+
+    files: dict[str, str] = {}
+    named: dict[str, str] = {}
 
 
 def contents_of(entry: FileEntry) -> str:
@@ -65,7 +95,23 @@ class LocalWorkspace:
 
     def __init__(self, folder: Path) -> None:
         self.folder = Path(os.path.realpath(folder))
+        self.name = os.fsencode(self.folder).decode(errors="replace")  # as the cluster lists it
         self._state = self.folder / LOCAL_STATE
+        self._listings: dict[str, Container[str]] = {}
+
+    @classmethod
+    def around(cls, folder: Path) -> LocalWorkspace | None:
+        """Return the innermost folder with a workspace that contains a folder, if any."""
+        real = Path(os.path.realpath(folder))
+        marked = (
+            top for top in (real, *real.parents) if os.path.lexists(top / LOCAL_STATE / _MARK)
+        )
+        return next(map(cls, marked), None)
+
+    @property
+    def as_typed(self) -> str:
+        """The folder as an argument of a printed command."""
+        return "." if self.folder == Path.cwd() else str(self.folder)
 
     def mark(self) -> Mark | None:
         """Return the folder's mark, or None if it has no workspace. Raises InvalidInput."""
@@ -87,12 +133,37 @@ class LocalWorkspace:
 
     def own_mark(self, workspace_id: str) -> Mark:
         """Return the mark that this machine would write here."""
-        return Mark(workspace_id, this_machine(), os.fsencode(self.folder).decode(errors="replace"))
+        return Mark(workspace_id, this_machine(), self.name, substitute_id())
+
+    def is_own(self, mark: Mark) -> bool:
+        """Return whether a mark was written on this machine, and at this path."""
+        return mark.folder == self.name and mark.is_on_machine_of(self.own_mark(mark.id))
 
     def adopt(self, workspace_id: str) -> None:
         """Make a workspace that of this folder."""
         self._write(".gitignore", b"*\n")
         self._write(_MARK, msgspec.json.encode(self.own_mark(workspace_id)) + b"\n")
+
+    def return_to(self, workspace_id: str) -> list[str]:
+        """Adopt this folder's former workspace, and return the sent files that have gone since.
+
+        They may have gone by accident, together with the mark, so no run deletes them.
+        """
+        for name in _COPIED:
+            with suppress(OSError):
+                self._write(name, self._copy_of(workspace_id, name).read_bytes())
+        self.adopt(workspace_id)
+        gone = set(self.gone(()))
+        self._store("sent", [path for path in self.sent if path not in gone])
+        del self.sent
+        for path in gone.union(filter(self._is_gone, self.receipts)):
+            self.receipts.pop(path, None)
+        self.save_receipts()
+        files = [path for path in self.contents.files if path in gone]
+        for path in files:
+            del self.contents.files[path]
+        self.save_contents()
+        return files
 
     def forget(self) -> None:
         """Let the folder's next run start a new workspace."""
@@ -108,20 +179,56 @@ class LocalWorkspace:
         """Add to the paths that have ever been sent."""
         others = [path for path in self.sent if path not in paths]
         if (known := [*others, *paths][-2 * limits.FILE_SET_ENTRIES :]) != self.sent:
-            self._write("sent", msgspec.msgpack.encode(known))
+            self._store("sent", known)
+
+    @cached_property
+    def contents(self) -> SentContents:
+        """The files as they were last sent. `save_contents` stores changes to them."""
+        if (stored := self._read("contents", SentContents)) is not None:
+            return stored
+        statuses = ((path, status_of(self.folder / path)) for path in self.sent)
+        files = (path for path, status in statuses if status and not is_folder(status))
+        return SentContents(dict.fromkeys(files, UNKNOWN))
+
+    def save_contents(self) -> None:
+        """Store the contents."""
+        self._store(
+            "contents", SentContents(_newest(self.contents.files), _newest(self.contents.named))
+        )
+
+    @cached_property
+    def choices(self) -> dict[str, Choice]:
+        """The choices that you haven't changed since, by path. `save_choices` stores changes."""
+        stored = self._read("choices", dict[str, Choice]) or {}
+        return {path: it for path, it in stored.items() if self.version_of(path) == it.version}
+
+    def save_choices(self) -> None:
+        """Store the choices."""
+        self._store("choices", _newest(self.choices))
+
+    def version_of(self, path: str) -> Version | None:
+        """Return the present version of a file, if it is there."""
+        # Each run asks about every download, and building a Path would triple that time.
+        status = status_of(f"{self.folder}/{path}")
+        return None if status is None else version_of(status)
 
     def gone(self, paths: Collection[str]) -> list[str]:
         """Return the paths that were once sent, and are neither among these nor on the disk."""
         return [path for path in self.sent if path not in paths and self._is_gone(path)]
 
     def _is_gone(self, path: str) -> bool:
-        try:
-            (self.folder / path).lstat()
-        except (FileNotFoundError, NotADirectoryError):
+        """A folder's listing shows a rename from `Data` to `data` even where case is ignored."""
+        parent, _, name = path.rpartition("/")
+        if parent and self._is_gone(parent):
             return True
-        except (OSError, ValueError):  # it may merely be out of reach
-            return False
-        return False
+        if parent not in self._listings:
+            try:
+                self._listings[parent] = set(os.listdir(self.folder / parent))  # noqa: PTH208
+            except (FileNotFoundError, NotADirectoryError):
+                self._listings[parent] = ()
+            except (OSError, ValueError):  # it may merely be out of reach
+                return False
+        return name not in self._listings[parent]
 
     @cached_property
     def receipts(self) -> dict[str, Receipt]:
@@ -130,21 +237,22 @@ class LocalWorkspace:
 
     def save_receipts(self) -> None:
         """Store the receipts."""
-        newest = list(self.receipts.items())[-limits.FILE_SET_ENTRIES :]
-        self._write("downloads", msgspec.msgpack.encode(dict(newest)))
+        self._store("downloads", _newest(self.receipts))
 
-    def state_of(self, path: str) -> Literal["unchanged", "edited", "deleted"]:
+    def state_of(self, path: str) -> State:
         """Return what has become of a file that has a receipt."""
-        # Each run asks about every download, and building a Path would triple that time.
-        if (status := status_of(f"{self.folder}/{path}")) is None:
+        if (version := self.version_of(path)) is None:
             return "deleted"
         receipt = self.receipts[path]
-        if receipt.was_edited or version_of(status) != receipt.version:
+        if receipt.was_edited or version != receipt.version:
             return "edited"
         return "unchanged"
 
-    def review(self, path: str) -> Literal["unchanged", "edited", "deleted"]:
-        """Like `state_of`, but read a file that has only a new time, and update its receipt."""
+    def review_all(self) -> dict[str, State]:
+        """Return the state of each download. Read those with a new time, and update receipts."""
+        return {path: self._review(path) for path in self.receipts}
+
+    def _review(self, path: str) -> State:
         state, receipt = self.state_of(path), self.receipts[path]
         if state != "edited" or receipt.was_edited:
             return state
@@ -175,6 +283,14 @@ class LocalWorkspace:
             return msgspec.msgpack.decode((self._state / name).read_bytes(), type=kind)
         return None
 
+    def _store(self, name: str, value: object) -> None:
+        self._write(name, data := msgspec.msgpack.encode(value))
+        if mark := self.mark():
+            save(self._copy_of(mark.id, name), data)
+
+    def _copy_of(self, workspace_id: str, name: str) -> Path:
+        return cache_of("workspaces") / f"{workspace_id}.{name}"
+
     def _write(self, name: str, data: bytes) -> None:
         with self._writing():
             self._state.mkdir(exist_ok=True)
@@ -189,3 +305,9 @@ class LocalWorkspace:
                 f"a workspace needs to write to {self._state}: {error.strerror}",
                 remedy="Make that folder writable, or use --project.",
             ) from error
+
+
+def _newest(by_path: dict[str, T]) -> dict[str, T]:
+    if len(by_path) <= limits.FILE_SET_ENTRIES:
+        return by_path
+    return dict(list(by_path.items())[-limits.FILE_SET_ENTRIES :])

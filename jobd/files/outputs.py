@@ -57,7 +57,7 @@ def outputs_in(folder: Path, place: str, spec: dict[str, Any], earlier: EarlierJ
     downloads = {} if is_in_workspace else earlier_downloads(folder, artifacts, place)
     if earlier.resumed:  # only the results of later jobs are new to it, and ids sort by time
         downloads = {path: job for path, job in downloads.items() if job > earlier.resumed}
-    superseded = earlier_downloads(folder, _incoming_artifacts(spec, earlier), place)
+    superseded = earlier_downloads(folder, incoming_artifacts(spec, earlier), place)
     results = named_results(folder, artifacts, place)
     return Outputs(folders, tuple(downloads.items()), tuple(superseded), tuple(results))
 
@@ -100,7 +100,7 @@ def _folders_of(paths: Iterable[str]) -> set[str]:
     return parents | _folders_of(parents) if parents else set()
 
 
-def _incoming_artifacts(job: dict[str, Any], earlier: EarlierJobs) -> list[str]:
+def incoming_artifacts(job: dict[str, Any], earlier: EarlierJobs) -> list[str]:
     """Return the patterns of the paths at which a job gets the artifacts of other jobs."""
     patterns = []
     for entry in entries_with("job", job):

@@ -9,22 +9,36 @@ from __future__ import annotations
 import os
 import shlex
 import tempfile
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path, PurePosixPath
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
 
+from actors.core.files.listing import FileEntry, digest_of
+from actors.core.files.patterns import Patterns
+from actors.core.files.unreceived import Entry, Unreceived
 from actors.core.files.workspace_update import CHANGES_FILE, LOCAL_STATE, LocalChanges
 from actors.model.notice import Notice
 from jobd.files.earlier_downloads import earlier_downloads
-from jobd.files.local_workspace import LocalWorkspace
-from jobd.files.outputs import EarlierJobs
+from jobd.files.ignored_paths import IgnoredPaths, innermost
+from jobd.files.local_paths import entries_with
+from jobd.files.local_workspace import LocalWorkspace, contents_of
+from jobd.files.outputs import EarlierJobs, incoming_artifacts
 from jobd.files.sent_sets import Sent
 from jobd.files.sizes import some_of
-from jobd.files.sources import Source, with_sets
-from jobd.notices import report
+from jobd.files.sources import Source, located, with_sets
+from jobd.files.workspace_review import Cluster, Review, Run
+from jobd.notices import mention, report
+
+
+class Delivery(NamedTuple):
+    """A job with file sets, and what its user should hear about them."""
+
+    job: dict[str, Any]
+    unreceived: Sequence[Unreceived] = ()
+    discarded: Sequence[Path] = ()  # they are in its sets, but the workspace keeps its own versions
 
 
 def with_workspace_sets(
@@ -33,45 +47,151 @@ def with_workspace_sets(
     send: Callable[[Source], str],
     earlier: EarlierJobs,
     local: LocalWorkspace,
-    *,
-    is_dry_run: bool,
-) -> dict[str, Any]:
-    """Like `with_sets`, for a job whose `project` is the local folder of its workspace."""
-    receipts = dict(local.receipts)
-    states = {path: local.review(path) for path in receipts}
-    unchanged = [path for path, state in states.items() if state == "unchanged"]
-    deleted = [path for path, state in states.items() if state == "deleted"]
-    unsent = [*unchanged, *deleted]  # a deleted download may have left an empty folder
+    cluster: Cluster | None,
+) -> Delivery:
+    """Like `with_sets`, for a job whose `project` is the local folder of its workspace.
+
+    A dry run has no `cluster`, and leaves the folder's state as it is.
+    """
+    before = _state(local)
+    states = local.review_all()
+    unsent = [path for path, state in states.items() if state != "edited"]
     if local.sent:  # a new workspace starts with the downloads, like a fresh folder
         earlier = earlier._replace(workspace=local.folder)
     sent: dict[str, Any] = with_sets(
         job, start, lambda source: send(_without(source, local.folder, unsent)), earlier
     )
-    paths = Sent(sent, local.folder).originals.entries
-    downloads = {*unchanged, *earlier_downloads(local.folder, ["."], among=paths)}
-    edited = (path for path, state in states.items() if state == "edited" and path in paths)
-    changes = LocalChanges(
-        gone=frozenset(local.gone(paths)),
-        downloads=frozenset(downloads.intersection(paths)),
-        edited_downloads={path: local.receipts[path].job_id for path in edited},
-    )
-    if not is_dry_run:
-        local.note_sent(paths)
-        if local.receipts != receipts:
-            local.save_receipts()
-        if new := [path for path in deleted if not local.receipts[path].is_deletion_reported]:
-            _report_once(local, new)
-    files = [entry for entry in sent["files"] if not _has_changes(entry)]  # of a resumed job
-    return sent | {"files": files + _entries_for(changes, send)}
+    ignored = IgnoredPaths(local, _named(job, start, local.folder))
+    run = _run(sent, local, states, ignored, earlier, start)
+    changes = _changes(local, run, ignored)
+    if cluster is None:
+        return Delivery(_with_changes(sent, changes, send))
+    review = Review(local, run, ignored, cluster)
+    relies_on = {path: it for path, it in changes.relies_on.items() if path in local.contents.named}
+    changes = replace(changes, relies_on=relies_on, unchecked=tuple(review.unchecked))
+    _note_sent(local, run, changes)
+    _report_deleted_downloads(local, states)
+    _save_changed(local, before)
+    _mention_changes(review, run)
+    discarded = [local.folder / path for path in review.discarded]
+    return Delivery(_with_changes(sent, changes, send), review.unreceived, discarded)
 
 
 def _without(source: Source, top: Path, downloads: Collection[str]) -> Source:
-    """Leave the downloads out of a folder. A file that the user has named is always sent."""
-    if source.name or source.is_temporary or not source.path.is_relative_to(top):
+    """Leave the downloads out of a folder. A file that the user has named is always sent.
+
+    A deleted download is among them, because it may have left an empty folder.
+    """
+    if source.name or source.is_temporary or not (source.path == top or source.is_addition):
+        return source
+    if not source.path.is_relative_to(top):
         return source
     prefix = "".join(f"{name}/" for name in source.path.relative_to(top).parts)
     inside = tuple(path.removeprefix(prefix) for path in downloads if path.startswith(prefix))
     return source._replace(outputs=source.outputs._replace(in_workspace=inside))
+
+
+def _named(job: dict[str, Any], start: Path, top: Path) -> set[str]:
+    """Return the paths of the folder that a job sends by name, to the same paths."""
+    places = ((path, place) for path, place in located(job, start.absolute()) if place)
+    return {
+        place
+        for path, place in places
+        if not place.startswith("/") and os.path.realpath(top / place) == str(path)
+    }
+
+
+def _run(
+    job: dict[str, Any],
+    local: LocalWorkspace,
+    states: Mapping[str, str],
+    ignored: IgnoredPaths,
+    earlier: EarlierJobs,
+    start: Path,
+) -> Run:
+    sent = Sent(job, local.folder)
+    files = sent.originals.entries
+    downloads = earlier_downloads(local.folder, ["."], among=files)
+    downloads |= {p: local.receipts[p].job_id for p in files if states.get(p) == "unchanged"}
+    folders = {path.rpartition("/")[0] for path in local.sent}
+    gone = [p for p in local.gone(files) if not ignored.is_left_out(p, is_folder=p in folders)]
+    datasets = (entry.get("target") or entry["dataset"] for entry in entries_with("dataset", job))
+    replaced = Patterns([*incoming_artifacts(job, earlier), *datasets])
+
+    def is_replaced(path: str) -> bool:
+        return replaced.covers(path) or (path not in files and path in sent.everything.entries)
+
+    def entry_for(path: str) -> Entry:
+        if os.path.realpath(start) == str(local.folder):
+            return path
+        source = str(local.folder / path)
+        return {"source": source, "target": path} if "/" in path else source
+
+    return Run(files, ignored.named, gone, downloads, states, is_replaced, entry_for)
+
+
+def _changes(local: LocalWorkspace, run: Run, ignored: IgnoredPaths) -> LocalChanges:
+    edited = (path for path in run.files if run.states.get(path) == "edited")
+    earlier = local.contents.named.items()
+    return LocalChanges(
+        gone=frozenset(run.gone),
+        downloads=frozenset(run.downloads),
+        edited_downloads={path: local.receipts[path].job_id for path in edited},
+        sends=_digests(run),
+        relies_on={
+            path: digest
+            for path, digest in earlier
+            if ignored.has_left_out(path) and not run.is_replaced(path)
+        },
+    )
+
+
+def _digests(run: Run) -> dict[str, str]:
+    """Identify the files under each path that a run names."""
+    entries: dict[str, list[FileEntry]] = {path: [] for path in run.named}
+    for path in sorted(run.files) if run.named else ():
+        if top := innermost(path, run.named):
+            entries[top].append(run.files[path])
+    return {path: digest_of(msgspec.msgpack.encode(its))[:32] for path, its in entries.items()}
+
+
+def _note_sent(local: LocalWorkspace, run: Run, changes: LocalChanges) -> None:
+    local.note_sent(run.files)
+    files, named = local.contents.files, local.contents.named
+    for path in run.gone:
+        files.pop(path, None)
+    files |= {path: contents_of(it) for path, it in run.files.items() if it.kind != "directory"}
+    for path in [path for path in named if path in run.files and innermost(path, run.named)]:
+        del named[path]  # a folder around it has taken its place
+    named |= changes.sends
+
+
+def _state(local: LocalWorkspace) -> tuple[object, ...]:
+    contents = local.contents
+    return dict(local.receipts), dict(local.choices), (dict(contents.files), dict(contents.named))
+
+
+def _save_changed(local: LocalWorkspace, before: tuple[object, ...]) -> None:
+    savers = local.save_receipts, local.save_choices, local.save_contents
+    for save, old, new in zip(savers, before, _state(local), strict=True):
+        if old != new:
+            save()
+
+
+def _mention_changes(review: Review, run: Run) -> None:
+    if deleted := review.deleted:
+        count = f"{len(deleted):,} files" if len(deleted) > 1 else "1 file"
+        mention(f"the run deletes {count} in the workspace: {some_of(deleted)}")
+    named = [path for path in review.discarded if innermost(path, run.named)]
+    if kept := [*review.undeleted, *named]:
+        mention(f"the workspace keeps its own version of {some_of(kept)}, which a job has written")
+
+
+def _with_changes(
+    job: dict[str, Any], changes: LocalChanges, send: Callable[[Source], str]
+) -> dict[str, Any]:
+    files = [entry for entry in job["files"] if not _has_changes(entry)]  # of a resumed job
+    return job | {"files": files + _entries_for(changes, send)}
 
 
 def _has_changes(entry: object) -> bool:
@@ -88,11 +208,15 @@ def _entries_for(changes: LocalChanges, send: Callable[[Source], str]) -> list[d
     return [{"set": digest, "target": LOCAL_STATE}]
 
 
-def _report_once(local: LocalWorkspace, deleted: list[str]) -> None:
-    """Say that the workspace still has some deleted downloads, and note that."""
+def _report_deleted_downloads(local: LocalWorkspace, states: Mapping[str, str]) -> None:
+    """Say once that the workspace still has them."""
+    deleted = [path for path, state in states.items() if state == "deleted"]
+    if not (deleted := [path for path in deleted if not local.receipts[path].is_deletion_reported]):
+        return
     tops = sorted({_outermost_missing(local, path) for path in deleted})
-    folder = "." if local.folder == Path.cwd() else str(local.folder)
-    line = shlex.join(["jobctl", "run", "--workspace", folder, "--", "rm", "-rf", "--", *tops[:20]])
+    line = shlex.join(
+        ["jobctl", "run", "--workspace", local.as_typed, "--", "rm", "-rf", "--", *tops[:20]]
+    )
     text = (
         f"you have deleted your download of {some_of(tops)}, but the workspace still has it, and "
         "--get would bring it back"
@@ -100,7 +224,6 @@ def _report_once(local: LocalWorkspace, deleted: list[str]) -> None:
     report(Notice("workspace_keeps_download", text, f"to delete it there too, run `{line}`"))
     for path in deleted:
         local.receipts[path] = replace(local.receipts[path], is_deletion_reported=True)
-    local.save_receipts()
 
 
 def _outermost_missing(local: LocalWorkspace, path: str) -> str:

@@ -10,13 +10,32 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
+from jobd.system.user_folders import state_folder
+
 MACHINE_HEADER: Final = "JobD-Machine"
 
 
 @cache
 def this_machine() -> str:
     """Return a checksum of the machine's id, or else of its host name, which may change."""
-    machine_id = b""
+    return f"{crc32(_machine_id() or os.fsencode(socket.gethostname().partition('.')[0])):08x}"
+
+
+def substitute_id() -> str:
+    """Return a random id that the user keeps on a machine without an id, such as a Mac, or ""."""
+    if _machine_id():
+        return ""
+    file = state_folder(os.environ) / "machine-id"
     with suppress(OSError):
-        machine_id = Path("/etc/machine-id").read_bytes().strip()
-    return f"{crc32(machine_id or os.fsencode(socket.gethostname().partition('.')[0])):08x}"
+        file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with file.open("x", encoding="ascii") as new:
+            new.write(os.urandom(16).hex())
+    with suppress(OSError, ValueError):
+        return file.read_text("ascii").strip()
+    return ""
+
+
+def _machine_id() -> bytes:
+    with suppress(OSError):
+        return Path("/etc/machine-id").read_bytes().strip()
+    return b""

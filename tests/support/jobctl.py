@@ -5,13 +5,16 @@ Both return a `Ran`, and both check the exit code if you pass `code`.
 
 from __future__ import annotations
 
+import io
 import os
 import subprocess
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from subprocess import DEVNULL, PIPE
 from typing import Any, NamedTuple
+from unittest.mock import patch
 
 import pytest
 
@@ -51,6 +54,16 @@ class InProcess:
             main([*map(str, words)])
         out, err = self._capture.readouterr()
         return _checked(Ran(ended.value.code, out, err.decode()), words, code)
+
+
+@contextmanager
+def answering(*answers: bool) -> Iterator[None]:
+    """Give `InProcess` a terminal, at which you answer exactly these questions."""
+    keyboard = io.StringIO("".join("y\n" if answer else "n\n" for answer in answers))
+    keyboard.isatty = lambda: True
+    with patch("sys.stdin", keyboard), patch("jobd.cli.base.stdio._Outlet.isatty", lambda _: True):
+        yield
+    assert not keyboard.read(), "jobctl has asked fewer questions"
 
 
 class Jobctl:

@@ -28,6 +28,7 @@ from actors.core.files.saved_state import EarlierCopy
 from actors.core.files.settling import Cut, Stamps
 from actors.core.files.work_port import (
     ARCHIVE,
+    DIGESTS,
     FILES,
     IN_ENGINE,
     LEFT_FOLDER,
@@ -148,7 +149,7 @@ class FolderContents:
     ) -> Packed:
         """Like `pack`, but read no unchanged file of a workspace whose chunks are still stored."""
         directory, skipped = self._work.path(selection.attempt), list[Skipped]()
-        known = KnownDigests(directory / "digests", has_chunks)
+        known = KnownDigests(directory / DIGESTS, has_chunks)
         found = artifacts_in(directory / FILES, Patterns(selection.patterns), skipped, check)
         packed = pack(found, store=store, cache=known, progress=lambda _: check(), strict=False)
         packed.skipped += skipped + dangling_links(packed)

@@ -5,6 +5,7 @@ No listing of kept folders includes a workspace, so the code that frees disk spa
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -12,8 +13,10 @@ from actors.backends.disk import refusing, sync_path
 from actors.backends.disk_users.directories import size_of
 from actors.backends.sent_files import read_sent
 from actors.backends.work_directories import WorkDirectories
+from actors.backends.workspace_comparison import Comparison
 from actors.core.files.kept import workspace_folder
 from actors.core.files.work_port import FILES, GENERATION, Check
+from actors.model.workspace_files import AskedFile, HeldFile
 from actors.system.replace_file import replace_file
 
 _WHAT: Final = "the workspace"
@@ -62,6 +65,13 @@ class WorkspaceDirectories:
         """Return the last job that got its files, and whether an isolated job has ever done so."""
         sent = read_sent(self._work.path(workspace_folder(workspace_id)))
         return sent.job_id, sent.was_isolated
+
+    @refusing(_WHAT)
+    def compare(
+        self, workspace_id: str, files: Sequence[AskedFile], check: Check
+    ) -> dict[str, HeldFile]:
+        """Compare some files with the user's, until `check` raises OutOfTime."""
+        return Comparison(self._work.path(workspace_folder(workspace_id)), check).answers(files)
 
     def measure(self, workspace_id: str, check: Check) -> int:
         """Return the size of a workspace."""

@@ -10,6 +10,7 @@ FINISHED: Final = ".finished"  # follows the name of a project's folder while no
 # The names in an attempt's directory, which the node shares with the job supervisor.
 FILES: Final = "files"
 GENERATION: Final = "generation"  # of a workspace; see `core/job/files/workspace_life.py`
+DIGESTS: Final = "digests"  # of the files in a workspace that have been read
 FOR_WORKER: Final = "worker"
 SECRETS: Final = "secrets"  # the list of its secret files, and those that a container mounts
 ENTRIES: Final = "entries"

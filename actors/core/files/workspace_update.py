@@ -7,13 +7,14 @@ is there, which a job may have written. A version is `CONTENTS@TIME`.
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from typing import Final, Literal, NamedTuple
+from typing import Final, NamedTuple
 
 import msgspec
 
 from actors.core.files.listing import FileEntry, Read
 from actors.errors import InvalidInput
 from actors.model.notice import Notice
+from actors.model.workspace_files import AskedFile, There
 
 LOCAL_STATE: Final = ".jobd-workspace"  # the folder on the user's machine, which is never sent
 CHANGES_FILE: Final = "changes.json"  # among a run's files, it is in a folder of the same name
@@ -21,7 +22,13 @@ REPLACED: Final = ".jobd-replaced"  # has the files that a download or an edit h
 MOUNT: Final = "mount:"  # begins the version of a dataset's file or a volume's link
 _CHANGES_BYTES: Final = 64 * 2**20
 
-There = Literal["missing", "sent", "written"]
+
+class Download(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A file that you have downloaded. It `is_artifact` if `--from-job` can bring it too."""
+
+    file: AskedFile
+    job_id: str
+    is_artifact: bool = False
 
 
 class LocalChanges(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -31,6 +38,10 @@ class LocalChanges(msgspec.Struct, frozen=True, omit_defaults=True):
     downloads: frozenset[str] = frozenset()  # unchanged results of jobs outside the workspace
     # An edit may restore the very version that was sent before the download of this job.
     edited_downloads: dict[str, str] = {}
+    # Ignored paths, each with a digest of your files as this run or an earlier run has sent them.
+    sends: dict[str, str] = {}
+    relies_on: dict[str, str] = {}
+    unchecked: tuple[Download, ...] = ()  # the client couldn't learn whether the run gets them
 
 
 class Visit(NamedTuple):

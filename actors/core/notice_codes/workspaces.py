@@ -24,6 +24,18 @@ CODES: Final[dict[str, str]] = {
     "workspace_keeps_download": (
         "You have deleted a download, which deletes nothing in the workspace. You hear this once."
     ),
+    "workspace_keeps_files": (
+        "Your folder has returned to its workspace, and lacks files that it had sent. The "
+        "workspace keeps them."
+    ),
+    "workspace_lacks_files": (
+        "The run doesn't get some of your files: a download that differs from the workspace's "
+        "version, or your changes under an ignored path."
+    ),
+    "workspace_left_behind": (
+        "The folder has lost its `.jobd-workspace/`, so the run starts a new workspace. The old "
+        "one stays on its node."
+    ),
     "workspace_path_changed": (
         "The workspace has moved to a node on which its absolute path is different."
     ),

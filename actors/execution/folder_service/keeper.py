@@ -22,6 +22,7 @@ from actors.execution.folder_service.workspaces import WorkspaceFolders
 from actors.execution.keep_awake import StayAwake
 from actors.files.keeper import RunFileTask
 from actors.files.messages import ReadChunks
+from actors.model.workspace_files import AskedFile, ComparedFiles
 from actors.runtime import (
     After,
     Answered,
@@ -81,7 +82,16 @@ class SweepWorkspaces(msgspec.Struct, frozen=True):
     revision: int
 
 
+class CompareWorkspace(msgspec.Struct, frozen=True):
+    """Answered with ComparedFiles."""
+
+    workspace_id: str
+    files: tuple[AskedFile, ...]
+
+
 FOLDER_TYPES: Final = (
+    CompareWorkspace,
+    ComparedFiles,
     SweepWorkspaces,
     FindFolders,
     FolderSet,
@@ -187,6 +197,17 @@ class FolderKeeper(LoopActor):
     def sweep_workspaces(self, message: SweepWorkspaces, context: Context) -> Effects:
         """Delete the copies of workspaces that have moved or been deleted."""
         work = partial(self._workspaces.sweep, message.revision)
+        return [PassOn(addresses.FILES, self._task(work))]
+
+    @handles(CompareWorkspace)
+    def compare_workspace(self, message: CompareWorkspace, context: Context) -> Effects:
+        """Compare files in a workspace with a user's."""
+
+        async def work() -> ComparedFiles:
+            return ComparedFiles(
+                await self._workspaces.compare(message.workspace_id, message.files)
+            )
+
         return [PassOn(addresses.FILES, self._task(work))]
 
     @handles(_Sweep)

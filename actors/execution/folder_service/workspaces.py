@@ -18,12 +18,13 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from functools import partial
 from typing import Final, Protocol
 
 from actors.core.files.kept import workspace_folder
+from actors.core.files.unreceived import OutOfTime
 from actors.core.files.work_port import Check
 from actors.core.files.workspace_update import Visit
 from actors.core.job.files.workspace import (
@@ -55,10 +56,12 @@ from actors.files.threads import FileThreads
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord
 from actors.model.spec import JobSpec
+from actors.model.workspace_files import AskedFile, HeldFile
 from actors.runtime import Clock
 
 _log: Final = logging.getLogger(__name__)
 _AGAIN_S: Final = 0.02
+_COMPARING_S: Final = 1.0
 _LAG_S: Final = 5.0
 
 
@@ -85,6 +88,11 @@ class WorkspaceStore(Protocol):
 
     def last_visit(self, workspace_id: str) -> tuple[str, bool]:
         """Return the last job that got its files, and whether an isolated job has ever done so."""
+
+    def compare(
+        self, workspace_id: str, files: Sequence[AskedFile], check: Check
+    ) -> dict[str, HeldFile]:
+        """Compare some files with the user's, until `check` raises OutOfTime."""
 
     def measure(self, workspace_id: str, check: Check) -> int:
         """Return the size of a workspace."""
@@ -177,6 +185,18 @@ class WorkspaceFolders:
     async def keep_artifacts(self, job_id: str, record: ArtifactRecord) -> None:
         """Record the artifacts of a finished run. Raises JobdError."""
         await self._commit(partial(keep_late_artifacts, self._view, job_id, self._node, record))
+
+    # -- a client's questions
+
+    async def compare(self, workspace_id: str, files: Sequence[AskedFile]) -> dict[str, HeldFile]:
+        """Return the answers that take only a moment, even during a run. Raises JobdError."""
+        until_s = self._clock.monotonic_s() + _COMPARING_S
+
+        def check() -> None:
+            if self._clock.monotonic_s() > until_s:
+                raise OutOfTime
+
+        return await self._threads.run(self._store.compare, workspace_id, files, check)
 
     # -- upkeep
 

@@ -13,6 +13,7 @@ from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import is_id
 from actors.model.workspace import Workspace
+from actors.model.workspace_files import AskedFile, ComparedFiles
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
@@ -27,6 +28,12 @@ class WorkspaceBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The local folder from which the workspace is used. It only appears in lists."""
 
     folder: Annotated[str, msgspec.Meta(max_length=4096)] = ""
+
+
+class CompareBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The files to look at, by their paths from the top of the workspace."""
+
+    files: tuple[AskedFile, ...]
 
 
 def _id_in_path(call: Call[Any, Any]) -> str:
@@ -81,6 +88,22 @@ async def put_workspace(call: Call[ChangeQuery, WorkspaceBody]) -> Reply:
     A command runs in it if its spec has `workspace: {id: ID}`. The first run chooses its node.
     """
     return Reply(revision=await call.gateway.workspaces.create(_id_in_path(call), call.body.folder))
+
+
+@ROUTES.add(
+    "POST",
+    "/workspaces/{id}/compare",
+    "run",
+    "Compare files with a workspace",
+    example={"files": [{"path": "model/weights.pt"}]},
+    returns=ComparedFiles,
+)
+async def compare_workspace(call: Call[ReadQuery, CompareBody]) -> Reply:
+    """Find out whether a workspace has some files as you have them. This changes nothing.
+
+    The node spends at most a second on it. There are no answers while it is away.
+    """
+    return Reply(await call.gateway.workspaces.compare(_id_in_path(call), call.body.files))
 
 
 @ROUTES.add(

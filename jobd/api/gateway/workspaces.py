@@ -4,16 +4,21 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from typing import Final
 
 from actors.core.job.files import workspace_life
+from actors.core.job.files.workspace import find_workspace
 from actors.core.job.kept_files.workspace_artifacts import check_collected
 from actors.core.store.txn import Txn
-from actors.errors import JobdError
-from actors.execution.folder_service.keeper import SweepWorkspaces
+from actors.errors import JobdError, NodeUnreachable
+from actors.execution.folder_service.keeper import CompareWorkspace, SweepWorkspaces
 from actors.execution.folder_service.remote import JobFolders
 from actors.model import keys
 from actors.model.workspace import WORKSPACE_SCHEMA
+from actors.model.workspace_files import COMPARISON_SCHEMA, AskedFile, ComparedFiles
 from jobd.api.gateway.repeats import Repeats
+
+_COMPARING_S: Final = 3.0
 
 
 class Workspaces:
@@ -52,3 +57,13 @@ class Workspaces:
             *(sweep(node) for node in nodes if self._folders.may_keep(node, WORKSPACE_SCHEMA))
         )
         return revision
+
+    async def compare(self, workspace_id: str, files: tuple[AskedFile, ...]) -> ComparedFiles:
+        """Ask a workspace's node about some files. Raises NotFound, InvalidInput."""
+        node = find_workspace(self._state, workspace_id).record.node
+        if node and self._folders.may_keep(node, COMPARISON_SCHEMA):
+            with suppress(NodeUnreachable, TimeoutError):  # the next run's start compares them
+                asking = self._folders.ask(node, CompareWorkspace(workspace_id, files))
+                compared: ComparedFiles = await asyncio.wait_for(asking, _COMPARING_S)
+                return compared
+        return ComparedFiles({})

@@ -62,6 +62,7 @@ class Session:
         self.needs_quorum = True  # or else a node that is cut off may resolve names
         self.inherits_code = False  # whether a spec's `code` is that of a resumed job
         self.resumed = ""  # the id of the job that the spec resumes
+        self.line: Callable[..., str] | None = None  # returns the typed line with further flags
         self.origins: dict[Path, dict[str, str]] = {}  # the headers for each folder that was sent
         self.listed: dict[str, dict[str, Any]] = {}  # by id, as they were when found by name
 

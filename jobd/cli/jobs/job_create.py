@@ -165,6 +165,7 @@ def _start(
         _start_sweep(session, request, typed, has_get=bool(options["get"]))
         return
     session.resumed = request.resume or ""
+    session.line = typed.with_flags if request.file is None else None
     before = before_get(options["get"] if request.stays else ())
     with ExitStack() as stack:
         if is_run or request.stays:

@@ -72,7 +72,7 @@ def delete_workspace(session: Session, which: str) -> None:
     if mark is None and not is_id(which):
         remedy = "`jobctl workspace list` shows the ids of all workspaces."
         raise Failure(f"{local.folder} has no workspace", remedy=remedy, exit_code=NOT_FOUND)
-    if mark is not None and mark != local.own_mark(mark.id):
+    if mark is not None and not local.is_own(mark):
         raise Failure(
             f"this folder is a copy of {mark.folder} or has moved, and names that workspace",
             remedy=f"If nobody needs it any more, run `jobctl workspace delete {mark.id}`.",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import sys
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -13,6 +13,7 @@ from actors.core.text.placement_advice import Syntax
 from actors.core.text.sizes import size_text
 from jobd.api.base.origin_header import origin_headers
 from jobd.cli.base.drawing.words import capitalized, dim
+from jobd.cli.base.output import is_attended
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
@@ -33,6 +34,8 @@ from jobd.notices import collecting_facts, ignoring, report_once
 class _Upload(NamedTuple):
     prepared: Prepared
     sent_bytes: int
+    files: int  # and their size, without those that a workspace discards
+    size_bytes: int
 
 
 def send_files(session: Session, spec: Any, start: Path, syntax: Syntax) -> Any:
@@ -50,7 +53,9 @@ def send_files(session: Session, spec: Any, start: Path, syntax: Syntax) -> Any:
                 lambda asked: session.client.call(asked),
                 partial(_send, session, uploads),
                 session.is_dry_run,
-                _confirm if sys.stdin.isatty() and sys.stderr.isatty() else None,
+                _confirm if is_attended() else None,
+                session.line,
+                partial(_discard, uploads),
             )
             sent = with_all_sets(spec, start, earlier_jobs(sender.call, session.resumed), sender)
         _report(uploads, list(dict.fromkeys(facts)), is_dry_run=session.is_dry_run)
@@ -80,10 +85,25 @@ def _send(session: Session, uploads: list[_Upload], source: Source) -> str:
         else:
             sent_bytes = upload(SetUploads(session.client.persist), prepared, progress)
     if not (source.has_only_folders or source.is_bookkeeping):
-        uploads.append(_Upload(prepared, sent_bytes))
+        summary = prepared.packed.summary
+        uploads.append(_Upload(prepared, sent_bytes, summary.files, summary.size_bytes))
         for notice in prepared.notices:
             report_once(notice)
     return prepared.packed.summary.digest
+
+
+def _discard(uploads: list[_Upload], paths: Sequence[Path]) -> None:
+    """Stop counting some local files as sent."""
+    discarded = set(map(str, paths))
+    for index, sent in enumerate(uploads if discarded else ()):
+        source = sent.prepared.source
+        top = source.path.parent if source.name else source.path
+        sizes = [
+            e.size_bytes for e in sent.prepared.packed.entries if str(top / e.path) in discarded
+        ]
+        uploads[index] = sent._replace(
+            files=sent.files - len(sizes), size_bytes=sent.size_bytes - sum(sizes)
+        )
 
 
 def _report(uploads: list[_Upload], facts: list[str], *, is_dry_run: bool) -> None:
@@ -103,12 +123,13 @@ def _report(uploads: list[_Upload], facts: list[str], *, is_dry_run: bool) -> No
 
 
 def _outcome(uploads: list[_Upload], *, is_dry_run: bool) -> str:
-    summaries = [sent.prepared.packed.summary for sent in uploads]
-    size_bytes = sum(summary.size_bytes for summary in summaries)
-    amount = files_text(sum(summary.files for summary in summaries), size_bytes)
+    files, size_bytes = sum(it.files for it in uploads), sum(it.size_bytes for it in uploads)
+    amount = files_text(files, size_bytes)
     sent_bytes = sum(sent.sent_bytes for sent in uploads)
     if is_dry_run:
         return f"would send {amount}"
+    if not files and any(sent.prepared.packed.summary.files for sent in uploads):
+        return "sent no file"
     if not sent_bytes:
         return f"the cluster already has {amount}"
     if sent_bytes < size_bytes:

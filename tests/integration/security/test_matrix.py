@@ -148,7 +148,7 @@ SCOPE_OF: Final = {
         *("begin_push", "offer_chunks", "push_chunks", "finish_push"),
         *("put_dataset", "delete_dataset", "read_dataset_chunks"),
         *("add_chunks", "put_file_times"),
-        "put_workspace",
+        *("compare_workspace", "put_workspace"),
         "answer_gate",
         "backfill_schedule",
         "call_and_wait",
