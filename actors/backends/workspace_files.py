@@ -9,12 +9,15 @@ from __future__ import annotations
 
 import os
 import tempfile
-from collections.abc import Iterator
+import time
+from collections.abc import Iterator, Sequence
 from pathlib import Path, PurePosixPath
+from typing import Final
 
 from msgspec.structs import replace
 
 from actors import limits
+from actors.backends.job_supervisor.work_files import file_clock_ns
 from actors.backends.sent_files import (
     FOLDER,
     SentFiles,
@@ -25,15 +28,19 @@ from actors.backends.sent_files import (
     read_sent,
     remove_entry,
     stamp_at,
+    stamp_of,
     stamps_in,
 )
 from actors.backends.workspace_comparison import Comparison
 from actors.core.files.sending import Sending
+from actors.core.files.times import SECOND_NS, in_later_second
 from actors.core.files.unreceived import Unreceived, by_job, lost_sending, unreceived_notice
 from actors.core.files.work_port import FILES, Check
-from actors.core.files.workspace_update import REPLACED, Visit, is_deleted, replaces
+from actors.core.files.workspace_update import MOUNT, REPLACED, Visit, is_deleted, replaces
 from actors.core.job.files.workspace_notices import missing_notice, moved_notice, replaced_notice
 from actors.model.notice import Notice
+
+_WAIT_S: Final = 1.2  # at most, even if the clock jumps
 
 
 class WorkspaceUpdate:
@@ -55,6 +62,7 @@ class WorkspaceUpdate:
         """Make the update. Raises OSError."""
         self._settle_interrupted()
         moving = [path for path in sorted(self._new) if self._must_move(path)]
+        self._outdate_replaced(moving)
         arriving = {path: [self._new[path]] for path in moving if path not in self._visit.copies}
         going = sorted(
             filter(self._must_go, self._received.keys() - self._new.keys()), reverse=True
@@ -125,6 +133,23 @@ class WorkspaceUpdate:
             return True
         self._received[path] = new
         return False
+
+    def _outdate_replaced(self, moving: Sequence[str]) -> None:
+        """Give the arriving files a later second than those they replace, and wait for it."""
+        # A dataset's files are shared with other jobs.
+        own = [path for path in moving if not self._new[path].version.startswith(MOUNT)]
+        files = [path for path in own if self._new[path] != FOLDER]
+        earlier = [*map(self._received.get, files), *(stamp_at(self._top, path) for path in files)]
+        times = in_later_second(
+            {path: self._new[path].modified_ns for path in files},
+            (stamp.modified_ns for stamp in earlier if stamp),
+            time.time_ns(),
+        )
+        for path, time_ns in times.items():
+            os.utime(place := self._arrived / path, ns=(time_ns, time_ns), follow_symlinks=False)
+            self._new[path] = stamp_of(place.lstat(), self._new[path].version)
+        if times:  # or the job's first files would look older than its sources
+            time.sleep(min(max(max(times.values()) - file_clock_ns(), 0) / SECOND_NS, _WAIT_S))
 
     def _must_go(self, path: str) -> bool:
         return is_deleted(path, self._received[path].version, self._visit.changes)

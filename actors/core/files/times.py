@@ -9,7 +9,7 @@ Rules:
 from __future__ import annotations
 
 import zlib
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import accumulate, pairwise
 from typing import Final
 
@@ -53,6 +53,23 @@ def with_times(entries: Sequence[FileEntry], data: bytes) -> list[FileEntry]:
     if len(times) != len(entries) or not all(0 < each <= _LAST_NS for each in times):
         raise InvalidInput("each entry of the set needs one time after 1970")
     return [replace(entry, modified_ns=ns) for entry, ns in zip(entries, times, strict=True)]
+
+
+def in_later_second(
+    arriving: Mapping[str, int], replaced: Iterable[int], now_ns: int
+) -> dict[str, int]:
+    """Return new times for arriving files, unless theirs are in a later second than the `replaced`.
+
+    Python, for one, reuses the bytecode of a source that has the same size and the same second. The
+    new times keep their order, and are at most a second ahead. A time in the future differs anyway.
+    """
+    seconds = (time_ns // SECOND_NS for time_ns in replaced)
+    latest = max((second for second in seconds if second <= now_ns // SECOND_NS), default=-1)
+    if all(time_ns // SECOND_NS > latest for time_ns in arriving.values()):
+        return {}
+    first_ns = max((latest + 1) * SECOND_NS, now_ns)
+    ranks = {time_ns: rank for rank, time_ns in enumerate(sorted(set(arriving.values())))}
+    return {path: first_ns + ranks[time_ns] * _FINE_NS for path, time_ns in arriving.items()}
 
 
 def as_arriving(

@@ -11,6 +11,7 @@ import pytest
 
 from jobd.client import Client
 from tests.integration.job_files import test_workspaces
+from tests.integration.node_process import until
 from tests.support.jobctl import answering
 
 node, project = test_workspaces.node, test_workspaces.project
@@ -184,3 +185,15 @@ def test_on_a_terminal_such_a_folder_continues_and_deletes_nothing_unasked(proje
         ran = project.run("cat model untracked")
     assert ran.text == "night\nx"
     assert "data/labels" in notice_in(ran) and "untracked" in ran.err
+
+
+def test_queued_edits_of_the_same_size_get_different_seconds(project, node):
+    blocker = project.start("true")
+    jobs = []
+    for number in range(2, 5):
+        project.write(code=f"v{number}")
+        jobs.append(project.submit("stat -c %Y code >>times"))
+    project.jobctl("cancel", blocker, code=0)
+    until(lambda: node.job(jobs[-1])["state"] == "succeeded")
+    times = (project.remote / "times").read_text().split()
+    assert times == sorted(set(times)) and len(times) == 3
