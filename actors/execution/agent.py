@@ -205,6 +205,7 @@ class NodeAgent(StoreActor):
     def on_start(self) -> Iterator[Effect]:
         """Open the session, and follow the feed to see when it ends."""
         self._started_s = self.clock.monotonic_s()
+        yield After(_STARTING_S + _RETRY_S, RecordChanged(), key="started")
         yield from super().on_start() or ()
         yield from self._open() or ()
 
@@ -243,6 +244,7 @@ class NodeAgent(StoreActor):
                 yield from self._open() or ()
             case _Describe(), _:
                 self._is_describing = False
+                yield from self.record_changed(RecordChanged(), context)  # as it may have meanwhile
             case _EndSession(), value:
                 yield from self._left(isinstance(value, Committed))
             case _Late(held=held, executor=executor), Committed():
@@ -259,8 +261,8 @@ class NodeAgent(StoreActor):
         """Try again in a moment: the disk is full, for instance."""
         match message.tag:
             case _Describe():
-                self._is_describing = False  # the detector's next tick looks again
-                return None
+                self._is_describing = False
+                return [After(_RETRY_S, RecordChanged(), key="describe")]
             case _EndSession():
                 return self._left(False)
         return [After(_RETRY_S, message.tag, key=message.tag)]
@@ -324,7 +326,7 @@ class NodeAgent(StoreActor):
         if self._session and not compared.ending:
             allowed = ClaimsAllowed(executor, self._session, compared.instance, compared.can)
             yield Tell(addresses.SCHEDULER, allowed)
-            if not (self._is_cut_off or node_state.is_alone(self.view)):
+            if not self._is_cut_off:
                 yield from self._put_record()  # the node may be gone before the next tick
 
     def _may_use_cards(self, attempt: str) -> bool:

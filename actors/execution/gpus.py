@@ -27,6 +27,7 @@ from actors.core.scheduling.worker_calls import marked, with_workers
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.supervisor.attempt_mark import mark_of
+from actors.execution.agent import RecordChanged
 from actors.execution.scheduler import CardsChanged
 from actors.model import keys
 from actors.model.event import EventDraft
@@ -253,6 +254,7 @@ class Gpus(LoopActor):
         if cards != self._announced:
             self._announced = cards
             yield Tell(addresses.SCHEDULER, CardsChanged())
+            yield Tell(addresses.AGENT, RecordChanged())
         if cards:
             yield After(_LOOK_S, _Look(), key="look")
         for card in cards:

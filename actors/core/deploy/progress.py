@@ -59,7 +59,7 @@ def due_at(view: View, name: str, rooms: Sequence[NodeRoom]) -> int | None:
     deploy = entry.record
     if deploy.state == "checking":
         has_news = not deploy.checks or _observed(view, deploy, rooms) != deploy
-        return deploy.since_ms if has_news or _next_check(view, deploy, rooms) else None
+        return deploy.since_ms if has_news or _next_check(view, deploy) else None
     if deploy.state == "storing":
         return deploy.since_ms
     return None if view.get(keys.app(name)) else deploy.since_ms + _ORPHAN_MS
@@ -77,7 +77,7 @@ def advance(
     if entry.record.state != "checking":
         return write(view, name, None, None, now_ms)
     app, deploy = stored_app(view, name), _observed(view, entry.record, rooms)
-    if found := _next_check(view, deploy, rooms):
+    if found := _next_check(view, deploy):
         check, node = found
         started = replace(check, job=new_id())
         checks = tuple(started if each == check else each for each in deploy.checks)
@@ -109,7 +109,7 @@ def _observed(view: View, deploy: Deploy, rooms: Sequence[NodeRoom]) -> Deploy:
             cause = failure_text(work.job) or work.job.reason
             return replace(_failed(deploy, cause), failed_job=work.job_id)
         else:
-            nodes = fitting_nodes(view, deploy.version, check, rooms)
+            nodes = fitting_nodes(view, deploy.version, check)
             is_pinned = _is_pinned(view, deploy, check)
             # A check whose nodes have gone away loses its job, and gets a new job when a fitting
             # node is up.
@@ -134,11 +134,11 @@ def _is_pinned(view: View, deploy: Deploy, check: Check) -> bool:
     return bool(written.get("resources")) and not (written.get("placement") or {}).get("pool")
 
 
-def _next_check(view: View, deploy: Deploy, rooms: Sequence[NodeRoom]) -> tuple[Check, str] | None:
+def _next_check(view: View, deploy: Deploy) -> tuple[Check, str] | None:
     """Return a check to start, and a node. A late check holds calls up, so it has its own turns."""
     running = {each.is_late for each in deploy.checks if each.job}
     for check in (each for each in deploy.checks if each.is_late not in running):
-        if nodes := fitting_nodes(view, deploy.version, check, rooms):
+        if nodes := fitting_nodes(view, deploy.version, check):
             return check, nodes[0]
     return None
 

@@ -15,7 +15,7 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from contextlib import suppress
 from functools import lru_cache, partial
 from typing import Any, Final, NamedTuple, TypeVar
@@ -24,11 +24,9 @@ import msgspec
 from msgspec.structs import replace
 
 from actors.core.cluster.absence import obstacles
-from actors.core.cluster.node_state import is_alone
 from actors.core.job.files.file_sets import is_up
 from actors.core.job.input import whole, with_input
 from actors.core.job.work import Work, is_queued
-from actors.core.placement import NodeRoom, feasible
 from actors.core.python.own_keys import tagged_arguments
 from actors.core.python.variables import ARGUMENT_FILES
 from actors.core.records.content import text_of
@@ -290,21 +288,17 @@ def why_held(view: View, work: Work, node: str) -> str:
     return f"waiting for {check}, which its node runs first" if is_awaited else ""
 
 
-def fitting_nodes(
-    view: View, version: Version, check: VersionCheck, rooms: Iterable[NodeRoom] = ()
-) -> list[str]:
+def fitting_nodes(view: View, version: Version, check: VersionCheck) -> list[str]:
     """Return the nodes that are up, and could run the function or the class of a check.
 
-    `rooms` has the live nodes, because a single node records no profile.
+    A new node counts until it has recorded its profile, which takes a moment.
     """
     spec = stored_spec(view, version, check.function, check.index)
     if spec.placement.pool:
         lease = view.get(keys.pool(spec.placement.pool))
         return [lease.record.node] if lease is not None and is_up(view, lease.record.node) else []
-    if is_alone(view):
-        return [e.node for e in rooms if not any(why.permanent for why in feasible(spec, e))]
     nodes = (keys.last(key) for key, _ in view.scan(keys.SESSIONS))
-    return [node for node in nodes if is_up(view, node) and obstacles(view, node, spec) == []]
+    return [node for node in nodes if is_up(view, node) and not obstacles(view, node, spec)]
 
 
 def version_checks(work: Work) -> tuple[Check, ...]:

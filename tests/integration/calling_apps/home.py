@@ -72,13 +72,31 @@ def memory_mib(node: NodeProcess) -> float:
     return total
 
 
-@contextmanager
-def two_nodes(root: Path, **limits: float) -> Iterator[Home]:
+def _gpu_machine(root: Path) -> Machine:
     need("compiler", shutil.which("cc") is not None, "cc")
     for name in ("nvidia", "laptop"):
         (root / name).mkdir()
     machine = Machine(root / "nvidia")
     machine.set(RTX_4090)
+    return machine
+
+
+@contextmanager
+def one_node(root: Path, **limits: float) -> Iterator[Home]:
+    """The PC is its own voter, and has all three slots."""
+    pc = NodeProcess(root / "pc", "--name=pc", "--slots=3", "--stop-jobs")
+    pc.environment |= _gpu_machine(root).environment
+    try:
+        pc.lower(**limits).start()
+        jobctl = Jobctl(os.environ | {"JOBD_DATA": str(pc.data)}, root / "laptop")
+        yield Home(pc, pc, jobctl, root / "laptop")
+    finally:
+        pc.end()
+
+
+@contextmanager
+def two_nodes(root: Path, **limits: float) -> Iterator[Home]:
+    machine = _gpu_machine(root)
     with ExitStack() as stack:
         voter = on_machine(public_node(root / "cloud", "--slots=1", "--stop-jobs"), "cloud")
         stack.callback(voter.end)

@@ -9,7 +9,7 @@ import importlib
 import pytest
 
 from jobd import testing
-from tests.integration.calling_apps.home import two_nodes
+from tests.integration.calling_apps.home import one_node, two_nodes
 from tests.integration.calling_apps.random_app import random_functions, source_of
 from tests.integration.node_process import until
 from tests.support.seeds import chosen_seeds
@@ -17,11 +17,11 @@ from tests.support.seeds import chosen_seeds
 INPUTS = ("1", "2", "3")  # enough calls to take every slot
 
 
-@pytest.fixture(scope="module")
-def nodes(tmp_path_factory):
+@pytest.fixture(scope="module", params=[one_node, two_nodes])
+def nodes(request, tmp_path_factory):
     """Their bound is so low that small apps reach it."""
     root = tmp_path_factory.mktemp("home")
-    with two_nodes(root, WAITING_CALLS=1, HEALTH_UNPLACED_S=2) as home:
+    with request.param(root, WAITING_CALLS=1, HEALTH_UNPLACED_S=2) as home:
         yield home
 
 

@@ -1,8 +1,8 @@
-"""Waiting functions on two nodes never block each other for good, and a loop counts as a wait."""
+"""Waiting functions never block each other for good, on one node or two. A loop is a wait too."""
 
 import pytest
 
-from tests.integration.calling_apps.home import two_nodes
+from tests.integration.calling_apps.home import one_node, two_nodes
 from tests.integration.node_process import until
 
 _SHOP = """\
@@ -62,10 +62,23 @@ def train(is_busy: bool) -> int:
     return 1
 """
 
+_HOPEFUL = """\
+import jobd
+app = jobd.App("hopeful", deployed=True)
 
-@pytest.fixture(scope="module")
-def nodes(tmp_path_factory):
-    with two_nodes(tmp_path_factory.mktemp("home"), HEALTH_UNPLACED_S=1) as home:
+@app.job(placement={"labels": {"no": "node"}})
+def misplaced() -> int:
+    return 1
+
+@app.job
+def wait() -> int:
+    return misplaced.submit().result()
+"""
+
+
+@pytest.fixture(scope="module", params=[one_node, two_nodes])
+def nodes(request, tmp_path_factory):
+    with request.param(tmp_path_factory.mktemp("home"), HEALTH_UNPLACED_S=1) as home:
         home.deploy("shop", _SHOP)
         yield home
 
@@ -108,6 +121,18 @@ def test_only_the_newest_wait_of_a_backlog_fails(home, tmp_path, function, remed
     (failed,) = (job for job in jobs if job["state"] != "succeeded")
     assert failed in jobs[:2]
     assert "call the function directly" in failed["detail"] and remedy in failed["detail"]
+
+
+def test_a_wait_for_a_call_that_fits_no_node_fails(home):
+    home.deploy("hopeful", _HOPEFUL)
+    failed = home.voter.ended(home.call("hopeful", "wait"))
+    assert "can never start on any node (needs label no=node" in failed["detail"]
+
+
+def test_two_shares_that_fit_on_one_card_get_no_warning(home):
+    source = _SHOP.split("@app.job(concurrency")[0].replace('"shop"', '"speech"')
+    (home.folder / "speech.py").write_text(source)
+    assert "GPU worker" not in home.jobctl("app", "deploy", "speech", code=0).both
 
 
 def test_only_one_wait_of_a_backlog_of_scripts_fails(home):

@@ -1,11 +1,12 @@
-"""A node that leaves soon after its start is remembered with the job types that it can run."""
+"""A node records what it can run, even if it is alone and gets no ticks, or leaves soon."""
 
 import pytest
 
 from actors import addresses
 from actors.core.cluster.peers import Peers
 from actors.core.store.state import State
-from actors.execution.agent import NodeAgent
+from actors.errors import ReadOnly
+from actors.execution.agent import NodeAgent, RecordChanged
 from actors.execution.slot import CutOff
 from actors.execution.supervisor_link import SupervisorDormant
 from actors.model import keys
@@ -17,14 +18,16 @@ from tests.unit.jobs.home import CARD, profile
 from tests.unit.pools.holder import Replica
 
 
-@pytest.fixture
-def state():
+@pytest.fixture(params=["alone", "in a cluster"])
+def state(request):
     state = State()
-    come(state, "other", 1, SCHEMA, worker=True)
+    if request.param != "alone":
+        come(state, "other", 1, SCHEMA, worker=True)
     return state
 
 
 def start(state, incarnation=1, cards=()):
+    """Return a function that sends messages at once, waits, and returns the stored profile."""
     host = SimHost(1)
     agent = NodeAgent(
         state,
@@ -38,10 +41,10 @@ def start(state, incarnation=1, cards=()):
     host.spawn(lambda: agent, addresses.AGENT)
     host.run_for(0.1)
 
-    def stored_after(message, delay_s=0):
-        host.run_for(delay_s)
-        host.tell(addresses.AGENT, message)
-        host.run_for(0.1)
+    def stored_after(*messages, wait_s=0.1):
+        for message in messages:
+            host.tell(addresses.AGENT, message)
+        host.run_for(wait_s)
         return state.get(keys.node("pc")).record.profile
 
     return stored_after
@@ -60,4 +63,29 @@ def test_a_restart_keeps_the_engine_and_the_gpus_until_they_are_overdue(state):
     before = stored_after(SupervisorDormant("command"))
     stored_after = start(state, incarnation=2)
     assert stored_after(SupervisorDormant("command")) == before
-    assert stored_after(CutOff(is_cut_off=False), delay_s=600) == profile()
+    assert stored_after(wait_s=290) == before
+    assert stored_after(wait_s=20) == profile()
+
+
+def test_a_job_type_that_appears_during_a_write_is_stored_next(state):
+    stored = start(state)(SupervisorDormant("command"), SupervisorDormant("js"))
+    assert stored.job_types == ("command", "js")
+
+
+def test_a_full_disk_only_delays_the_profile(state, monkeypatch):
+    def refuse(*_):
+        raise ReadOnly("the disk is full")
+
+    stored_after = start(state)
+    with monkeypatch.context() as full:
+        full.setattr(State, "apply", refuse)
+        assert stored_after(SupervisorDormant("command"), wait_s=5) is None
+    assert stored_after(wait_s=2) == profile()
+
+
+def test_an_unchanged_node_writes_nothing(state):
+    stored_after = start(state, cards=[CARD])
+    stored_after(SupervisorDormant("command"))
+    revision = state.revision
+    stored_after(RecordChanged(), SupervisorDormant("command"), wait_s=3600)
+    assert state.revision == revision

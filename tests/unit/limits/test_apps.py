@@ -81,6 +81,7 @@ def test_an_app_says_that_its_token_has_ended(node):
 
 
 def test_a_call_that_fits_only_a_waiting_version_is_queued_until_a_rollback(node):
+    node.do(node.node.record_profile)
     base = {"name": "f", "type": "python", "code": "new", "function": "f", "resources": {"gpu": 8}}
     version = {"bases": [base], "functions": {"f": {"parameters": ["x", "y"]}}, "commit": "a1"}
     node.call("PUT", "/apps/shop/deploy", version)

@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from actors import addresses
 from actors.backends.chunk_store import DiskChunks
 from actors.cluster.peer_door import ReadPeerLog
+from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
 from actors.core.consensus.group import GroupStatus
 from actors.core.gpu.admission import card_rooms, choose
@@ -47,10 +48,11 @@ from actors.history.load_series import LoadSeries
 from actors.homes.evictor import Evictor
 from actors.model import keys
 from actors.model.certificate import Authority
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.event import LAST_K, Event
 from actors.model.gpu import Card
 from actors.model.ids import make_id
+from actors.model.node import NodeRecord
 from actors.model.reports import Report, ReportAttempt
 from actors.model.session import Session
 from actors.model.spec import pool_executor
@@ -379,6 +381,14 @@ class MemoryNode:
     def open_session(self) -> None:
         session = Session("up", 1, self.host.clock.now_ms(), self.name)
         self.commit(Txn((), ((keys.session(self.name), encode(session)),)))
+
+    def record_profile(self) -> None:
+        """Store what the node offers, as its agent would."""
+        room = self._now()[0][0]
+        cards = (each.card for each in room.cards)
+        profile = profile_of(room.capacity, {}, cards, room.capacity.executors, wait_ms=0)
+        record = NodeRecord(self.name, level=SCHEMA, profile=profile)
+        self.commit(Txn((), ((keys.node(self.name), encode(record)),)))
 
     def start(self, job_id: str, task: int = 0, worker: str = "") -> str:
         """Claim the next attempt for this node or for a worker; return its key."""

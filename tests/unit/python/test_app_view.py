@@ -217,6 +217,7 @@ def embed(): ...
 
 @pytest.mark.parametrize(("prune", "fate"), [(False, "delete it with"), (True, "will be deleted")])
 def test_a_deploy_that_waits_names_a_removed_schedule(node, capsys, prune, fate):
+    node.do(node.node.record_profile)
     old, new = (jobd.App("studio", deployed=True) for _ in range(2))
     old.job(embed)
     old.schedule("nightly", {"type": "command", "cmd": "true"}, every="1d")
