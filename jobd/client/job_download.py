@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
@@ -57,6 +58,22 @@ def open_folder(
         query["attempt"] = found["attempt"]
         if progress is not None:
             progress("reading", found["read_bytes"], 0)
+
+
+def mention_later_runs(call: Call, job: dict[str, Any]) -> dict[str, Any]:
+    """Say if a job's folder is a workspace that has been used since, and return its latest run."""
+    if not (named := job["spec"].get("workspace")):
+        return job
+    with suppress(Forbidden, NotFound):  # then the request for the folder says why
+        latest = call(Ops.get_workspace(named["id"]))["last_job"]
+        if latest == job["id"]:
+            return job
+        runs = "later runs" if job["started_at"] else "other runs"
+        since = f"as job {latest} has left them" if latest else "as they are now"
+        mention(f"{runs} have used the workspace, so these are its files {since}")
+        if latest:
+            return dict(call(Ops.get_job(latest)))
+    return job
 
 
 def read_listing_chunk(call: Call, digest: str, chunk: str) -> bytes:
@@ -128,6 +145,8 @@ class JobDownload:
             sets = self._checkpoints(job or {})
         else:
             sets = self._kept() if self.is_kept else self._artifacts(is_cut_off)
+        if job and self.is_kept and not self.live:
+            job = mention_later_runs(self.call, job)  # local edits count from that run's sending
         is_fan_out = job["tasks"] > 1 if job else any(files.task for files in sets)
         if job and is_fan_out and self.task is None:
             self._warn_of_deleted_files(job)

@@ -18,7 +18,7 @@ from actors.backends.disk import link_or_copy, refusing
 from actors.backends.engine_files import Connect, has_private_files
 from actors.backends.job_supervisor.work_files import write_files
 from actors.backends.moving.departure import Departure, Snapshot, stamps_of
-from actors.backends.secret_files import delete_secret_files
+from actors.backends.secret_files import delete_secret_files, secret_paths
 from actors.backends.sent_files import SENT, SentFiles, Stamp, read_sent, stamp_of
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import Selection, WrittenFile, is_job_folder
@@ -106,13 +106,15 @@ class FolderContents:
         is_resumable = is_job_folder(name) and SENT in self._work.names(name)
         if is_resumable and not any(self._work.checkpoint(name).glob("*")):
             selection = replace(selection, checkpoint="")  # its folder is its checkpoint
+        # A workspace may still have those of a later run, which the request knows nothing of.
+        secrets = (*selection.secret_places, *secret_paths(self._work.path(name)))
         opened: InPlace
         if isinstance(place := self._readable(selection, check), Path):
             opened = FolderInPlace(place, patterns, progress)
         else:
             opened = ArchiveInPlace(place, patterns, progress)
         if not selection.checkpoint:
-            opened.packed = opened.packed.without(selection.secret_places)
+            opened.packed = opened.packed.without(secrets)
         return opened
 
     @refusing(_WHAT)

@@ -14,10 +14,11 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.cluster.node_names import name_of
 from actors.core.files.bundle import bundle
-from actors.core.files.kept import KeptFolder, Selection, Source, is_job_folder
+from actors.core.files.kept import KeptFolder, Selection, Source, is_job_folder, workspace_folder
 from actors.core.files.listing import FileEntry
 from actors.core.job.files.checkpoint import custody_of, directory_of, saved
 from actors.core.job.files.leftovers import own_folder
+from actors.core.job.files.workspace import check_not_lost, open_attempt, workspace_of
 from actors.core.job.keeping import HOW_TO_KEEP, why_deleted
 from actors.core.job.kept_files.artifacts import has_own_folder, is_uncollected, secret_places
 from actors.core.job.resume import why_not_saved
@@ -27,12 +28,12 @@ from actors.core.scheduling.waiting import spec_of
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.view import View
 from actors.core.text.artifact_paths import all_as_collected
-from actors.errors import NodeUnreachable, NotFound
+from actors.errors import Conflict, NodeUnreachable, NotFound
 from actors.files.listing_pages import ListingPages
 from actors.folders.archives import tar_size
 from actors.model import keys
 from actors.model.checkpoint import CUSTODY_SCHEMA
-from actors.model.job import TERMINAL, Summary
+from actors.model.job import TERMINAL, Job, Summary
 from actors.model.leftovers import Place
 from actors.model.spec import JobSpec
 from jobd.api.base.reading import beside_loop
@@ -50,7 +51,7 @@ from jobd.api.views.file_views import FolderPage, FolderSetView, FolderView, Job
 _Attempt = Annotated[int, msgspec.Meta(ge=0, lt=10_000)]
 _Path = Annotated[str, msgspec.Meta(max_length=limits.FILE_PATH_BYTES)]
 _Paths = Annotated[tuple[_Path, ...], msgspec.Meta(max_length=limits.ARTIFACT_PATTERNS)]
-_ERRORS: Final = ("node_unreachable", "too_large")
+_ERRORS: Final = ("conflict", "node_unreachable", "too_large")
 
 ROUTES: Final = Routes()
 
@@ -186,11 +187,45 @@ async def _source(call: Call[Any, Any], *, is_open: bool = False) -> Source:
 async def _recorded_source(call: Call[Any, Any], is_open: bool) -> Source:
     job_id, query = call.path("id"), call.query
     view = await view_of(call.gateway, job_id)
-    job_with_task(view, job_id, query.task)
-    node, files = (
-        _checkpoint(call, view) if query.checkpoint else await _folder(call, view, is_open)
-    )
+    job = job_with_task(view, job_id, query.task)
+    if query.checkpoint:
+        node, files = _checkpoint(call, view)
+    elif not query.artifacts and _has_left_workspace(call.gateway.view, job_id, job):
+        node, files = _workspace(call, job)
+    else:
+        node, files = await _folder(call, view, is_open)
     return Source(node, replace(files, secret_places=secret_places(spec_of(view, job_id))))
+
+
+def _has_left_workspace(view: View, job_id: str, job: Job) -> bool:
+    """Return whether a job has a workspace, but no longer counts that as its own folder."""
+    if not job.workspace:
+        return False
+    workspace = workspace_of(view, job.workspace)
+    return workspace is None or workspace.owner != job_id or view.get(keys.job(job_id)) is None
+
+
+def _workspace(call: Call[Any, Any], job: Job) -> Source:
+    """Return the present files of a job's workspace. They are neither its artifacts nor a save."""
+    view, job_id = call.gateway.view, call.path("id")
+    if (workspace := workspace_of(view, job.workspace)) is None:
+        raise NotFound(
+            f"the workspace of job {job_id} has been deleted, or hasn't returned since a restore",
+            remedy="To get the job's artifacts, leave out --folder.",
+        )
+    check_not_lost(view, workspace)
+    if not workspace.node:
+        raise NotFound(f"the workspace of job {job_id} has no files, because no run has started")
+    if call.query.attempt not in (0, job.n):
+        raise NotFound("a workspace has only its present files", remedy="Leave out --attempt.")
+    if open_attempt(view, workspace):
+        raise Conflict(
+            f"job {workspace.owner} is running in the workspace of job {job_id}",
+            remedy="Wait for that job, or get the files as they are now with "
+            f"`jobctl job download {workspace.owner} --folder`.",
+        )
+    folder = workspace_folder(job.workspace)
+    return Source(workspace.node, Selection(folder, call.query.path or (".",)))
 
 
 async def _folder(call: Call[Any, Any], view: View, is_open: bool) -> Source:
@@ -299,6 +334,8 @@ async def open_job_folder(call: Call[FolderQuery, None]) -> Reply:
     Each `path` is a file, a folder or a pattern. Without any, you get all files, or with
     `artifacts` only the job's artifacts. The `attempt` 0 is the latest that has a folder. The node
     hashes the files where they are, and writes nothing to its disk.
+
+    The folder of any job of a workspace is that workspace, with the changes of later runs.
 
     With `checkpoint`, this and the other folder operations read the job's checkpoint instead.
     """

@@ -135,13 +135,18 @@ def files(
         body: dict[str, Any] = {"items": running[1][:limit], "next_cursor": None}
     elif is_kept or checkpoint:
         from jobd.cli.base.transfers import transferring
-        from jobd.client.job_download import open_folder
+        from jobd.client.job_download import mention_later_runs, open_folder
 
         query = {"path": path or None, "task": task, "checkpoint": checkpoint or None}
         with transferring("files") as progress:
             found = client.run(open_folder(job_id, progress, attempt=attempt, **query))
         listed = Ops.list_folder_files(job_id, attempt=found["attempt"], **query)
         body = client.call(listed.with_query(limit=limit, cursor=cursor))
+        if is_kept and (job := client.find(Ops.get_job(job_id))):
+            with collecting_facts() as facts:
+                mention_later_runs(client.call, job)
+            for fact in facts:
+                note(f"jobctl: {fact}")
     else:
         body = _artifacts_page(client, job_id, task, path, limit=limit, cursor=cursor)
     print_items(form, body, kind="file", columns=_COLUMNS, key="path", layout=_LAYOUT)
@@ -249,6 +254,17 @@ def download(
         _reject_unmatched(session.client, job_id, done.unmatched, flag)
     if not (done.files or running or flag):
         _check_artifacts(session.client, job_id, task)
+    if is_kept and not done.files:
+        _explain_empty_folder(session.client, job_id)
+
+
+def _explain_empty_folder(client: Client, job_id: str) -> None:
+    """After a restore, nothing says whether a forgotten job ran in a workspace."""
+    if client.find(Ops.get_job(job_id)) is None:
+        note(
+            "jobctl: the job's own folder has no files; if the job ran in a workspace, they are "
+            "there, and `jobctl job download JOB --folder` gets them through any other run of it"
+        )
 
 
 def _confirm(done: Downloaded, folder: Path, facts: list[str], step: Advice | None) -> None:
