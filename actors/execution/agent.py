@@ -202,6 +202,12 @@ class NodeAgent(StoreActor):
             return "its session"
         return "" if "command" in self._compared else "the job supervisor"  # others may never come
 
+    @property
+    def is_clearing(self) -> bool:
+        """Whether a command may still be running without a slot, as after a restart."""
+        compared = self._compared.get("command")
+        return compared is None or bool(compared.ending)
+
     def on_start(self) -> Iterator[Effect]:
         """Open the session, and follow the feed to see when it ends."""
         self._started_s = self.clock.monotonic_s()

@@ -24,6 +24,7 @@ from actors.core.storage.cleaning import (
     named_items,
     next_deletion,
     results_to_delete,
+    stays_low,
     surplus_builds,
 )
 from actors.core.storage.disk_users import DiskItem, Disks, DiskUser, ResultOwner, UnmeasuredError
@@ -67,6 +68,7 @@ class DiskCleaner:
         self._turn = asyncio.Lock()
         self.builders: Sequence[DiskUser] = ()  # the users that list built images or their cache
         self.deletable: tuple[DiskItem, ...] | None = None  # as in `Disks`
+        self.stays_low = False  # as in `Disks`
         self.overdue: list[DiskItem] = []  # largest first, if they take much of the disk
 
     async def survey(self) -> Outcome:
@@ -100,10 +102,11 @@ class DiskCleaner:
         """
         if session != self._session:
             self._session, self._cleaned, self.deletable = session, None, None
+            self.stays_low = False
         if disks.has_room:
             self.deletable = None
         if not disks.is_low:
-            self._cleaned = None
+            self._cleaned, self.stays_low = None, False
             return False
         is_time = self._clock.monotonic_s() >= self._again_s
         return self._cleaned is None or is_time or has_shrunk(self._cleaned, disks)
@@ -111,8 +114,11 @@ class DiskCleaner:
     async def clean(self) -> None:
         """Delete items until no disk is low, or until nothing is left that may go."""
         with suppress(OSError):  # the disk watch reports a data directory that is gone
-            await self._clean(0)
+            spares = await self._clean(0)
+            results = await self._results()
             self._cleaned = disks = await self._disks()
+            # Once reported, this ends only with the shortage, so that its alert doesn't flap.
+            self.stays_low |= stays_low(results, spares, disks, self._ageing.now_ms())
             if not disks.has_room and self.deletable is None:
                 self.deletable = deletable((await self.survey()).items, disks)
         self._again_s = self._clock.monotonic_s() + _AGAIN_S
@@ -147,7 +153,8 @@ class DiskCleaner:
         disks = await asyncio.to_thread(self._measure)
         return disks._replace(data=disks.data._replace(used=disks.data.used + arriving_bytes))
 
-    async def _clean(self, arriving_bytes: int) -> None:
+    async def _clean(self, arriving_bytes: int) -> list[DiskItem]:
+        """Return the spare items that are left."""
         async with self._turn:
             users, problems = await _listed(self._users)
             left = in_cleaning_order(users)
@@ -163,6 +170,7 @@ class DiskCleaner:
             items, disks = await self._results(), await self._disks(arriving_bytes)
             for why, some in results_to_delete(items, left, disks, self._ageing.now_ms()).items():
                 await _release(items, some, why)
+        return left
 
     async def _results(self) -> dict[DiskItem, ResultOwner]:
         items: dict[DiskItem, ResultOwner] = {}

@@ -29,6 +29,7 @@ class MoveProgress(msgspec.Struct, frozen=True):
 
     done_bytes: int
     total_bytes: int
+    is_under_way: bool = False
 
 
 class TakeState(msgspec.Struct, frozen=True):
@@ -84,4 +85,6 @@ class MoveKeeper(LoopActor):
 
     def _progress(self, job_id: str) -> MoveProgress:
         found = [each for each in self._moves.fetches if each.move.job_id == job_id]
-        return MoveProgress(sum(e.done_bytes for e in found), sum(e.total_bytes for e in found))
+        done_bytes = sum(fetch.done_bytes for fetch in found)
+        total_bytes = sum(fetch.total_bytes for fetch in found)
+        return MoveProgress(done_bytes, total_bytes, is_under_way=bool(found))

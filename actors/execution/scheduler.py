@@ -17,7 +17,6 @@ import msgspec
 from actors import addresses
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.cluster.hold import is_on_hold
-from actors.core.job.files.workspace import workspaces_on
 from actors.core.job.permits import hash_of, in_use
 from actors.core.placement import (
     HeldBack,
@@ -148,8 +147,7 @@ class Scheduler(Claimer):
     def disks_measured(self, message: DisksMeasured, context: Context) -> Effects:
         """Stop claiming while a disk is full, and resume when it has space again."""
         before = self._disk_conditions
-        workspaces = workspaces_on(self.view, self._node) if message.disks.is_low else []
-        self._disk_conditions = disk_conditions(message.disks, self._total.name, workspaces)
+        self._disk_conditions = disk_conditions(message.disks, self._total.name)
         return self.decide() if before.keys() - self._disk_conditions.keys() else None
 
     @handles(CardsWithheld)

@@ -258,6 +258,9 @@ class Ops:
     put_workspace = Endpoint("PUT /workspaces/{id}", "safe")
     delete_workspace = Endpoint("DELETE /workspaces/{id}", "once", takes_s=30.0)
     compare_workspace = Endpoint("POST /workspaces/{id}/compare", "read")
+    delete_workspace_paths = Endpoint(
+        "POST /workspaces/{id}/prune", "once", takes_s=limits.DISK_REQUEST_S
+    )
     list_datasets = Endpoint("GET /datasets", "read")
     get_dataset = Endpoint("GET /datasets/{name}", "read")
     put_dataset = Endpoint("PUT /datasets/{name}", "safe")

@@ -176,7 +176,7 @@ from jobd.api.views.trigger_views import (
     TriggerView,
     WebhookView,
 )
-from jobd.api.views.workspace_views import WorkspaceView
+from jobd.api.views.workspace_views import DeletedPathsView, WorkspacePathView, WorkspaceView
 from jobd.client.actor_kinds import (
     GpusHandle,
     LogLines,
@@ -258,6 +258,7 @@ __all__ = [
     "CursorMove",
     "CursorView",
     "DatasetView",
+    "DeletedPathsView",
     "DeletedView",
     "Delivery",
     "DeliveryView",
@@ -416,5 +417,6 @@ __all__ = [
     "WaitingGate",
     "WebhookView",
     "WorkHealth",
+    "WorkspacePathView",
     "WorkspaceView",
 ]

@@ -167,6 +167,27 @@ def test_a_given_up_run_exits_before_the_next_run_enters_its_workspace(home, tmp
     Jobctl(home.cloud.data, tmp_path)("workspace", "delete", ".", code=0)
 
 
+@pytest.mark.parametrize("restarts", [False, True])
+def test_no_path_is_deleted_under_a_given_up_run_that_is_still_saving(home, tmp_path, restarts):
+    jobctl = Jobctl(home.cloud.data, tmp_path)
+    slow = "trap 'sleep 4; cp old copy; exit' TERM; touch old; echo saved; sleep 600 & wait"
+    at_once = "--set", "node_lost={wait: 1ms, then: fail}", "--set", "checkpoint.wait=1ms"
+    flags = "-d", "--workspace", ".", "--node", "rented", *at_once
+    job = jobctl("run", *flags, "--", "sh", "-c", slow, code=0).text.strip()
+    until(lambda: home.cloud.job(job)["state"] == "running" and "saved" in home.log(job))
+    home.rented.freeze()
+    try:
+        assert home.cloud.ended(job)["state"] == "failed"
+        if restarts:
+            home.rented.kill()
+            home.rented.launch()
+    finally:
+        home.rented.thaw()
+    until(lambda: jobctl("workspace", "delete", ".", "old").code == 0)
+    assert any(home.rented.data.glob("work/workspace-*/files/copy"))
+    jobctl("workspace", "delete", ".", code=0)
+
+
 def test_a_move_shows_its_progress(home):
     save = "head -c 256M /dev/urandom > m; echo saved; sleep 600"
     job = home.start_on_rented(f"cd $JOBD_CHECKPOINT; rm m && exit; {save}", checkpoint={})

@@ -14,6 +14,7 @@ from actors.core.storage.disk_users import DiskItem
 from actors.errors import Conflict
 
 WORTH_LISTING_BYTES: Final = 2**20
+_KEPT_MARKERS: Final = "work/*/*-until-*"  # a folder with such a file is listed as kept
 
 
 def size_of(
@@ -64,6 +65,7 @@ class OtherData:
 
     def _items(self) -> list[DiskItem]:
         covered = {str(path) for pattern in self._covered for path in self._data.glob(pattern)}
+        covered |= {str(marker.parent) for marker in self._data.glob(_KEPT_MARKERS)}
         sizes = {each.name: size_of(each, without=covered) for each in self._data.iterdir()}
         return [
             DiskItem(kind="data", name=name, size_bytes=size, kept_for="the node")

@@ -7,15 +7,18 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from actors.backends.disk import refusing, sync_path
 from actors.backends.disk_users.directories import size_of
+from actors.backends.folder_store.inner_paths import delete_inside, size_inside, survey
 from actors.backends.sent_files import read_sent
 from actors.backends.work_directories import WorkDirectories
 from actors.backends.workspace_comparison import Comparison
 from actors.core.files.kept import workspace_folder
 from actors.core.files.work_port import FILES, GENERATION, Check
+from actors.core.storage.workspace_paths import PathDeletion, PathSize, WorkspaceUsage
 from actors.model.workspace_files import AskedFile, HeldFile
 from actors.system.replace_file import replace_file
 
@@ -76,6 +79,34 @@ class WorkspaceDirectories:
     def measure(self, workspace_id: str, check: Check) -> int:
         """Return the size of a workspace."""
         return size_of(self._work.path(workspace_folder(workspace_id)), check)
+
+    def survey(self, workspace_id: str, check: Check) -> WorkspaceUsage:
+        """Return the size of a workspace, and its largest paths."""
+        tops = [self._top(workspace_id, checkpoint=each) for each in (False, True)]
+        files, saves = (survey(top, check) for top in tops)
+        directory = self._work.path(workspace_folder(workspace_id))
+        other_bytes = size_of(directory, check, without=set(map(str, tops)))
+        size_bytes = files.size_bytes + saves.size_bytes + other_bytes
+        if saves.size_bytes > files.size_bytes:
+            return WorkspaceUsage(workspace_id, size_bytes, saves.largest, are_in_checkpoint=True)
+        return WorkspaceUsage(workspace_id, size_bytes, files.largest)
+
+    def _top(self, workspace_id: str, *, checkpoint: bool) -> Path:
+        folder = workspace_folder(workspace_id)
+        return self._work.checkpoint(folder) if checkpoint else self._work.path(folder) / FILES
+
+    @refusing(_WHAT)
+    def sizes(self, asked: PathDeletion, check: Check) -> list[PathSize]:
+        """Measure the paths of a deletion, and check that each of them can be deleted."""
+        top = self._top(asked.workspace_id, checkpoint=asked.checkpoint)
+        return [PathSize(path, size_inside(top, path, check)) for path in asked.paths]
+
+    @refusing(_WHAT)
+    def delete_paths(self, asked: PathDeletion, check: Check) -> None:
+        """Delete paths in a workspace, without writing anything."""
+        top = self._top(asked.workspace_id, checkpoint=asked.checkpoint)
+        for path in asked.paths:
+            delete_inside(top, path, check)
 
     def delete(self, workspace_id: str, check: Check) -> None:
         """Delete a workspace's folder, if it is there."""

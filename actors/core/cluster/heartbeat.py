@@ -18,6 +18,7 @@ from actors.model.wait import Cap, Wait
 # Conditions: what keeps a node from all that it could do.
 CLOCK_SKEW: Final = "clock_skew"  # its clock is off: it decides nothing that depends on time
 DISK_LOW: Final = "disk_low"  # it deletes caches and old logs early
+DISK_STAYS_LOW: Final = "disk_stays_low"  # cleaning has left it low
 DISK_SHORT: Final = "disk_short"  # it has no room for files, and only an admin can make some
 ENGINE_AWAY: Final = "engine_away"  # its container engine doesn't answer any more
 ISOLATED: Final = "isolated"  # no majority of voters is in contact: it starts nothing new

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from actors import limits
 from actors.core.cluster.absence import patience_ms
 from actors.core.cluster.adoption import is_replaced
-from actors.core.cluster.heartbeat import DISK_LOW, DISK_SHORT, NOT_READY
+from actors.core.cluster.heartbeat import DISK_LOW, DISK_SHORT, DISK_STAYS_LOW, NOT_READY
 from actors.core.cluster.peers import Peers
 from actors.core.health.assess import with_problem
 from actors.core.placement import DISK_FULL, ENGINE_DISK_FULL, READ_ONLY
@@ -48,6 +48,11 @@ def node_problems(
             grace_ms = max(limits.HEALTH_VOTER_AWAY_S * 1000, patience_ms(view, node))
             if now_ms >= session.record.since_ms + grace_ms:
                 conditions[_LOST] = "this voter is offline; see `jobctl cluster`"
+        if not conditions.keys().isdisjoint(DISK_PROBLEMS):
+            # A worse shortage has its own alert, and neither raises nor ends that of a low disk.
+            conditions.pop(DISK_STAYS_LOW, None)
+            if low := stored.get(DISK_STAYS_LOW):
+                conditions[DISK_STAYS_LOW] = low.detail
         for name, message in conditions.items():
             if name not in (*_HARMLESS, *DISK_PROBLEMS):
                 found[f"{keys.node(node)}/{name}"] = NodeProblem(name, message)

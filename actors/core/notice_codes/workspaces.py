@@ -14,8 +14,8 @@ CODES: Final[dict[str, str]] = {
         "before the next run started."
     ),
     "workspace_files_missing": (
-        "A run has deleted files that you had sent, and that you still have. They stay deleted "
-        "until you change them."
+        "A run or `workspace delete` has deleted files that you had sent, and that you still have. "
+        "They stay deleted until you change them."
     ),
     "workspace_files_replaced": (
         "A file that you have changed replaced a job's version, which is now in the workspace's "

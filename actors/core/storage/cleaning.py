@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
+from itertools import chain
 from typing import Final
 
 from actors import limits
@@ -92,6 +93,19 @@ def results_to_delete(
                     is_early = breaks_promise(each, now_ms)
                     going["replaced" if is_early else "disk"].append(here[each])
     return going
+
+
+def stays_low(
+    items: Collection[DiskItem], spares: Collection[DiskItem], disks: Disks, now_ms: int
+) -> bool:
+    """Return whether a disk will still be low when even its recently used items may go."""
+    later_ms = now_ms + limits.DISK_GRACE_S * 1000
+    going = [*spares, *chain(*results_to_delete(items, spares, disks, later_ms).values())]
+    for disk in filter(None, (disks.data, disks.engine)):
+        here = (item for item in going if disks.of(item) == disk and not disk.is_windows_drive)
+        if disk.excess_bytes > sum(item.size_bytes for item in here):
+            return True
+    return False
 
 
 def can_make_room(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> bool:

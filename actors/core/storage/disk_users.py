@@ -8,6 +8,7 @@ from typing import Final, NamedTuple, Protocol
 import msgspec
 
 from actors.core.storage.ports import DiskUsage
+from actors.core.storage.workspace_paths import WorkspaceUsage
 from actors.core.worth import Result
 from actors.model.keeping import Reason
 from actors.model.spec import JobSpec
@@ -36,6 +37,7 @@ class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     result: Result | None = None
     other_kind: str = ""  # a prune also finds the item under this kind
     job_name: str = ""  # of artifacts and inputs, whose `name` is the id of their job
+    usage: WorkspaceUsage | None = None  # of a workspace in which paths can be deleted
 
 
 class UnmeasuredError(Exception):
@@ -53,6 +55,7 @@ class Disks(NamedTuple):
     If both apply, its images are on the data directory's disk, and its volumes are on its own.
     `deletable` are the largest items that only an admin may delete, if cleaning has left no room.
     `refused_bytes` is the size of files that the node has refused, while they still don't fit.
+    A disk `stays_low` if cleaning can't end that. The `workspaces` are measured while it is low.
     """
 
     data: DiskUsage
@@ -60,6 +63,8 @@ class Disks(NamedTuple):
     is_shared: bool = False
     deletable: tuple[DiskItem, ...] | None = None
     refused_bytes: int = 0
+    stays_low: bool = False
+    workspaces: tuple[WorkspaceUsage, ...] = ()
 
     @property
     def is_low(self) -> bool:

@@ -325,7 +325,8 @@ class KeptFolders:
         """Return a selection with the name of the folder that has its files. Raises NotFound."""
         attempt = selection.attempt
         if selection.move:
-            self._check_at_rest(attempt)
+            async with self.lock(attempt):  # paths in a workspace may be being deleted
+                self._check_at_rest(attempt)
             return selection
         work = load_job(self._view, keys.attempt_parts(attempt)[0])
         is_stub = work is not None and work.spec.is_resumable and works_in_node_folder(work.spec)

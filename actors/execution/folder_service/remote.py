@@ -35,6 +35,7 @@ from actors.execution.folder_service.readings import FolderSet
 from actors.files.node_files import NodeFiles, tar_of
 from actors.model import keys
 from actors.model.ids import is_id
+from actors.model.workspace import WORKSPACE_SCHEMA
 from actors.runtime import LoopHost
 from actors.runtime.messages.address import at_node
 
@@ -62,6 +63,11 @@ class JobFolders:
         """Return the reachable nodes that aren't drained, and so may take evacuated data."""
         nodes = filter(self.may_keep, {self._peers.node, *self._peers.reachable()})
         return {node for node in nodes if not is_draining(self._view, node)}
+
+    def others(self) -> list[str]:
+        """Return the other nodes that can be asked and may have a workspace."""
+        nodes = set(self._peers.reachable()) - {self._peers.node}
+        return [node for node in nodes if self.may_keep(node, WORKSPACE_SCHEMA)]
 
     async def ask(self, node: str, message: msgspec.Struct, actor: str = addresses.FOLDERS) -> Any:
         """Return the response of one of the actors that look after a node's folders."""

@@ -23,6 +23,8 @@ from contextlib import asynccontextmanager, suppress
 from functools import partial
 from typing import Final, Protocol
 
+from msgspec.structs import replace
+
 from actors.core.files.kept import workspace_folder
 from actors.core.files.unreceived import OutOfTime
 from actors.core.files.work_port import Check
@@ -49,6 +51,7 @@ from actors.core.job.kept_files.workspace_artifacts import (
 )
 from actors.core.job.work import Work
 from actors.core.storage.disk_users import DiskItem
+from actors.core.storage.workspace_paths import PathDeletion, PathSize, WorkspaceUsage
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Conflict, JobdError, NotFound
 from actors.execution.folder_service.kept import KeptFolders, Membership
@@ -97,6 +100,15 @@ class WorkspaceStore(Protocol):
     def measure(self, workspace_id: str, check: Check) -> int:
         """Return the size of a workspace."""
 
+    def survey(self, workspace_id: str, check: Check) -> WorkspaceUsage:
+        """Return the size of a workspace, and its largest paths."""
+
+    def sizes(self, asked: PathDeletion, check: Check) -> list[PathSize]:
+        """Measure the paths of a deletion, and check that each of them can be deleted."""
+
+    def delete_paths(self, asked: PathDeletion, check: Check) -> None:
+        """Delete paths in a workspace, without writing anything."""
+
     def delete(self, workspace_id: str, check: Check) -> None:
         """Delete a workspace's folder, if it is there."""
 
@@ -114,7 +126,7 @@ class WorkspaceFolders:
         *,
         isolates_all: bool,
     ) -> None:
-        self._store = store
+        self.store = store
         self._kept = kept
         self._node, self._view, self.has_session, self._submit = membership
         self._threads = threads
@@ -147,7 +159,7 @@ class WorkspaceFolders:
         Also return the last job whose files have arrived there. Raises JobdError.
         """
         assert spec.workspace is not None, "only such a job enters one"
-        store, view, run, id_ = self._store, self._view, self._threads.run, spec.workspace.id
+        store, view, run, id_ = self.store, self._view, self._threads.run, spec.workspace.id
 
         def settle_here(now_ms: int) -> Txn | None:
             self._check_open(attempt)
@@ -196,7 +208,7 @@ class WorkspaceFolders:
             if self._clock.monotonic_s() > until_s:
                 raise OutOfTime
 
-        return await self._threads.run(self._store.compare, workspace_id, files, check)
+        return await self._threads.run(self.store.compare, workspace_id, files, check)
 
     # -- upkeep
 
@@ -205,11 +217,15 @@ class WorkspaceFolders:
         workspace = workspace_of(self._view, workspace_id)
         if workspace is not None and workspace.node == self._node:
             with suppress(JobdError):  # the next run measures again
-                size_bytes = await self._size(workspace_id)
-                await self._commit(partial(record_size, self._view, workspace_id, size_bytes))
+                await self.record(workspace_id, await self.size(workspace_id))
 
-    async def _size(self, workspace_id: str) -> int:
-        measure = partial(self._store.measure, workspace_id)
+    async def record(self, workspace_id: str, size_bytes: int) -> None:
+        """Record a measured size. Raises JobdError."""
+        await self._commit(partial(record_size, self._view, workspace_id, size_bytes))
+
+    async def size(self, workspace_id: str) -> int:
+        """Return the present size of a workspace."""
+        measure = partial(self.store.measure, workspace_id)
         return await self._threads.run_long("disk", lambda worker: measure(worker.check))
 
     async def sweep(self, revision: int = 0) -> None:
@@ -222,7 +238,7 @@ class WorkspaceFolders:
             await asyncio.sleep(_AGAIN_S)
         if not self.has_session():  # the view may be older than the folders
             return
-        on_disk = await self._threads.run(self._store.ids)
+        on_disk = await self._threads.run(self.store.ids)
         records = self._view.scan(keys.WORKSPACES)
         deleted = [keys.last(key) for key, entry in records if entry.record.deleting is not None]
         for workspace_id in dict.fromkeys((*deleted, *on_disk)):
@@ -232,7 +248,7 @@ class WorkspaceFolders:
                 _log.warning("workspace %s will be checked later: %s", workspace_id, error.message)
 
     async def _reconcile(self, id_: str) -> None:
-        store, view, run = self._store, self._view, self._threads.run
+        store, view, run = self.store, self._view, self._threads.run
         async with self._kept.lock(folder := workspace_folder(id_)):
             generation, exists = await run(store.generation, id_), await run(store.exists, id_)
             fate = fate_of_copy(view, id_, self._node, generation)
@@ -260,19 +276,21 @@ class WorkspaceFolders:
 
     async def items(self) -> list[DiskItem]:
         """List the workspaces with their present sizes."""
-        items = []
-        for workspace_id in await self._threads.run(self._store.ids):
-            workspace = workspace_of(self._view, workspace_id)
-            is_used = workspace is not None and open_attempt(self._view, workspace)
-            item = DiskItem(
-                kind="workspace",
-                name=workspace_id,
-                size_bytes=await self._size(workspace_id),
-                used_ms=workspace.used_ms if workspace else 0,
-                kept_for=f"job {workspace.owner}" if workspace and is_used else "",
-            )
-            items.append(item)
-        return items
+        return [await self._item(id_) for id_ in await self._threads.run(self.store.ids)]
+
+    async def _item(self, id_: str) -> DiskItem:
+        survey = partial(self.store.survey, id_)
+        usage = await self._threads.run_long("disk", lambda worker: survey(worker.check))
+        item = DiskItem(kind="workspace", name=id_, size_bytes=usage.size_bytes)
+        if (workspace := workspace_of(self._view, id_)) is None:
+            return item
+        is_current = workspace.node == self._node  # a deletion can't reach any other copy
+        return replace(
+            item,
+            used_ms=workspace.used_ms,
+            kept_for=f"job {workspace.owner}" if open_attempt(self._view, workspace) else "",
+            usage=replace(usage, folder=workspace.folder) if is_current else None,
+        )
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
         """Refuse, because only its user deletes a workspace."""

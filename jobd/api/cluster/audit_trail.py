@@ -12,10 +12,10 @@ from actors.core.security.audit import AuditRecord, Head, Verdict
 from actors.errors import InvalidInput
 from actors.model.ids import short_id
 from jobd.api.base.stamp import stamp
-from jobd.api.cluster.other_node import pass_on
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.other_node import pass_on
 from jobd.api.routing.query import ListQuery, ReadQuery, Since, moment_or_ago
 from jobd.api.views.audit_views import AuditPageView, AuditView, VerdictView
 

@@ -7,9 +7,9 @@ from typing import Annotated, Final
 from msgspec import Meta
 
 from actors import limits
-from jobd.api.cluster.other_node import is_for_this_node, pass_on
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.other_node import is_for_this_node, pass_on
 from jobd.api.routing.query import Number, ReadQuery
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLog
 

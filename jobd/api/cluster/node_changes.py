@@ -12,10 +12,10 @@ from msgspec.structs import asdict, replace
 
 from actors.errors import InvalidInput
 from jobd.api.cluster.cluster import node_in_path
-from jobd.api.cluster.other_node import is_for_this_node, pass_on
 from jobd.api.gateway.node_view import awaited_by
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.other_node import is_for_this_node, pass_on
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.views.machine_views import BegunChange, NodeChange, NodeMachine
 from jobd.upgrade.changes import Change, Progress

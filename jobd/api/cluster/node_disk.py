@@ -9,9 +9,9 @@ from msgspec import Meta
 
 from actors import limits
 from actors.core.storage.disk_users import BUILD_CACHE
-from jobd.api.cluster.other_node import is_for_this_node, pass_on
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.other_node import is_for_this_node, pass_on
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.views.disk_views import DiskReport
 

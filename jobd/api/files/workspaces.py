@@ -6,10 +6,19 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
+from actors import limits
 from actors.core.job.files.file_sets import is_up
-from actors.core.job.files.workspace import find_workspace, is_lost, node_name_of, unfinished_runs
+from actors.core.job.files.workspace import (
+    check_not_lost,
+    find_workspace,
+    is_lost,
+    node_name_of,
+    unfinished_runs,
+)
+from actors.core.job.kept_files.workspace_artifacts import losing_artifacts
+from actors.core.storage.workspace_paths import PathDeletion, checked_paths
 from actors.core.store.view import Entry, View
-from actors.errors import InvalidInput
+from actors.errors import InvalidInput, NotFound
 from actors.model import keys
 from actors.model.ids import is_id
 from actors.model.workspace import Workspace
@@ -18,8 +27,16 @@ from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.other_node import pass_on
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
-from jobd.api.views.workspace_views import WorkspacePage, WorkspaceView
+from jobd.api.views.workspace_views import (
+    DeletedPathsView,
+    WorkspacePage,
+    WorkspacePathView,
+    WorkspaceView,
+)
+
+_Path = Annotated[str, msgspec.Meta(max_length=limits.FILE_PATH_BYTES)]
 
 ROUTES: Final = Routes()
 
@@ -34,6 +51,14 @@ class CompareBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The files to look at, by their paths from the top of the workspace."""
 
     files: tuple[AskedFile, ...]
+
+
+class PathsBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Paths from the top of a workspace, or with `checkpoint` from its `$JOBD_CHECKPOINT`."""
+
+    paths: Annotated[tuple[_Path, ...], msgspec.Meta(max_length=limits.LIST_ITEMS)]
+    checkpoint: bool = False
+    dry_run: bool = False
 
 
 def _id_in_path(call: Call[Any, Any]) -> str:
@@ -107,7 +132,13 @@ async def compare_workspace(call: Call[ReadQuery, CompareBody]) -> Reply:
 
 
 @ROUTES.add(
-    "DELETE", "/workspaces/{id}", "write", "Delete a workspace", status=204, errors=("conflict",)
+    "DELETE",
+    "/workspaces/{id}",
+    "write",
+    "Delete a workspace",
+    status=204,
+    frees_space=True,
+    errors=("conflict",),
 )
 async def delete_workspace(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a workspace that has no unfinished runs. Its jobs keep their artifacts.
@@ -115,3 +146,40 @@ async def delete_workspace(call: Call[ChangeQuery, None]) -> Reply:
     If its node is away, that node deletes the files when it returns.
     """
     return Reply(revision=await call.gateway.workspaces.delete(_id_in_path(call)))
+
+
+@ROUTES.add(
+    "POST",
+    "/workspaces/{id}/prune",
+    "write",
+    "Delete paths in a workspace",
+    example={"paths": ["checkpoints/epoch-1.pt"], "dry_run": True},
+    returns=DeletedPathsView,
+    frees_space=True,
+    errors=("conflict", "node_unreachable"),
+)
+async def delete_workspace_paths(call: Call[ChangeQuery, PathsBody]) -> Reply:
+    """Delete files, links and whole folders in a workspace. This works on a full disk.
+
+    Nothing is deleted while a job is running there, or if a path is missing, behind a link or
+    outside the workspace. Paths aren't patterns. Without any, this only measures the workspace.
+    """
+    view, workspace_id, body = call.gateway.view, _id_in_path(call), call.body
+    asked = PathDeletion(workspace_id, checked_paths(body.paths), body.checkpoint, body.dry_run)
+    workspace = find_workspace(view, workspace_id).record
+    check_not_lost(view, workspace)
+    if not workspace.node:
+        raise NotFound("the workspace has no files, because no run has started in it")
+    if workspace.node != call.gateway.node_id:
+        return await pass_on(
+            call,
+            "delete_workspace_paths",
+            to=workspace.node,
+            body=msgspec.json.encode(body),
+            takes_s=limits.DISK_REQUEST_S,
+        )
+    # After the deletion, a waiting run may start at once and collect what is left.
+    losing = "" if asked.checkpoint else losing_artifacts(view, workspace_id, asked.paths)
+    deleted = await call.gateway.diagnostics.disk.delete_paths(asked)
+    paths = [WorkspacePathView(entry.path, entry.size_bytes) for entry in deleted.paths]
+    return Reply(DeletedPathsView(paths, deleted.size_bytes, losing or None))

@@ -14,6 +14,8 @@ from actors.core.scheduling.listing import QueueListing
 from actors.core.scheduling.load import Load
 from actors.core.scheduling.pool_report import PoolReport
 from actors.core.sso.port import ProviderPorts
+from actors.core.storage.workspace_paths import PathDeletion
+from actors.execution.folder_service.workspace_paths import DeletedPaths
 from actors.files.node_files import NodeFiles
 from actors.model.certificate import Authority
 from actors.model.spec import JobSpec
@@ -43,6 +45,9 @@ class NodeDisk(Protocol):
 
     async def prune(self, named: Collection[tuple[str, str]], *, dry_run: bool) -> DiskReport:
         """Delete the items with these kinds and names, or else the spare ones. Raises Busy."""
+
+    async def delete_paths(self, asked: PathDeletion) -> DeletedPaths:
+        """Delete paths in a workspace that this node has. Raises JobdError."""
 
 
 class NodeBackups(Protocol):

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from actors import addresses
-from actors.core.cluster.heartbeat import DISK_LOW, DISK_SHORT, ENGINE_AWAY
+from actors.core.cluster.heartbeat import DISK_LOW, DISK_SHORT, DISK_STAYS_LOW, ENGINE_AWAY
 from actors.core.cluster.node_names import name_of
 from actors.core.job import output_of, text_of_output
 from actors.core.job.files.moves import awaited_by
@@ -39,6 +39,9 @@ if TYPE_CHECKING:
 
 
 _WAITING: Final = ("pending", "waiting")
+
+# With these conditions, a node still starts some jobs.
+_STILL_STARTS: Final = (DISK_LOW, DISK_STAYS_LOW, DISK_SHORT, ENGINE_AWAY, ENGINE_DISK_FULL)
 
 ROUTES: Final = Routes()
 
@@ -174,7 +177,7 @@ def _held_by_the_node(gateway: Gateway) -> list[dict[str, Any]]:
     return [
         {"code": held.type, "message": held.message}
         for held in gateway.node().conditions
-        if held.type not in (DISK_LOW, DISK_SHORT, ENGINE_AWAY, ENGINE_DISK_FULL)  # others start
+        if held.type not in _STILL_STARTS
     ]
 
 

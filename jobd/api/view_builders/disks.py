@@ -5,6 +5,7 @@ from __future__ import annotations
 from actors import limits
 from actors.core.job.display_name import display_name
 from actors.core.storage.disk_users import DiskItem, Disks
+from actors.core.storage.workspace_paths import how_to_free
 from actors.core.store.view import View
 from actors.model import keys
 from jobd.api.base.stamp import stamp_or_none
@@ -40,6 +41,7 @@ def _item_view(item: DiskItem, view: View | None) -> DiskItemView:
     is_of_job = item.kind in ("artifacts", "checkpoint", "folder", "inputs")
     job = view.get(keys.job(item.name)) if view is not None and is_of_job else None
     job_name = display_name(job.record) if job else None
+    advice = how_to_free(item.usage) if item.usage else None
     return DiskItemView(
-        item.kind, item.name, item.size_bytes, used_at, item.is_spare, user, job_name
+        item.kind, item.name, item.size_bytes, used_at, item.is_spare, user, job_name, advice
     )

@@ -25,7 +25,7 @@ class DiskItemView(msgspec.Struct, frozen=True):
 
     A `spare` item can be recreated. An item can't be deleted while it is `in_use_by` something.
     The `name` of a `checkpoint` or a `folder` is its job's id. `job_name` is null once the job has
-    moved to the history.
+    moved to the history. For a `workspace`, `how_to_free` says how to delete its largest paths.
     """
 
     kind: str
@@ -35,6 +35,7 @@ class DiskItemView(msgspec.Struct, frozen=True):
     spare: bool
     in_use_by: str | None
     job_name: str | None = None
+    how_to_free: str | None = None
 
 
 class DiskReport(msgspec.Struct, frozen=True):

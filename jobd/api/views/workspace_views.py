@@ -30,3 +30,21 @@ class WorkspaceView(msgspec.Struct, frozen=True):
 
 class WorkspacePage(Page[WorkspaceView], frozen=True):
     """A page of workspaces."""
+
+
+class WorkspacePathView(msgspec.Struct, frozen=True):
+    """A file, a link or a whole folder in a workspace, with the space that it takes."""
+
+    path: str
+    size_bytes: int
+
+
+class DeletedPathsView(msgspec.Struct, frozen=True):
+    """The paths of a deletion. `size_bytes` is the space that the whole workspace takes now.
+
+    If the paths may include artifacts that were never collected, `uncollected_job` is their job.
+    """
+
+    paths: list[WorkspacePathView]
+    size_bytes: int
+    uncollected_job: str | None

@@ -18,6 +18,7 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops
 
+_ADVISED: Final = 3  # of the largest workspaces
 _DISKS: Final[tuple[Column, ...]] = (
     ("DISK", lambda disk: disk["name"]),
     ("SIZE", lambda disk: size_text(disk["total_bytes"])),
@@ -54,6 +55,10 @@ def disk(session: Session, reference: str, form: str) -> None:
     disks = item_lines(form, _DISKS, report["disks"])
     lines = [*disks, "", *item_lines(form, _ITEMS, report["items"], _ITEMS_LAYOUT)]
     _print(form, reference, report, lines)
+    if form in ("table", "wide"):
+        advice = [item["how_to_free"] for item in report["items"] if item.get("how_to_free")]
+        for sentence in advice[:_ADVISED]:
+            note(f"jobctl: {sentence}")
 
 
 @click.command()

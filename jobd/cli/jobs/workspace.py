@@ -1,23 +1,32 @@
-"""`jobctl workspace`: list and delete the lasting folders of projects."""
+"""`jobctl workspace`: list the lasting folders of projects, and delete them or paths in them."""
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from actors.core.text.sizes import size_text
-from actors.errors import NotFound
+from actors.errors import JobdError, NotFound
 from actors.model.ids import is_id
+from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
-from jobd.cli.base.failure import NOT_FOUND, Failure
-from jobd.cli.base.output import age, note
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
+from jobd.cli.base.output import age, is_attended, note
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.specs.job_options import with_slashes
 from jobd.client.endpoints import Ops
+from jobd.client.retry import without_waiting
 
+if TYPE_CHECKING:
+    from jobd.files.local_workspace import LocalWorkspace
+
+_DRY_RUN: Final = {"dry_run": True}
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("ID", lambda item: item["id"]),
     ("FOLDER", lambda item: item["folder"]),
@@ -58,28 +67,72 @@ ResourceCommands(workspace).add_list(
 
 @workspace.command("delete")
 @click.argument("which", metavar="DIR|ID")
+@click.argument("paths", metavar="[PATH]…", nargs=-1, callback=with_slashes)
+@click.option("--checkpoint", is_flag=True, help="Look for the PATHs in $JOBD_CHECKPOINT.")
+@click.option("--yes", is_flag=True, help="Don't ask for confirmation.")
 @pass_session
-def delete_workspace(session: Session, which: str) -> None:
-    """Delete a workspace with all of its files on the node.
+def delete_workspace(
+    session: Session, which: str, paths: tuple[str, ...], checkpoint: bool, yes: bool
+) -> None:
+    """Delete a workspace on its node, or only some PATHs in it.
 
     Name its local folder, such as `.`, or its id. Your local files and the artifacts of its jobs
-    stay. If you name the folder, its next run starts a new workspace.
+    stay. If you delete the whole workspace of a folder, that folder's next run starts a new one.
+
+    Each PATH is a file or a folder, written from the top of the workspace. You can delete PATHs on
+    a full disk and while runs are waiting, but not while a job is running in the workspace.
+
+    At a terminal, the command names the size and asks first.
     """
     from jobd.files.local_workspace import LocalWorkspace
 
+    if checkpoint and not paths:
+        raise Failure("--checkpoint needs a PATH", exit_code=USAGE)
     local = LocalWorkspace(Path() if is_id(which) else Path(which))
-    mark = None if is_id(which) else local.mark()
-    if mark is None and not is_id(which):
+    workspace_id = which if is_id(which) else _id_of(local)
+    asks = is_attended() and not yes
+    if paths:
+        body = {"paths": paths, "checkpoint": checkpoint}
+        _delete_paths(session.client, workspace_id, body, asks=asks)
+    else:
+        _delete_whole(session.client, workspace_id, local, asks=asks)
+
+
+def _id_of(local: LocalWorkspace) -> str:
+    if (mark := local.mark()) is None:
         remedy = "`jobctl workspace list` shows the ids of all workspaces."
         raise Failure(f"{local.folder} has no workspace", remedy=remedy, exit_code=NOT_FOUND)
-    if mark is not None and not local.is_own(mark):
+    if not local.is_own(mark):
         raise Failure(
             f"this folder is a copy of {mark.folder} or has moved, and names that workspace",
-            remedy=f"If nobody needs it any more, run `jobctl workspace delete {mark.id}`.",
+            remedy=f"If you mean that workspace, name its id instead of the folder: {mark.id}",
         )
-    workspace_id = mark.id if mark else which
+    return mark.id
+
+
+def _delete_paths(client: Client, workspace_id: str, body: dict[str, Any], *, asks: bool) -> None:
+    if asks:
+        planned = client.call(Ops.delete_workspace_paths(workspace_id, body=body | _DRY_RUN))
+        _note_paths(planned, "this deletes")
+        click.confirm("Delete this in the workspace?", abort=True, err=True)
+    deleted = client.call(Ops.delete_workspace_paths(workspace_id, body=body))
+    if not asks:
+        _note_paths(deleted, "deleted")
+    say_outcome(f"the workspace now takes {size_text(deleted['size_bytes'])}")
+
+
+def _note_paths(deletion: dict[str, Any], verb: str) -> None:
+    for entry in deletion["paths"]:
+        note(f"{verb} {entry['path']} ({size_text(entry['size_bytes'])})")
+    if job_id := deletion["uncollected_job"]:
+        note(f"the artifacts of job {job_id} were never collected, so they lose these files too")
+
+
+def _delete_whole(client: Client, workspace_id: str, local: LocalWorkspace, *, asks: bool) -> None:
     try:
-        session.client.call(Ops.delete_workspace(workspace_id))
+        if asks:
+            _confirm_whole(client, client.call(Ops.get_workspace(workspace_id)))
+        client.call(Ops.delete_workspace(workspace_id))
         note(f"workspace/{workspace_id} deleted")
     except NotFound:
         if not local.is_for(workspace_id):
@@ -87,3 +140,18 @@ def delete_workspace(session: Session, which: str) -> None:
         note(f"this cluster has no workspace {workspace_id}, so only the folder has forgotten it")
     if local.is_for(workspace_id):
         local.forget()
+
+
+def _confirm_whole(client: Client, found: dict[str, Any]) -> None:
+    whose = f" of {found['folder']}" if found["folder"] else ""
+    place = f" on node {_node_text(found)}" if found["node"] else ""
+    note(f"the workspace{whose} {_size_fact(client, found)}{place}")
+    click.confirm("Delete it with all of its files?", abort=True, err=True)
+
+
+def _size_fact(client: Client, found: dict[str, Any]) -> str:
+    if not (found["away"] or found["runs"]):
+        with suppress(JobdError), without_waiting():  # its node may be too old to measure it
+            measure = Ops.delete_workspace_paths(found["id"], body={"paths": []} | _DRY_RUN)
+            return f"takes {size_text(client.call(measure)['size_bytes'])}"
+    return f"was last measured at {size_text(found['size_bytes'])}"

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from concurrent import futures
 from contextlib import suppress
 from functools import partial
 from itertools import count
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from actors import addresses, limits
 from actors.backends.container_engine import engine_sockets, find_engine, lacks_extra
@@ -24,14 +25,17 @@ from actors.core.cluster.disk_conditions import overdue_text
 from actors.core.files.volumes import CACHES
 from actors.core.job.work import load_job
 from actors.core.storage.disk_users import Disks, DiskUser, ResultOwner
+from actors.core.storage.workspace_paths import PathDeletion
 from actors.core.store.view import View
 from actors.core.supervisor.isolation import ISOLATED_HOME
 from actors.core.text.sizes import size_text
 from actors.errors import AskTimeout, Busy, ConfigError, JobdError
-from actors.execution.disk_cleaner import DiskCleaner, Outcome
+from actors.execution.disk_cleaner import DiskCleaner
 from actors.execution.disk_watch import DiskWatch
+from actors.execution.folder_service.workspace_paths import DeletedPaths, WorkspacePaths
 from actors.execution.kept_logs import KeptLogs
 from actors.execution.kept_outputs import KeptOutputs
+from actors.execution.workspace_sizes import WorkspaceSizes
 from actors.files.holdings import Holdings
 from actors.model import keys
 from actors.model.spec import JobSpec
@@ -43,6 +47,7 @@ from jobd.node.wiring.actors import PinnedActors
 from jobd.system.atomic_file import write_atomically
 from jobd.system.user_folders import SYSTEM_HOME, SYSTEM_USER
 
+T = TypeVar("T")
 # These entries of the data directory have users of their own.
 _COVERED: Final = (
     "checkpoints",
@@ -52,9 +57,11 @@ _COVERED: Final = (
     "python",
     "trees",
     "work/*.0000",
+    "work/*.0000.finished",
     "work/workspace-*",
 )
 _FIND_ENGINE_S: Final = 5.0
+_SIZES_S: Final = 1.0  # for which the measuring of workspaces may delay that of a low disk
 _TRIM_EVERY_S: Final = 60.0
 _ROUNDS_PER_OVERDUE_CHECK: Final = 10
 
@@ -122,6 +129,13 @@ class DiskSpace:
         self._engine_roots: list[Path] = []
         self._tasks: dict[str, asyncio.Task[Any]] = {}  # at most one of each kind runs
         self._is_open = False
+        self._paths: WorkspacePaths | None = None
+        self._sizes: WorkspaceSizes | None = None
+
+    def add_workspaces(self, paths: WorkspacePaths) -> None:
+        """List the node's workspaces, and let their users delete paths in them."""
+        self.manual.append(paths.workspaces)
+        self._paths, self._sizes = paths, WorkspaceSizes(paths.workspaces.items, self._host.clock)
 
     def serve(self, holdings: Holdings) -> None:
         """Clean the disk for arriving files, and report the files that are still refused."""
@@ -137,7 +151,7 @@ class DiskSpace:
         on_gone: Callable[[], None],
     ) -> None:
         """Start to watch the disks. `engine` is the configured address, if there is one."""
-        watch = partial(DiskWatch, self._measure, self._measured, on_gone)
+        watch = partial(DiskWatch, self._measure_with_workspaces, self._measured, on_gone)
         self._tasks["engine"] = self._host.beside(self._start(engine_sockets(engine, os.environ)))
         self.owners.append(logs)
         self._tasks["trim"] = self._host.beside(self._trim(logs))
@@ -162,6 +176,8 @@ class DiskSpace:
         self._is_open = False
         for task in self._tasks.values():
             task.cancel()
+        if self._sizes is not None:
+            self._sizes.close()
         self._reserve.close()
 
     async def _start(self, sockets: Sequence[str]) -> None:
@@ -191,8 +207,20 @@ class DiskSpace:
         data = self._directory.path
         disks = with_engine(disk_usage(data), data, self._engine_roots)
         return disks._replace(
-            deletable=self._cleaner.deletable, refused_bytes=self._refused_bytes()
+            deletable=self._cleaner.deletable,
+            refused_bytes=self._refused_bytes(),
+            stays_low=self._cleaner.stays_low,
         )
+
+    def _measure_with_workspaces(self) -> Disks:
+        """An alert keeps its first message, so that message should already have their sizes."""
+        disks = self._measure()
+        if self._sizes is None or not (disks.data.excess_bytes or disks.data.is_full):
+            return disks
+        refresh = asyncio.run_coroutine_threadsafe(self._sizes.refresh(disks.data), self._loop)
+        futures.wait([refresh], _SIZES_S)
+        refresh.cancel()
+        return disks._replace(workspaces=self._sizes.latest)
 
     def _measured(self, disks: Disks) -> None:
         self._reserve.adjust(disks.data)
@@ -211,27 +239,40 @@ class DiskSpace:
         """List the contents of the disks. Concurrent requests share one listing."""
         if not self._runs("listing"):
             self._tasks["listing"] = asyncio.ensure_future(self._cleaner.survey())
-        return await self._reported("listing")
+        items, problems = await self._result_of("listing")
+        return disk_report(await asyncio.to_thread(self._measure), items, problems, self._view)
 
     async def prune(self, named: Collection[tuple[str, str]], *, dry_run: bool) -> DiskReport:
         """Delete items, even if the client leaves meanwhile. Raises Busy, AskTimeout."""
+        prune = partial(self._cleaner.prune, named, dry_run=dry_run)
+        items, problems = await self._free("prune", prune, dry_run=dry_run)
+        return disk_report(await asyncio.to_thread(self._measure), items, problems, self._view)
 
-        async def work() -> Outcome:
+    async def delete_paths(self, asked: PathDeletion) -> DeletedPaths:
+        """Delete paths in a workspace, even if the client leaves meanwhile. Raises JobdError."""
+        if self._paths is None or self._sizes is None:
+            raise Busy("the node is still starting", remedy="Try again in a moment.")
+        try:
+            # Even a dry run waits for the end of a run, which the reserve may have to allow.
+            return await self._free("deletion", partial(self._paths.delete, asked), dry_run=False)
+        finally:
+            self._sizes.expire()
+
+    async def _free(self, kind: str, delete: Callable[[], Awaitable[T]], *, dry_run: bool) -> T:
+        async def work() -> T:
             if not dry_run and (await asyncio.to_thread(self._measure)).data.is_full:
                 await asyncio.to_thread(self._reserve.release)
-            return await self._cleaner.prune(named, dry_run=dry_run)
+            return await delete()
 
-        if self._runs("prune"):
-            raise Busy("another prune is still running on the node", remedy="Try again later.")
-        self._tasks["prune"] = asyncio.ensure_future(work())
-        return await self._reported("prune")
+        if self._runs(kind):
+            raise Busy(f"another {kind} is still running on the node", remedy="Try again later.")
+        self._tasks[kind] = asyncio.ensure_future(work())
+        result: T = await self._result_of(kind)
+        return result
 
-    async def _reported(self, kind: str) -> DiskReport:
+    async def _result_of(self, kind: str) -> Any:
         try:
-            async with asyncio.timeout(limits.DISK_REQUEST_S):
-                items, problems = await asyncio.shield(self._tasks[kind])
-                disks = await asyncio.to_thread(self._measure)
-                return disk_report(disks, items, problems, self._view)
+            return await asyncio.wait_for(asyncio.shield(self._tasks[kind]), limits.DISK_REQUEST_S)
         except TimeoutError:
             raise AskTimeout(
                 f"the {kind} did not finish within {limits.DISK_REQUEST_S} s (DISK_REQUEST_S)",

@@ -22,9 +22,10 @@ from actors.core.ownership.homes import Homes
 from actors.core.store.state import State
 from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError
-from actors.execution.agent import ClaimsForbidden, Leave
+from actors.execution.agent import ClaimsForbidden, Leave, NodeAgent
 from actors.execution.folder_service.attempts import AttemptFolders
 from actors.execution.folder_service.kept import Membership
+from actors.execution.folder_service.workspace_paths import WorkspacePaths
 from actors.execution.kept_logs import KeptLogs
 from actors.execution.kept_outputs import KeptOutputs
 from actors.execution.trees import Trees
@@ -179,7 +180,16 @@ class Node(NodeParts):
         folders = open_folders(member, self.files, self.host, self.peers, data, self.config)
         self.disk_users.append(folders.kept)
         self.space.owners.append(folders.kept)
-        self.space.manual.append(folders.workspaces)
+        paths = WorkspacePaths(
+            folders.workspaces,
+            folders.kept,
+            self.gateway.job_folders,
+            member,
+            self.files.threads,
+            self.clock,
+            is_clearing=lambda: self.actors.get(addresses.AGENT, NodeAgent).is_clearing,
+        )
+        self.space.add_workspaces(paths)
         return folders
 
     def _start_trees(self) -> Trees:

@@ -59,5 +59,5 @@ def test_a_model_is_fine_tuned_and_then_trained_for_more_epochs(reader):
         later = reader.run(command)
         assert "+ transformers==" not in later and epochs(later) == [str(more)]
 
-    reader.run(example(FINE_TUNE, "rm -r checkpoints"))
+    reader.run(example(FINE_TUNE, "delete . checkpoints"))
     assert "checkpoints" not in reader.run("jobctl run --workspace . -- ls")

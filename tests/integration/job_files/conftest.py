@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import io
+import socket
 import tarfile
 import urllib.error
 import urllib.request
 from contextlib import closing
 from email.message import Message
 
-from tests.integration.node_process import NodeProcess
+import pytest
+
+from jobd.dev.free_port import free_port
+from tests.integration.node_process import NodeProcess, running
 
 # A patch for a node that starts two weeks later.
 LATER = """
@@ -74,3 +78,20 @@ def work_directories(node: NodeProcess, job_id: str) -> list:
 
 def output(node, job_id):
     return node.call("GET", f"/jobs/{succeeded(node, job_id)}/output")
+
+
+@pytest.fixture
+def voter_and_worker(small_disk, tmp_path):
+    """The worker has a small disk, and is behind NAT: its advertised address accepts nobody."""
+    address = f"127.0.0.1:{free_port()}"
+    with running(tmp_path / "cloud", f"--cluster={address}") as voter, socket.socket() as router:
+        router.bind(("127.0.0.1", 0))
+        token = voter.call("POST", "/cluster/join-tokens", {})["token"]
+        joining = ("--name=pc", "--join", address, "--join-token", token)
+        hidden = {
+            "JOBD_CFG_CLUSTER__ROLE": "worker",
+            "JOBD_CFG_CLUSTER__ADVERTISE": f"127.0.0.1:{router.getsockname()[1]}",
+        }
+        own = f"--cluster=127.0.0.1:{free_port()}"
+        with running(small_disk / "pc", own, *joining, environment=hidden) as worker:
+            yield voter, worker

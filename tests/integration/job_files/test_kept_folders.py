@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 import json
 import shutil
-import socket
 from functools import partial
 
 import pytest
@@ -13,10 +12,9 @@ import pytest
 from actors.core.text.sizes import size_text
 from actors.errors import NotFound
 from jobd.client import Client
-from jobd.dev.free_port import free_port
 from tests.integration.faults.full_disk import fill
 from tests.integration.job_files.conftest import fetch, kept_files, succeeded, work_directories
-from tests.integration.node_process import NodeProcess, running, until
+from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.shares_node
@@ -101,23 +99,6 @@ def test_quick_failures_leave_the_models_of_long_trainings_alone(tmp_path):
         assert [kept_files(node, each) for each in models] == [{"model.pt": b"weights\n"}] * 2
     finally:
         node.end()
-
-
-@pytest.fixture
-def voter_and_worker(small_disk, tmp_path):
-    """The worker has a small disk, and is behind NAT: its advertised address accepts nobody."""
-    address = f"127.0.0.1:{free_port()}"
-    with running(tmp_path / "cloud", f"--cluster={address}") as voter, socket.socket() as router:
-        router.bind(("127.0.0.1", 0))
-        token = voter.call("POST", "/cluster/join-tokens", {})["token"]
-        joining = ("--name=pc", "--join", address, "--join-token", token)
-        hidden = {
-            "JOBD_CFG_CLUSTER__ROLE": "worker",
-            "JOBD_CFG_CLUSTER__ADVERTISE": f"127.0.0.1:{router.getsockname()[1]}",
-        }
-        own = f"--cluster=127.0.0.1:{free_port()}"
-        with running(small_disk / "pc", own, *joining, environment=hidden) as worker:
-            yield voter, worker
 
 
 def test_a_model_that_a_full_worker_cannot_collect_downloads_intact(voter_and_worker, tmp_path):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 import os
 import shutil
@@ -9,10 +10,13 @@ from pathlib import Path
 
 import pytest
 
+from actors.errors import Forbidden
 from jobd.client import Client
-from tests.integration.node_process import NodeProcess, until
+from tests.integration.node_process import NodeProcess, Refused, until
 from tests.support.jobctl import InProcess
 from tests.support.parts import need
+
+SECRET_FILE = {"secret": "key", "target": "key.txt"}
 
 
 @pytest.fixture(scope="module")
@@ -310,3 +314,109 @@ def test_the_library_renews_its_downloads_and_diff_sees_no_change(project, node)
 def test_a_run_without_its_artifacts_names_no_date_for_the_folder(project):
     said = project.run("true", "--get", "missing", code=None).err
     assert "--folder" in said and "kept until" not in said
+
+
+def test_a_deleted_path_is_like_one_that_a_job_has_deleted(project, node):
+    project.run("mkdir -p ckpt/a; touch ckpt/a/x ckpt/b '*' $JOBD_CHECKPOINT/s; chmod 500 ckpt")
+    project.jobctl("workspace", "delete", ".", "./ckpt/a/", "ckpt/a/x", "code", "*", code=0)
+    project.jobctl("workspace", "delete", project.id, "--checkpoint", "s", code=0)
+    ran = project.run("find . $JOBD_CHECKPOINT -type f")
+    assert ran.text == "./ckpt/b\n" and "workspace_files_missing" in ran.err
+    project.write(code="v2")
+    assert project.run("cat code").text == "v2"
+    with Client(node.url, token=node.token) as client:
+        assert not client.workspaces.delete_paths(project.id).paths
+        client.workspaces.delete_paths(project.id, "code", dry_run=True)
+        assert client.workspaces.delete_paths(project.id, "ckpt").paths[0].path == "ckpt"
+    assert [path.name for path in project.remote.iterdir()] == ["code"]
+
+
+def test_a_deletion_never_leaves_the_workspace_or_takes_all_of_it(project, tmp_path):
+    (outside := tmp_path / "outside").mkdir()
+    (outside / "file").touch()
+    project.run(f"mkdir out; ln -s {outside} out/link; ln -s out inner; touch plain")
+    before = sorted(project.remote.parent.rglob("*"))
+    whole = "", ".", "./", "/", "out/..", "..", "../sent", str(outside)
+    for path in (*whole, "out/link/file", "inner/link", "missing", "plain/x", "o*", "x" * 300):
+        assert project.jobctl("workspace", "delete", ".", "code", path).code, path
+    assert project.jobctl("workspace", "delete", ".", "--checkpoint").code
+    assert sorted(project.remote.parent.rglob("*")) == before
+    project.jobctl("workspace", "delete", ".", "inner/", "out", "plain", code=0)
+    assert [path.name for path in project.remote.iterdir()] == ["code"]
+    project.run(f"cd ..; mv files old; ln -s {outside} files")
+    assert "through a link" in project.jobctl("workspace", "delete", ".", "file").err
+    assert (outside / "file").exists()
+
+
+def test_paths_are_deleted_under_a_held_job_but_not_under_a_running_one(project, node):
+    job_id = project.start("touch old")
+    assert f"job hold {job_id}" in project.jobctl("workspace", "delete", ".", "old").err
+    assert (project.remote / "old").exists()
+    project.jobctl("job", "hold", job_id, code=0)
+    until(lambda: node.job(job_id)["state"] == "pending")
+    project.jobctl("workspace", "delete", ".", "old", code=0)
+    assert not (project.remote / "old").exists()
+    project.jobctl("cancel", job_id, code=0)
+
+
+def test_a_terminal_gets_the_present_size_and_a_question(project, monkeypatch):
+    project.run("true")
+    (project.remote / "big").write_bytes(bytes(3 * 2**20))
+    monkeypatch.setattr("jobd.cli.jobs.workspace.is_attended", lambda: True)
+    for paths, gone in ((["big"], project.remote / "big"), ([], project.remote)):
+        (project.remote / "big").write_bytes(bytes(3 * 2**20))
+        monkeypatch.setattr("sys.stdin", io.StringIO("n\ny\n"))
+        declined = project.jobctl("workspace", "delete", ".", *paths)
+        assert declined.code and "3.0 MiB" in declined.err and gone.exists()
+        project.jobctl("workspace", "delete", ".", *paths, code=0)
+        assert not gone.exists()
+    project.run("true")
+    project.jobctl("workspace", "delete", ".", "--yes", code=0)
+
+
+def test_any_job_reads_the_folder_without_the_secret_files_of_any_run(project, node, tmp_path):
+    node.call("PUT", "/secrets/key", b"hush", {"Content-Type": "application/octet-stream"})
+    first = project.run("echo 1 >model", "-d").text.strip()
+    spec = {"name": "later", "type": "command", "workspace": ".", "files": [SECRET_FILE]}
+    with Client(node.url, token=node.token) as client:
+        later = client.submit(spec | {"shell": "cp code model; touch begun; exec sleep 600"})
+    until((project.remote / "begun").exists)
+    assert (project.remote / "key.txt").exists()
+    refused = project.jobctl("job", "download", first, "--folder", "--to", tmp_path / "no")
+    assert f"job download {later.id} --folder" in refused.err and not (tmp_path / "no").exists()
+    project.jobctl("cancel", later.id, code=0)
+    node.ended(later.id)
+    said = project.jobctl("job", "download", first, "--folder", "--to", tmp_path / "to", code=0).err
+    assert "later runs" in said and later.id in said
+    assert {path.name for path in (tmp_path / "to").iterdir()} == {"begun", "code", "model"}
+    assert (tmp_path / "to/model").read_text() == "v1"
+    listed = project.jobctl("job", "files", first, "--folder", code=0)
+    assert "begun" in listed.text and "later runs" in listed.err
+    assert "later runs" not in project.jobctl("job", "files", later.id, "--folder", code=0).err
+    project.jobctl("workspace", "delete", ".", code=0)
+    assert "has been deleted" in project.jobctl("job", "files", first, "--folder").err
+
+
+def test_a_download_through_an_older_job_is_like_one_through_the_newest(project):
+    project.run("echo 1 >model", "--name", "early")
+    project.write(code="v2")
+    project.run("echo 2 >model")
+    project.write(code="v3")
+    project.jobctl("job", "download", "early", "--folder", code=0)
+    assert (Path("code").read_text(), Path("model").read_text()) == ("v3", "2\n")
+
+
+def test_nothing_else_reads_the_files_of_later_runs_through_an_older_job(project, node):
+    save = "echo {} | tee model $JOBD_CHECKPOINT/save"
+    first = project.submit(save.format(1), "--get", "model")
+    project.run(save.format(2))
+    for query in ("artifacts=true", "artifacts=true&path=model", "checkpoint=true"):
+        for attempt in (0, 1):
+            with pytest.raises(Refused, match="404"):
+                node.call("GET", f"/jobs/{first}/folder/files?{query}&attempt={attempt}")
+    assert project.jobctl("run", "--from-job", first, "--", "cat", "model", code=0).text == "1\n"
+    assert project.jobctl("run", "--resume", first).code
+    for limits in ({"scopes": ["read", "write"]}, {"only": ["pipeline/p"]}):
+        token = node.call("POST", "/tokens", {"name": "limited", **limits})["token"]
+        with Client(node.url, token=token) as client, pytest.raises(Forbidden):
+            list(client.list_files(first, folder=True))

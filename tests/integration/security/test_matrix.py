@@ -179,6 +179,7 @@ SCOPE_OF: Final = {
     },
     "write": {
         "delete_workspace",
+        "delete_workspace_paths",
         "commit_offsets",
         "cordon_node",
         *("delete_app", "deploy_app", "put_app", "roll_back_app"),

@@ -43,6 +43,7 @@ from actors.model.job_files import ArtifactRecord
 from actors.model.level import Level
 from actors.model.node import NodeRecord
 from actors.model.restore import Restore
+from actors.model.workspace import Workspace
 from actors.runtime import Context, Effects, LoopActor, Reply, handles
 from jobd.api.routing.principal import Principal, authenticated
 from jobd.api.table import operations
@@ -849,6 +850,16 @@ async def configure_node(a: Node, b: Node) -> None:
     joined(a, "n4")
     b.host.routes["n4"] = Elsewhere("n4", b.asked)
     await b.ask("configure_node", {"unset": ["node.slots"]}, id="n4")
+    assert b.asked
+
+
+@case
+async def delete_workspace_paths(a: Node, b: Node) -> None:
+    joined(a, "n4")
+    on_n4 = encode(Workspace(folder="", used_ms=0, node="n4"))
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))), (keys.workspace(WORKSPACE), on_n4))))
+    b.host.routes["n4"] = Elsewhere("n4", b.asked)
+    await b.ask("delete_workspace_paths", {"paths": ["old"]}, id=WORKSPACE)
     assert b.asked
 
 

@@ -114,6 +114,16 @@ def test_logs_stay_on_a_disk_that_other_programs_have_filled_while_it_has_room(f
     assert Disk(free, LOGS).clean() == deleted
 
 
+def test_a_disk_stays_low_only_if_neither_cleaning_nor_waiting_ends_that():
+    def stays_low(size_bytes, used_ms):
+        disk = Disk(100, item("image", size_bytes=size_bytes, is_spare=True, used_ms=used_ms))
+        disk.clean()
+        return disk.cleaner.stays_low
+
+    for used_ms in (0, int(time.time() * 1000)):
+        assert stays_low(50, used_ms) and not stays_low(51, used_ms)
+
+
 def test_only_items_on_a_low_disk_are_deleted():
     assert Disk(500, IMAGE, LOGS, engine=DiskUsage(99, 100), is_shared=False).clean() == [IMAGE]
     assert Disk(0, IMAGE, LOGS, engine=DiskUsage(0, 100), is_shared=False).clean() == [LOGS]

@@ -40,6 +40,19 @@ def test_a_pause_ends_the_reminders() -> None:
     assert not world.deliver()
 
 
+def test_the_alert_of_a_low_disk_neither_hides_nor_repeats_that_of_a_full_disk() -> None:
+    low, full = {"disk_stays_low": "low"}, {"disk_full": "full"}
+    for story, states in (((low, full), ["stays low", "full"]), ((low | full,), ["full"])):
+        world, titles = Alerted(), []
+        for own in story:
+            problems = node_problems(world.state, Peers(NODE), own, world.now)
+            found = {s: assess_node(world.state, s, p, world.now) for s, p in problems.items()}
+            world.commit(announce(world.state, found, world.now))
+            titles += [message.title for message in world.deliver()]
+        assert titles == [f"Node pc is unhealthy (disk {state})" for state in states]
+        assert len(problems) == len(states)
+
+
 def test_a_disk_that_fills_up_breaks_and_recovers_once() -> None:
     world, peers, titles, states = Alerted(), Peers(NODE), [], []
     short = {"disk_short": "you could delete a model"}

@@ -11,18 +11,20 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
+from actors import limits
 from actors.core import job
 from actors.core.cluster import node_state, session
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.job import steering
 from actors.core.job.files import moves, workspace_life
 from actors.core.job.files.checkpoint_wait import bound_to
-from actors.core.job.files.workspace import node_name_of, workspace_of, workspaces_on
+from actors.core.job.files.workspace import node_name_of
 from actors.core.job.isolated_children import as_isolated_child
 from actors.core.retention.sole_copies import SoleCopy, of_task, of_workspace, takers, why_unfit
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.storage.disk_users import Disks
+from actors.core.storage.disk_users import DiskItem, Disks
 from actors.core.storage.ports import DiskUsage
+from actors.core.storage.workspace_paths import PathSize, WorkspaceUsage
 from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, Forbidden, NotFound
@@ -35,41 +37,11 @@ from actors.model.spec import JobSpec, Placement, Retry, Trigger
 from jobd.files.local_workspace import LocalWorkspace
 from tests.sim.jobs.workspace import ID, IN_WORKSPACE
 from tests.unit.jobs.given import NODE, Given
-from tests.unit.jobs.resuming import NEWEST, resume, try_resume
+from tests.unit.jobs.resuming import resume, try_resume
 from tests.unit.rules.work import change, on_terminal, set_level
+from tests.unit.rules.workspace_project import OTHER, Project
 
-OTHER = "n1"
 JOB = {"name": "j", "type": "command", "cmd": "true", "workspace": {"id": ID}}
-
-
-class Project(Given):
-    """Two nodes. A first run has succeeded on `NODE`."""
-
-    def __init__(self):
-        super().__init__()
-        self.commit(NEWEST)
-        self.commit(session.open_session(self.state, OTHER, 1, OTHER, self.now))
-        self.elsewhere = {"node": OTHER, "session_revision": self.state.revision}
-        profile = NodeProfile(4, Resources(), ("command", "isolated"))
-        for node in (NODE, OTHER):
-            said = NodeRecord(node, profile=profile)
-            self.commit(node_state.describe(self.state, node, said, now_ms=self.now))
-        self.commit(workspace_life.create(self.state, ID, "/birds", self.now))
-        self.first = self.run()
-        attempt = self.claim(self.first)
-        self.commit(workspace_life.settle(self.state, ID, attempt, NODE, self.now))
-        self.finish(attempt)
-
-    def run(self, **spec):
-        return self.accept(**IN_WORKSPACE, **spec)
-
-    def waits_for(self, job_id, **who):
-        claim = self.try_claim(job_id, **who)
-        return claim.reason if isinstance(claim, job.Wait) else ""
-
-    @property
-    def workspace(self):
-        return workspace_of(self.state, ID)
 
 
 @pytest.fixture
@@ -296,14 +268,20 @@ def test_an_isolated_run_closes_the_workspace_only_once_it_starts(it):
         it.run()
 
 
-def test_a_low_disk_names_the_size_of_its_workspaces_and_the_largest(it):
-    it.commit(workspace_life.record_size(it.state, ID, 3 * 2**30, it.now))
-    low = Disks(DiskUsage(used=100 * 2**30, total=100 * 2**30))
-    small = replace(it.workspace, folder="/dogs", size_bytes=2**30)
-    alerts = disk_conditions(low, NODE, [small, *workspaces_on(it.state, NODE)])
-    share = "workspaces take 4.0 GiB, and the largest is that of /birds (3.0 GiB)"
-    assert alerts and all(share in text for text in alerts.values())
-    assert not workspaces_on(it.state, OTHER)
+@pytest.mark.parametrize("used", [90, 95, 100])
+def test_each_disk_alert_has_room_for_the_line_of_the_largest_workspace(used):
+    paths = tuple(PathSize(f"checkpoints/checkpoint-{n}500", 2**29) for n in range(3))
+    birds = WorkspaceUsage(ID, 3 * 2**30, paths, folder="/projects/birds")
+    disks = Disks(
+        DiskUsage(used * 2**30, 100 * 2**30),
+        deletable=(DiskItem(kind="workspace", name=ID, size_bytes=1, usage=birds),),
+        stays_low=True,
+        workspaces=(WorkspaceUsage("dogs", 2**30), birds),
+    )
+    alerts = [text for name, text in disk_conditions(disks, "pc").items() if name != "disk_low"]
+    line = f"4.0 GiB; the workspace of birds takes 3.0 GiB, and `jobctl workspace delete {ID} PATH`"
+    assert alerts and all(line in text and "checkpoint-0500" in text for text in alerts), alerts
+    assert max(map(len, alerts)) <= limits.HEALTH_DETAIL_CHARS
 
 
 def test_a_workspace_needs_every_node_to_be_upgraded():

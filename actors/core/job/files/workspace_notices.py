@@ -22,8 +22,8 @@ def missing_notice(paths: Sequence[str]) -> Notice:
     """Return the notice about sent files that a job has deleted."""
     return Notice(
         "workspace_files_missing",
-        f"an earlier run has deleted {named_paths(paths)} in the workspace, and you haven't "
-        "changed your copy since",
+        f"an earlier run or `workspace delete` has deleted {named_paths(paths)} in the workspace, "
+        "and you haven't changed your copy since",
         "delete your copy too, or `touch` it to send it again",
     )
 

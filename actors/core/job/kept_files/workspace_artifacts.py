@@ -6,8 +6,11 @@ attempt was lost, or if collecting has failed. They are stored before the next r
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from msgspec.structs import replace
 
+from actors.core.files.patterns import Patterns
 from actors.core.job.files.artifact_records import keep_artifacts
 from actors.core.job.files.workspace import attempts_that_ran, find_workspace, is_lost
 from actors.core.job.kept_files.artifacts import has_record
@@ -42,6 +45,15 @@ def check_collected(view: View, workspace_id: str) -> None:
             remedy="any further run in the workspace stores them first; to give them up, run "
             f"`jobctl job delete {last.job_id}`",
         )
+
+
+def losing_artifacts(view: View, workspace_id: str, paths: Iterable[str]) -> str:
+    """Return the run whose uncollected artifacts may be at or below some paths, or ""."""
+    last = uncollected_run(view, find_workspace(view, workspace_id).record.owner)
+    if last is None or last.spec.artifacts is None:
+        return ""
+    patterns = Patterns(last.spec.artifacts.paths)
+    return last.job_id if any(map(patterns.may_cover_inside, paths)) else ""
 
 
 def keep_late_artifacts(
