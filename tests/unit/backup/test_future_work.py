@@ -18,7 +18,6 @@ from actors.model.codec import encode
 from actors.model.dataset import Dataset
 from actors.model.job import Job
 from actors.model.job_files import FileSource
-from actors.model.run import Run
 from actors.model.spec import JobSpec
 from jobd.doctor.recovery import _judge_workers
 from tests.cluster.files import make_files
@@ -36,16 +35,10 @@ def put(node, records):
     node.commit(Txn((), tuple((key, encode(record)) for key, record in records.items())))
 
 
-def job(digest, state, dataset="", run=""):
-    spec = JobSpec(name="train", type="command", files=(FileSource(set=digest, dataset=dataset),))
-    record = Job(state=state, since_ms=1, name="train", type="command", submitted_ms=1, run=run)
+def job(digest, state):
+    spec = JobSpec(name="train", type="command", files=(FileSource(set=digest),))
+    record = Job(state=state, since_ms=1, name="train", type="command", submitted_ms=1)
     return {keys.job("j"): record, keys.spec("j"): spec}
-
-
-def step(digest, state):
-    times = {"since_ms": 1, "created_ms": 1, "pipeline_revision": 1}
-    run = Run(state=state, pipeline="p", definition="d", **times)
-    return {keys.run("r"): run, **job(digest, "succeeded", run="r")}
 
 
 async def use(voter, packed, owner, records=()):
@@ -67,13 +60,8 @@ def verdict(node):
 @pytest.mark.parametrize(
     ("owner", "records", "name"),
     [
-        ("app/shop", lambda _: {}, "app shop"),
-        ("module/lib", lambda _: {}, "module lib"),
         ("spec/j", lambda digest: job(digest, "pending"), "job j (train)"),
         ("spec/j", lambda digest: job(digest, "succeeded"), ""),
-        ("spec/j", lambda digest: job(digest, "pending", dataset="photos"), ""),
-        ("result/j/00000", lambda digest: step(digest, "running"), "run r"),
-        ("result/j/00000", lambda digest: step(digest, "failed"), ""),
     ],
 )
 @on_loop

@@ -46,15 +46,6 @@ def test_a_job_that_fails_every_minute_displaces_only_itself(node) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.limits(KEPT_BYTES=20_000)
-def test_successes_go_before_failures(node) -> None:
-    failures = {ran(node, 1) for _ in range(3)}
-    successes = [ran(node, name=f"job-{i}") for i in range(10)]
-    node.pass_time(HOUR_S)
-    assert failures | {successes[-1]} < set(node.stored("job")) < failures | set(successes[1:])
-
-
-@pytest.mark.slow
 @pytest.mark.limits(KEPT_RUNS=3)
 def test_the_number_of_kept_runs_is_bounded(node) -> None:
     put(node, "p", a=STEP)

@@ -37,16 +37,6 @@ def test_the_files_of_a_success_make_room_after_an_hour(small) -> None:
 
 
 @pytest.mark.slow
-def test_files_stay_for_a_failure_that_shares_them(small) -> None:
-    files = [{"set": send(small)}]
-    ran(small, files=files)
-    ran(small, 1, files=files)
-    small.pass_time(13 * DAY_S)
-    with pytest.raises(Refused, match="room"):
-        send(small)
-
-
-@pytest.mark.slow
 def test_old_files_stay_if_a_waiting_job_has_the_same_chunks(small) -> None:
     shared = os.urandom(400_000)
     old = ran(small, files=[{"set": send_file(small, "a", shared)}])

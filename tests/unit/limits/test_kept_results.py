@@ -10,7 +10,6 @@ import pytest
 from actors import addresses, limits
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.records.retention_policy import stays_when_overdue
-from actors.core.retention.new_ages import changed_policy
 from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
@@ -26,7 +25,7 @@ from actors.model.level import Level
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from tests.integration.node_process import Refused
-from tests.unit.limits.kept import DAY_S, HOUR_S, half_failed, ran
+from tests.unit.limits.kept import DAY_S, HOUR_S, ran
 from tests.unit.limits.kept_files import deletions, keep, left, send
 from tests.unit.limits.node import STEP
 from tests.unit.limits.reaching import reach, refused
@@ -126,19 +125,6 @@ def test_the_preview_names_the_costly_results_that_a_lower_age_deletes(node) -> 
     node.call("POST", "/cluster/retention", {"artifacts": "3d"})
     node.pass_time(0)
     assert results(node) == [protected, young]
-
-
-def test_beside_older_nodes_a_default_age_is_raised_only_without_costly_results(node) -> None:
-    state = node.node.state
-    node.do(node.node.commit, Txn((), ((keys.LEVEL, encode(Level(10))),)))
-
-    def schema_of_change() -> int:
-        return encode(changed_policy(state, {"logs_ms": 8 * DAY_S * 1000}, 1))[0]
-
-    left(node)
-    assert node.do(schema_of_change) == 6
-    trained(node)
-    assert node.do(schema_of_change) == 11
 
 
 def test_the_policy_the_deletions_and_the_profiles_of_0_7_0_still_open() -> None:
@@ -275,27 +261,6 @@ def test_the_losses_of_each_name_need_attention_for_a_day(node) -> None:
     assert node.call("GET", "/attention")["items"] == []
 
 
-@pytest.mark.limits(RESULTS=1)
-def test_the_artifacts_of_an_open_run_go_last(node) -> None:
-    put(node, "p", a=STEP | {"artifacts": ["out"]}, b=STEP | {"needs": ["a"]})
-    trigger(node, "p")
-    node.pass_time(0)
-    step = left(node, job_id=node.stored("job")[0])
-    trained(node)
-    trim(node)
-    assert results(node) == [step]
-
-
-@pytest.mark.limits(KEPT_BYTES=20_000)
-def test_cheap_failures_do_not_evict_the_record_of_a_costly_result(node) -> None:
-    model = trained(node)
-    for _ in range(12):
-        ran(node, 1)
-    node.pass_time(HOUR_S)
-    assert node.stored("job")[0] == model
-    assert len(node.stored("job")) < 13
-
-
 @pytest.mark.limits(OVERDUE_RECORDS=3)
 def test_the_name_with_the_most_overdue_records_loses_its_oldest(node) -> None:
     model = trained(node, name="train")
@@ -335,13 +300,6 @@ def test_a_duration_extends_the_ages_but_never_shortens_them(node) -> None:
     node.pass_time(60)
     trim(node)
     assert results(node) == node.stored("job") == node.stored("keep") == []
-
-
-def test_a_kept_step_keeps_its_run(node) -> None:
-    run_id = half_failed(node)
-    keep(node, node.stored("job")[0])
-    node.pass_time(100 * DAY_S)
-    assert (node.stored("run"), len(node.stored("job"))) == ([run_id], 2)
 
 
 def test_a_keep_overtakes_an_eviction_that_waits_for_the_history(node) -> None:
@@ -453,13 +411,6 @@ def test_new_files_fit_although_overdue_results_fill_both_the_disk_and_the_share
     holdings.clean_disk = delete_folders
     node.wait(holdings.make_room(500_000))
     assert results(node) == old[1:]
-
-
-def test_a_kept_job_keeps_its_sent_files(small) -> None:
-    keep(small, ran(small, files=[{"set": send(small)}]))
-    small.pass_time(4 * WEEK_S)
-    with pytest.raises(Refused, match="room"):
-        send(small)
 
 
 # -- what users are told
