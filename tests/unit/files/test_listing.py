@@ -1,6 +1,7 @@
 """The format of file sets: what it keeps, what it rejects, and how little a change touches."""
 
 import random
+from contextlib import nullcontext
 
 import msgspec
 import pytest
@@ -9,6 +10,7 @@ from actors import limits
 from actors.core.files.bundle import bundle, bundles, unbundle
 from actors.core.files.listing import (
     FileEntry,
+    append_rows,
     build_listing,
     digest_of,
     read_listing,
@@ -17,6 +19,8 @@ from actors.core.files.listing import (
     select,
 )
 from actors.errors import InvalidInput, TooLarge
+from tests.support.tables import table
+from tests.unit.limits.lowering import lowered
 
 
 def file(path, data=b"x"):
@@ -45,13 +49,6 @@ def test_the_digest_of_a_set_never_changes():
         build_listing(entries).summary.digest
         == "d7a79e6061c95c2d9387901b2367a395fbaa080f796cb4db70dd9769b5935052"
     )
-
-
-@pytest.mark.slow
-def test_a_file_with_more_chunks_than_fit_into_a_page_is_kept():
-    chunks = tuple(f"{n:064x}" for n in range(40_000))
-    large = FileEntry("b", "file", len(chunks) * limits.FILE_CHUNK_BYTES - 5, chunks)
-    assert round_trip([file("a"), large, file("c")]) == [file("a"), large, file("c")]
 
 
 @pytest.mark.slow
@@ -158,3 +155,100 @@ def test_damaged_input_is_rejected_and_never_crashes_a_parser():
         except InvalidInput:
             rejected += 1
     assert rejected > 500
+
+
+@table(
+    {
+        "the longest name": ([file("d/" + "n" * 255)], ""),
+        "a longer name": ([file("d/" + "n" * 256)], "FILE_NAME_BYTES"),
+        "the longest path": ([file("d/" * 511 + "nn")], ""),
+        "a longer path": ([file("d/" * 512 + "n")], "FILE_PATH_BYTES"),
+        "a longer target": ([link("a", "d/" * 512 + "n")], "FILE_PATH_BYTES"),
+        "a dot": ([file("a/./b")], "segment"),
+        "a name that begins with a file's": ([file("a"), file("a.b")], ""),
+        "a link that goes up through another": ([link("d/up", "here/..")], "outside"),
+    }
+)
+def test_the_edges_of_the_rules_for_paths(entries, refusal):
+    with pytest.raises(InvalidInput, match=refusal) if refusal else nullcontext():
+        assert round_trip(entries) == entries
+
+
+def rows(*entries):
+    fields = ((e.path, e.kind, e.size_bytes, bytes.fromhex("".join(e.chunks))) for e in entries)
+    return b"jobd-page-1\n" + msgspec.msgpack.encode([(*each, False, "") for each in fields])
+
+
+def read_crafted(page, files=1, size_bytes=1, *, declared=0, served=b""):
+    pages = [(bytes.fromhex(digest_of(page)), declared or len(page))]
+    root = b"jobd-set-1\n" + msgspec.msgpack.encode((files, size_bytes, pages))
+    return read_listing(
+        digest_of(root), {digest_of(root): root, digest_of(page): served or page}.get
+    )
+
+
+MIB, ZERO = limits.FILE_CHUNK_BYTES, "0" * 64
+ONE_FILE = rows(file("a"))
+
+
+@table(
+    {
+        "other totals": (ONE_FILE, {"files": 2}, "totals"),
+        "another size of the page": (ONE_FILE, {"declared": 9}, "wrong size"),
+        "other contents of the page": (ONE_FILE, {"served": rows(file("b"))}, "digest"),
+        "a later format": (ONE_FILE.replace(b"page-1", b"page-2"), {}, "known format"),
+        "a part of a digest": (rows(FileEntry("a", "file", 1, (ZERO + "00",))), {}, "malformed"),
+        "an empty last chunk": (rows(FileEntry("a", "file", MIB, (ZERO, ZERO))), {}, "malformed"),
+        "a root that claims too much": (ONE_FILE, {"size_bytes": 2**60}, "FILE_SET_BYTES"),
+        "a root that claims too long a page": (ONE_FILE, {"declared": 2**60}, "FILE_LISTING_BYTES"),
+    }
+)
+def test_a_listing_that_contradicts_itself_is_refused(page, root, refusal):
+    with pytest.raises((InvalidInput, TooLarge), match=refusal):
+        read_crafted(page, **root)
+
+
+def test_a_set_may_just_reach_the_limits_on_its_sizes():
+    for name, most in (("FILE_SET_BYTES", 1), ("FILE_LISTING_BYTES", len(ONE_FILE))):
+        with lowered(**{name: most}):
+            assert round_trip([file("a")]) == [file("a")]
+        with lowered(**{name: most - 1}), pytest.raises(TooLarge, match=name):
+            build_listing([file("a")])
+
+
+def row(chunks, size_mib, path="a"):
+    return FileEntry(path, "file", size_mib * MIB, (ZERO,) * chunks)
+
+
+@table(
+    {
+        "the rest of a long file": (row(4096, 4097), row(1, 1), 1),
+        "another file": (row(4096, 4097), row(1, 1, "b"), 2),
+        "a rest of another size": (row(4096, 4097), row(2, 2), 2),
+        "the first row isn't full": (row(1, 2), row(1, 1), 2),
+        "the first row is empty": (row(0, 1), row(1, 1), 2),
+        "the second row is empty": (row(4096, 4096), row(0, 0), 2),
+    }
+)
+def test_only_the_rest_of_a_full_row_joins_it(first, second, count):
+    append_rows(entries := [first], [second])
+    assert len(entries) == count
+
+
+def test_the_digest_of_a_set_with_many_pages_never_changes():
+    entries = [row(9000, 9000), *(FileEntry(f"b/{n}") for n in range(1500))]
+    summary, chunks = build_listing(entries)
+    assert summary.digest == "eed89911a37b30f193d7dad0e857ef5307cff787aab8a26e8faf1b1f5cebbc0b"
+    assert read_listing(summary.digest, chunks.get)[0] == entries[0]
+
+
+@table(
+    {
+        "a part of a header": (bundle([(digest_of(b"x"), b"x")])[:35], "middle of a header"),
+        "a header without its chunk": (bundle([(digest_of(b"x"), b"x")])[:36], "impossible length"),
+        "an empty chunk": (bundle([(digest_of(b""), b"")]), "impossible length"),
+    }
+)
+def test_a_broken_bundle_is_refused(data, refusal):
+    with pytest.raises(InvalidInput, match=refusal):
+        unbundle(data)

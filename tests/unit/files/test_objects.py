@@ -1,4 +1,4 @@
-"""Which objects artifacts become, and that the S3 client talks only to its configured endpoint."""
+"""The S3 client talks only to its configured endpoint."""
 
 import select
 import socket
@@ -10,33 +10,13 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 import pytest
 
 from actors.backends.s3 import S3Objects
-from actors.core.files.listing import FileEntry
-from actors.core.files.objects import destinations
 from actors.core.text.object_url import ObjectUrl
 from actors.errors import Cancelled, ConfigError, InvalidInput
-from actors.model.job_files import Upload
 from jobd.config import load
 
 pytestmark = pytest.mark.slow
 
-FILES = ("a.csv", "model/config.json", "model/sub/w.bin", "model2/x")
-ENTRIES = [FileEntry("model", "directory"), *(FileEntry(path, "file") for path in FILES)]
 URL = ObjectUrl("models", "a")
-
-
-@pytest.mark.parametrize(
-    ("path", "task", "keys"),
-    [
-        ("model/", None, ["config.json", "sub/w.bin"]),
-        ("./model/sub/w.bin", None, ["w.bin"]),
-        ("model/**/*.bin", None, ["sub/w.bin"]),
-        ("*.csv", 3, ["3/a.csv"]),
-        (".", None, FILES),
-    ],
-)
-def test_a_file_keeps_its_path_below_the_fixed_part_of_its_pattern(path, task, keys):
-    found = destinations(Upload(path, "s3://models/run/"), ENTRIES, task)
-    assert [str(url) for _, url in found] == [f"s3://models/run/{key}" for key in keys]
 
 
 @contextmanager

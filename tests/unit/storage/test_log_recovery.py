@@ -8,14 +8,21 @@ from pathlib import Path
 import pytest
 
 from actors.core.storage.log_format import (
+    KIND_MAX,
     PAGE,
+    RECORD_OVERHEAD,
+    SLOT_OVERHEAD,
     decode_header,
     decode_slot,
+    encode_group,
+    encode_slot,
     group_bytes,
     records,
 )
 from actors.core.storage.log_recovery import DECISIONS, Action, check_name
+from actors.core.storage.ports import LogEntry
 from actors.errors import Corrupt, DataDirectory
+from tests.support.tables import table
 from tests.unit.storage.segments import HEADER, Image, entry
 
 DOCS = Path(__file__).parents[3] / "docs" / "internals" / "log.md"
@@ -158,3 +165,71 @@ def test_every_row_of_the_table_stands_in_the_page() -> None:
         for c in DECISIONS
     ]
     assert {case.action for case in DECISIONS} == set(Action)
+
+
+@pytest.mark.parametrize("last_payload", [b"", b"x"])
+def test_a_record_that_exactly_fills_its_segment_is_kept(last_payload: bytes) -> None:
+    group = encode_group([entry(11), LogEntry(12, 1, last_payload)], HEADER.seed)
+    header = HEADER._replace(size=HEADER.records_at + len(group))
+    image = Image(header)
+    image.data[header.records_at :] = group
+    found = image.recover()
+    assert (found.cases, found.last, found.patches) == (["H1", "T2"], 12, [])
+
+
+@table(
+    {
+        "the file ends in a record's head": (5, 0),
+        "the segment ends in a record's head": (0, 5),
+        "the segment ends in its payload": (0, RECORD_OVERHEAD + 1),
+    }
+)
+def test_nothing_is_read_beyond_the_end_of_a_segment(file_bytes: int, segment_bytes: int) -> None:
+    data, start = bytes(Image().append(1).data), HEADER.records_at
+    data = data[: start + file_bytes] if file_bytes else data
+    header = HEADER._replace(size=start + segment_bytes) if segment_bytes else HEADER
+    assert list(records(data, header, start, 11)) == []
+
+
+@pytest.mark.parametrize("kind", [0, KIND_MAX])
+def test_only_the_first_record_begins_a_group_whatever_its_kind(kind: int) -> None:
+    data = encode_group([LogEntry(index, kind, b"") for index in (11, 12)], HEADER.seed)
+    found = [(each.kind, each.group_start) for each in records(data, HEADER, 0, 11)]
+    assert found == [(kind, True), (kind, False)]
+
+
+@pytest.mark.parametrize(("excess", "is_valid"), [(0, True), (1, False)])
+def test_a_group_may_exactly_fill_its_mirror_slot(excess: int, is_valid: bool) -> None:
+    group = bytes(HEADER.slot_bytes - SLOT_OVERHEAD + excess)
+    data = HEADER.encode() + encode_slot(11, 11, 0, group, HEADER.seed)
+    assert (decode_slot(data, HEADER, 0) is not None) is is_valid
+
+
+def test_a_file_that_ends_within_its_header_has_no_second_copy() -> None:
+    assert decode_header(HEADER.encode()[: PAGE // 2 + 20]) == (HEADER, 1)
+
+
+def stray(index: int) -> bytes:
+    return encode_group([entry(index)], HEADER.seed)
+
+
+@table(
+    {
+        "an earlier record": (stray(11),),
+        "the missing record itself": (stray(12),),
+        "a later record that is damaged": (stray(13)[:-1] + b"?",),
+    }
+)
+def test_only_a_valid_later_group_proves_that_a_torn_record_was_acknowledged(rest: bytes) -> None:
+    image = Image().append(1)
+    image.data[image.end : image.end + 4 + len(rest)] = b"torn" + rest
+    found = image.recover()
+    assert (found.cases, found.last) == (["H1", "T3"], 11)
+
+
+def test_a_mirror_that_does_not_mend_its_group_is_tried_only_once() -> None:
+    image = Image()
+    slot = encode_slot(11, 11, HEADER.records_at, b"no record", HEADER.seed)
+    image.data[PAGE : PAGE + len(slot)] = slot
+    with pytest.raises(Corrupt, match="index 11"):
+        image.recover()
