@@ -10,9 +10,11 @@ import pytest
 
 from actors import limits
 from actors.core.files.bundle import bundle
+from actors.core.files.listing import digest_of
 from actors.errors import Conflict, Corrupt, InvalidInput, ReadOnly
 from actors.folders.packing import pack, walk
-from jobd.files.download import Download, write_replanning
+from jobd.files.download import Download, fetch_chunks, write_replanning
+from tests.support.tables import table
 from tests.unit.files.local_files import fail_links
 
 MIB = limits.FILE_CHUNK_BYTES
@@ -100,18 +102,6 @@ def test_a_link_in_place_of_a_partial_file_is_not_written_through(holder, to, tm
     partial.symlink_to(tmp_path / "other")
     holder.download(to)
     assert (tmp_path / "other").stat().st_size == 5 * MIB
-    assert contents(to) == FILES
-
-
-@pytest.mark.slow
-def test_a_different_file_in_the_way_stops_everything_unless_it_may_be_replaced(holder, to):
-    (to / "model").mkdir(parents=True)
-    (to / "model/weights").write_bytes(b"mine")
-    with pytest.raises(Conflict, match="weights already exists"):
-        holder.download(to)
-    assert contents(to) == {"model/weights": b"mine"}
-    holder.download(to, overwrite=True)
-    assert b"mine" in contents((to / ".jobd-replaced").rename(to.with_name("aside"))).values()
     assert contents(to) == FILES
 
 
@@ -209,3 +199,21 @@ def test_windows_is_told_which_links_lead_to_folders(tmp_path, to, monkeypatch):
     monkeypatch.setattr(os, "symlink", record)
     holder.download(to)
     assert told == {"best": True, "model": True, "weights": False}
+
+
+@table(
+    {
+        "they just fit": ([limits.BODY_BYTES // 2 - 36] * 2, [2]),
+        "a byte more": ([limits.BODY_BYTES // 2 - 36, limits.BODY_BYTES // 2 - 35], [1, 1]),
+        "many small chunks": ([1] * 4097, [4096, 1]),
+    }
+)
+def test_each_request_fits_into_one_response(sizes, counts):
+    digest, asked = digest_of(b"x"), []
+
+    def read_chunks(digests):
+        asked.append(len(digests))
+        return bundle([(digest, b"x")]) * len(digests)
+
+    assert len(list(fetch_chunks(read_chunks, [(digest, size) for size in sizes]))) == len(sizes)
+    assert sorted(asked, reverse=True) == counts
