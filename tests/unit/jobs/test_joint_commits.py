@@ -15,7 +15,7 @@ from actors.core.store.txn import Committed, Conflict, exists, with_checks
 from actors.model import keys
 from actors.model.resources import Resources
 from actors.model.spec import Concurrency, Trigger
-from actors.store.replica_messages import ExtendTxn, Room
+from actors.store.replica_messages import ExtendTxn, HandOver, Room
 from jobd.api.gateway import RequestKey
 from tests.sim.node.driving import ask, events, started, state_of, submit
 from tests.sim.node.simulation import Simulation
@@ -61,6 +61,16 @@ def test_the_room_of_a_step_that_ends_goes_to_a_job_that_has_waited() -> None:
     node.settle()
     assert waiting in node.running()
     assert node.pending() == {job.only_new_job(both)}
+
+
+def test_a_hand_over_that_claims_nothing_lends_its_room_to_no_other_claim() -> None:
+    node = GpuNode()
+    first, *_ = (node.submit(resources=Resources(cpu_milli=1)) for _ in range(SLOTS))
+    attempt = keys.attempt(first, 0, 1)
+    too_large = node.given.try_accept(argv=("true",), resources=Resources(cpu_milli=9000))
+    node.host.ask(addresses.SCHEDULER, HandOver(too_large, frees=attempt, is_placed=True))
+    node.settle()
+    assert node.scheduler.room.capacity.slots_free == 0
 
 
 def test_jobs_that_come_together_take_no_more_slots_than_there_are() -> None:
