@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import sys
 from functools import partial
 from operator import itemgetter
@@ -12,12 +11,14 @@ from typing import Any, Final
 import click
 
 from actors.errors import InvalidInput, JobdError
+from actors.model.ids import is_id
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Cell, Column, Layout
 from jobd.cli.base.drawing.values import json_text
 from jobd.cli.base.drawing.words import span
+from jobd.cli.base.ending import jobctl_line
 from jobd.cli.base.failure import too_old
 from jobd.cli.base.job_lookup import WHOLE_SWEEP, look_up, with_sweep
 from jobd.cli.base.output import (
@@ -29,13 +30,15 @@ from jobd.cli.base.output import (
     state,
     warn,
 )
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
-from jobd.client.job_names import sweep_filter
+from jobd.client.job_names import jobs_named, sweep_filter
 from jobd.client.lost_data import incomplete_comparison
 from jobd.files.sizes import some_of
 
 _IDS_IN_URL: Final = 200
+_OFFERED: Final = 10  # jobs in a hint
 
 
 @click.command()
@@ -90,13 +93,23 @@ def compare(
     print_items(form, body, kind="job", columns=_columns(body, results), layout=_layout(body))
     if results != body["results"] and sys.stdout.isatty():
         note("jobctl: `-o wide` shows all results")
-    if len(references) == len(body["items"]) == 1 and body["items"][0]["name"] in references:
-        listing = shlex.join(["jobctl", "ps", "--name", *references, "-o", "name"])
-        note(
-            f"jobctl: this is the newest job; to add others, run `jobctl job compare $({listing})`"
-        )
+    if len(references) == len(body["items"]) == 1 and not labels:
+        _offer_other_runs(session.client, references[0], newest[0])
     for warning in body["warnings"]:
         warn(incomplete_comparison(warning))
+
+
+def _offer_other_runs(client: Client, name: str, job_id: str) -> None:
+    """Print the line that compares the job of a name with the earlier jobs of its folder."""
+    if is_id(name) or "/" in name:
+        return
+    named = client.run(jobs_named(name, whole=True))
+    folders = {job["id"]: named.sent_from(job) for job in named.jobs}
+    ids = [id_ for id_, folder in folders.items() if folder == folders.get(job_id)]
+    if len(ids) > 1:
+        shown = [hinted_id(client, id_) for id_ in ids[:_OFFERED]]
+        line = jobctl_line("job", "compare", *shown)
+        note(f"jobctl: this is the newest job; to compare the last {len(shown)}, run `{line}`")
 
 
 def _name_changed_files(client: Client, rows: list[dict[str, Any]]) -> None:

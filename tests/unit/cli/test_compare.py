@@ -98,8 +98,7 @@ def test_jobs_in_the_history_are_compared_too(served, jobctl):
 def test_a_single_name_gets_the_command_that_compares_its_namesakes(served, jobctl):
     for rate in "12":
         jobctl("job", "create", "train", "--", "train", "--lr", rate)
-    listing = jobctl("job", "compare", "train").err.split("$(jobctl ")[1].split(")")[0]
-    references = jobctl(*listing.split()).text.split()
+    references = jobctl("job", "compare", "train").err.split("`")[1].split()[3:]
     assert [each[4] for each in table(jobctl, *references, "--sort=lr")] == ["lr", "1", "2"]
 
 
