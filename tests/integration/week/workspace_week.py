@@ -226,8 +226,6 @@ class WorkspaceWeek:
         until(lambda: "trains on" in self._log(runs[0].id, 1))  # or a power cut could lose that
         for _ in range(self._random.randrange(3)):
             self._change_something()
-            if not restarts and len(runs) == 1:
-                self._due_codes.add("earlier_run_failed")
             runs.append(self._submit("--detach", *self._get))
         yield runs[0].id
         for run in runs:

@@ -77,6 +77,14 @@ def test_an_interrupted_run_keeps_its_turn_until_it_is_cancelled(it, interrupt):
     assert it.waits_for(evaluation) == "workspace"
     it.commit(job.cancel(it.state, training, "", it.now))
     it.claim(evaluation)
+    assert not it.job(evaluation).after_failure
+
+
+def test_a_run_hears_of_the_failure_before_it_even_through_a_cancelled_run(it):
+    training, unwanted, evaluation = it.run(), it.run(), it.run()
+    it.finish(it.claim(training), "failed")
+    it.commit(job.cancel(it.state, unwanted, "", it.now))
+    it.claim(evaluation)
     assert it.job(evaluation).after_failure == training
 
 
@@ -167,6 +175,15 @@ def test_a_run_that_can_never_fit_is_refused_unless_it_moves_the_workspace(it):
         it.run(gpu=GpuRequest(1))
     assert "--node" in refused.value.remedy
     it.run(gpu=GpuRequest(1), placement=Placement(node=OTHER))
+
+
+def test_the_refusal_names_a_node_that_fits(it):
+    profile = NodeProfile(4, Resources(), ("command",), labels={"room": "attic"})
+    said = NodeRecord("pc", profile=profile)
+    it.commit(Txn((), ((keys.node(OTHER), encode(said)),)))
+    with pytest.raises(Conflict) as refused:
+        it.run(placement=Placement(labels={"room": "attic"}))
+    assert refused.value.remedy.endswith("add `--node pc`")
 
 
 def test_a_run_is_refused_if_an_earlier_run_takes_the_workspace_where_it_can_never_fit(it):

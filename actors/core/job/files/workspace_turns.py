@@ -20,7 +20,9 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.cluster.absence import obstacles
 from actors.core.cluster.node_names import id_of, name_of
+from actors.core.job.displace import takes_jobs
 from actors.core.job.files.checkpoint_wait import lasting_obstacles
 from actors.core.job.files.workspace import (
     attempts_that_ran,
@@ -168,13 +170,23 @@ def _check_fit(view: View, workspace: Workspace, spec: JobSpec, ahead: tuple[str
 
 def misfit(view: View, node: str, spec: JobSpec) -> Conflict | None:
     """Return the error for a run if the node of its workspace can never run it."""
-    if not (obstacles := lasting_obstacles(view, node, spec)):
+    if not (lacks := lasting_obstacles(view, node, spec)):
         return None
+    remedy = "to move the workspace, name another node with --node"
+    if fitting := _fitting_node(view, spec):
+        remedy = f"to move the workspace to a node that fits, add `--node {name_of(view, fitting)}`"
     return Conflict(
         f"the workspace is on node {name_of(view, node)}, which can never run this job: "
-        f"{obstacles[0].message}",
-        remedy="to move the workspace, name another node with --node",
+        f"{lacks[0].message}",
+        remedy=remedy,
     )
+
+
+def _fitting_node(view: View, spec: JobSpec) -> str:
+    """Return a node that is known to fit a job, if possible one that takes jobs now, or ""."""
+    nodes = (keys.last(key) for key, _ in view.scan(keys.NODES))
+    fitting = [node for node in nodes if obstacles(view, node, spec) == []]
+    return max(fitting, key=lambda node: takes_jobs(view, node), default="")
 
 
 def take_turn(view: View, work: Work, now_ms: int) -> tuple[Change, str]:
@@ -189,10 +201,18 @@ def take_turn(view: View, work: Work, now_ms: int) -> tuple[Change, str]:
         used_ms=now_ms,
         is_isolated=workspace.is_isolated or work.spec.isolated,
     )
-    key, failed = keys.workspace(work.job.workspace), work.job.after_failure
-    if ahead and (before := view.get(keys.job(ahead[-1]))) and before.record.state != "succeeded":
-        failed = ahead[-1]
+    key = keys.workspace(work.job.workspace)
+    failed = _last_failure(view, ahead) or work.job.after_failure
     return Change((at(key, entry.revision),), (put(key, taken),)), failed
+
+
+def _last_failure(view: View, ahead: tuple[str, ...]) -> str:
+    """Return the last run if it didn't succeed. A cancelled run, such as Jupyter, doesn't count."""
+    for job_id in reversed(ahead):
+        entry = view.get(keys.job(job_id))
+        if entry and entry.record.state != "cancelled":
+            return "" if entry.record.state == "succeeded" else job_id
+    return ""
 
 
 def failure_notice(job: Job) -> Notice | None:
