@@ -58,7 +58,12 @@ from actors.core.spec.template import fill
 from actors.core.spec.unexpanded_values import unexpanded_values
 from actors.core.spec.unfilled_templates import may_have_templates, unfilled_in_job
 from actors.core.spec.upload_folders import upload_warnings
-from actors.core.text.workspace_refusals import FRESH_FOLDER, NOT_IN_DEFINITIONS, ONLY_COMMANDS
+from actors.core.text.workspace_refusals import (
+    FRESH_FOLDER,
+    NOT_IN_DEFINITIONS,
+    ONLY_COMMANDS,
+    overruled_checkpoint,
+)
 from actors.errors import InvalidSpec, TooLarge
 from actors.limits import CODE_BYTES, DURATION_MS, ENV_BYTES, SPEC_BYTES
 from actors.model.codec import encode
@@ -216,6 +221,8 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, Notice]]:
             yield (key,), _without_attempts("max_attempts")
     if obj.get("retry_for") and not (obj.get("retry") or obj.get("on_failure")):
         yield ("retry_for",), _without_attempts("retry.max_attempts")
+    if overruled := overruled_checkpoint(obj):
+        yield ("checkpoint",), overruled
     yield from gpu_variable_warnings(obj)
     yield from cache_warnings(obj)
     yield from pool_warnings(obj)

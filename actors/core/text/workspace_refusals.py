@@ -1,9 +1,11 @@
-"""Say which jobs can't have a `workspace`. Clients ask before they create one, as nodes do."""
+"""Say which jobs can't have a `workspace`, and what it overrules. Clients ask too, as nodes do."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Any, Final
+
+from actors.model.notice import Notice
 
 FRESH_FOLDER: Final = "to give each job a fresh folder, use `project` (--project) instead"
 ONLY_COMMANDS: Final = "only a command can use a workspace, and no container or other type of job"
@@ -32,6 +34,25 @@ def workspace_refusal(job: Mapping[str, Any]) -> str:
     if job.get("cwd") or checkpoint.get("folder") is False:
         return "a job in a workspace always works there, so it can't have another folder"
     return ""
+
+
+def overruled_checkpoint(job: Mapping[str, Any]) -> Notice | None:
+    """Return a notice if a job's workspace overrules its `checkpoint`, as that is written."""
+    if not job.get("workspace") or "checkpoint" not in job:
+        return None
+    checkpoint = _mapping(job, "checkpoint")
+    if any(key.startswith("wait") for key in checkpoint):
+        text = (
+            "`checkpoint.wait` has no effect, because a run always waits for its workspace's node"
+        )
+    elif not checkpoint.get("folder"):
+        text = (
+            "this `checkpoint` has no effect, because in a workspace an interrupted job always "
+            "runs again among all of its files"
+        )
+    else:
+        return None
+    return Notice("overruled_checkpoint", text, f"remove the setting or, {FRESH_FOLDER}")
 
 
 def _mapping(job: Mapping[str, Any], key: str) -> dict[str, Any]:

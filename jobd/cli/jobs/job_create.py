@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import click
 
-from actors.core.text.workspace_refusals import FRESH_FOLDER
+from actors.core.text.workspace_refusals import overruled_checkpoint
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import (
@@ -18,6 +18,7 @@ from jobd.cli.base.output import (
     print_one,
 )
 from jobd.cli.base.remarks import advice_with_flags, is_watched, say_done, say_next_run, say_place
+from jobd.cli.base.screen_reads import if_available
 from jobd.cli.base.session import Session, without_short_id
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.advice.mistaken_verb import mistaken_verb_notice
@@ -162,8 +163,9 @@ def _start(
         placement = {"node": options["node"], "pool": options["pool"]}
         warn_of_local_volumes(session, {"volumes": volumes, "placement": placement})
     if request.sweeps:
-        _start_sweep(session, request, typed, has_get=bool(options["get"]))
+        _start_sweep(session, request, typed, options)
         return
+    _warn_of_overruled_flags(request, spec, options)
     session.resumed = request.resume or ""
     session.line = typed.with_flags if request.file is None else None
     before = before_get(options["get"] if request.stays else ())
@@ -176,7 +178,7 @@ def _start(
             spec = without_manual_trigger(spec)
         listeners = []
         if request.forwards:
-            values = values_of(spec) if isinstance(spec, Document) else spec
+            values = _values(spec)
             listeners = stack.enter_context(listening(session.client, values, request.forwards))
         if isinstance(spec, Document):
             spec = settle_document(session, spec)
@@ -241,28 +243,47 @@ def _sending_flags(options: dict[str, Any]) -> list[str]:
     return [*project, *build, *(word for path in options["send"] for word in ("--send", path))]
 
 
-def _start_sweep(session: Session, request: Request, typed: TypedLine, *, has_get: bool) -> None:
+def _start_sweep(
+    session: Session, request: Request, typed: TypedLine, options: dict[str, Any]
+) -> None:
     """Submit a job for each combination. With --wait, exit as the first failure does."""
     from jobd.cli.jobs.job_batch import stay_with_all, submit_sweep
 
-    _check_sweep(typed.spec)
+    _check_sweep(typed, request.file, options["workspace"])
     spec = refreshing(typed.spec) if request.no_cache else typed.spec
     jobs = submit_sweep(session, spec, request.sweeps, request.idempotency_key, request.form)
     _warn_of_missing_files(typed)
     if request.wait:
-        if has_get:
+        if options["get"]:
             note("jobctl: a sweep downloads nothing; use `jobctl job download` with an id")
         outlive_output()
         stay_with_all(session, jobs, follow=False)
 
 
-def _check_sweep(spec: Spec) -> None:
+def _check_sweep(typed: TypedLine, file: str | None, workspace_flag: str | None) -> None:
     """Raise Failure unless a sweep can submit this spec several times."""
-    if (noun := created_noun(spec)) != "job":
+    if (noun := created_noun(typed.spec)) != "job":
         raise Failure(f"--sweep submits jobs, but this creates a {noun}", exit_code=USAGE)
-    if (values_of(spec) if isinstance(spec, Document) else spec).get("workspace"):
-        text = "the jobs of a sweep run at the same time, so they can't share a workspace"
-        raise Failure(text, remedy=FRESH_FOLDER, exit_code=USAGE)
+    if workspace := _values(typed.spec).get("workspace"):
+        from jobd.cli.jobs.advice.workspace_sweep import sweep_refusal
+
+        beside_file = Path(file or "").parent / (workspace if isinstance(workspace, str) else "")
+        raise sweep_refusal(typed, workspace_flag or str(beside_file), is_in_file=file is not None)
+
+
+def _values(spec: Spec) -> dict[str, Any]:
+    return values_of(spec) if isinstance(spec, Document) else spec
+
+
+def _warn_of_overruled_flags(request: Request, spec: Spec, options: dict[str, Any]) -> None:
+    """Warn of the flags for `checkpoint` that leave no trace in the spec, which the node checks."""
+    asked: dict[str, Any] = {}
+    if "checkpoint=null" in options["settings"]:
+        asked = {"checkpoint": None}
+    elif options["checkpoint"] and options["resumable"] and not request.resume:
+        asked = {"checkpoint": {}}
+    if asked and (notice := overruled_checkpoint(_values(spec) | asked)):
+        report(notice)
 
 
 def _check_definition(noun: str, request: Request, *, is_run: bool) -> None:
@@ -309,6 +330,8 @@ def _report_made(client: Client, request: Request, made: dict[str, Any], typed: 
 
     if not (defined := made.get("defined")):
         print_started(client, request.form, made, "job", resuming(request.resume))
+        if _values(typed.spec).get("workspace"):
+            _name_job_ahead(client, made["id"])
         if notice := tagged_image_notice(typed):
             report(notice)
         if is_watched():  # the job may well succeed, and then cron must get no mail
@@ -324,6 +347,13 @@ def _report_made(client: Client, request: Request, made: dict[str, Any], typed: 
         say_next_run(client, name)
     if not isinstance(typed.spec, Document):  # a file got this warning when it was settled
         _warn_of_missing_files(typed)
+
+
+def _name_job_ahead(client: Client, job_id: str) -> None:
+    """Say which run has the workspace, because that may be a server that never ends."""
+    for reason in if_available(client, Ops.explain_job(job_id)).get("reasons", ()):
+        if reason["code"] == "workspace" and reason.get("holders"):
+            note(f"jobctl: the job is {reason['message']}")
 
 
 def _warn_of_missing_files(typed: TypedLine) -> None:

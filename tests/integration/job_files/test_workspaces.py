@@ -5,6 +5,8 @@ from __future__ import annotations
 import io
 import json
 import os
+import re
+import shlex
 import shutil
 from pathlib import Path
 
@@ -180,7 +182,7 @@ def test_queued_runs_get_their_own_files_and_wait_through_a_hold_and_a_crash(pro
     node.start()
     assert "job train" in project.jobctl("job", "why", second).text
     project.jobctl("cancel", first, code=0)
-    assert (project.codes(second), project.codes(third)) == (["earlier_run_failed"], [])
+    assert (project.codes(second), project.codes(third)) == ([], [])
     assert (project.remote / "seen").read_text() == "v1v2v3"
     project.jobctl("job", "download", first, code=0)  # they were stored before the second run
     assert Path("seen").read_text() == "v1"
@@ -420,3 +422,84 @@ def test_nothing_else_reads_the_files_of_later_runs_through_an_older_job(project
         token = node.call("POST", "/tokens", {"name": "limited", **limits})["token"]
         with Client(node.url, token=token) as client, pytest.raises(Forbidden):
             list(client.list_files(first, folder=True))
+
+
+def follow_advice(project, line):
+    """Run the commands of a line, and return the last."""
+    commands = [shlex.split(command)[1:] for command in line.split(" && ")]
+    return [project.jobctl(*command, code=0) for command in commands][-1]
+
+
+@pytest.mark.parametrize("is_in_file", [False, True])
+def test_the_line_of_a_refused_sweep_brings_the_prepared_data_and_no_checkpoint(
+    project, is_in_file
+):
+    project.run("mkdir data; echo tokens >data/train.bin; touch last.ckpt")
+    script = "set -e; grep tokens data/train.bin; grep v1 code; test ! -e last.ckpt; echo {lr}"
+    sweep = ("--sweep", "lr=1,2", "--wait")
+    if is_in_file:
+        project.write(spec=json.dumps({"name": "train", "shell": script, "workspace": "."}))
+        refused = project.jobctl("run", "-f", "spec", *sweep)
+    else:
+        refused = project.run(script, *sweep, code=None)
+    assert refused.code and "each other's checkpoints" in refused.err
+    line = re.findall(r"`(.+?)`", refused.err)[-1].replace("DATA", "data/train.bin")
+    assert "warning" not in follow_advice(project, line).err
+
+
+def test_the_hint_of_compare_takes_only_the_runs_of_this_folder(project, tmp_path, monkeypatch):
+    own = [project.submit("true", "--name", "fit.py") for _ in range(2)]
+    (tmp_path / "dogs").mkdir()
+    monkeypatch.chdir(tmp_path / "dogs")
+    project.submit("true", "--name", "fit.py")
+    assert "newest job" not in project.jobctl("job", "compare", "fit", code=0).err
+    project.jobctl("run", "-d", "--name", "fit.py", "--", "true", code=0)
+    monkeypatch.chdir(project.folder)
+    own.append(project.submit("true", "--name", "fit.py"))
+    for name in ("fit", "fit.py"):
+        (line,) = re.findall(r"`(.+?)`", project.jobctl("job", "compare", name, code=0).err)
+        _, *rows = follow_advice(project, line).text.splitlines()
+        assert sorted(row.split()[0] for row in rows) == own
+
+
+@pytest.mark.parametrize(
+    ("flags", "count"),
+    [
+        ("--set checkpoint=null", 1),
+        ("--checkpoint", 1),
+        ("--set checkpoint.wait=1h", 1),
+        ("-f null.yaml", 1),
+        ("-f empty.yaml", 1),
+        ("-f plain.yaml --checkpoint", 1),
+        ("-f plain.yaml --set checkpoint=null", 1),
+        ("-f plain.yaml", 0),
+        ("--resumable", 0),
+        ("--checkpoint --set ignore=[overruled_checkpoint]", 0),
+    ],
+)
+def test_a_checkpoint_setting_that_the_workspace_overrules_gets_a_warning(project, flags, count):
+    plain = "name: train\ncmd: 'true'\nworkspace: .\n"
+    endings = {"plain": "", "null": "checkpoint: null", "empty": "checkpoint: {}"}
+    project.write(**{f"{name}.yaml": plain + ending for name, ending in endings.items()})
+    if flags.startswith("-f"):
+        ran = project.jobctl("run", "-d", *flags.split(), code=0)
+    else:
+        ran = project.run("true", "-d", *flags.split())
+    assert ran.err.count("[overruled_checkpoint]") == count
+
+
+def test_a_detached_run_names_the_job_ahead(project):
+    board = project.start("true", "--name", "tensorboard")
+    assert "the job is waiting for job tensorboard" in project.run("true", "-d").err
+    project.jobctl("cancel", board, code=0)
+
+
+def test_a_run_that_lacks_the_dataset_of_an_earlier_run_gets_the_flag(project, tmp_path):
+    (tmp_path / "songs").mkdir()
+    (tmp_path / "songs/crow").write_text("caw")
+    project.jobctl("dataset", "push", "songs", tmp_path / "songs", code=0)
+    project.run("cat audio/crow", "--name", "listen", "--dataset", "songs:audio")
+    assert "--dataset" not in project.run("exit 1", "--name", "listen", code=1).err
+    failed = project.run("cat audio/crow", "--name", "listen", code=1)
+    (line,) = re.findall(r"jobctl run --dataset .*", failed.err)
+    assert follow_advice(project, line).text == "caw"

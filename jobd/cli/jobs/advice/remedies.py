@@ -10,6 +10,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, jobctl_line
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.screen_reads import hinted_id, needing_run_scope
+from jobd.cli.jobs.advice.missing_dataset import missing_dataset_advice
 from jobd.cli.jobs.advice.missing_files import missing_files_advice
 from jobd.cli.jobs.advice.missing_packages import missing_packages_advice
 from jobd.cli.jobs.advice.missing_program import missing_program_advice
@@ -26,6 +27,7 @@ def remedies(
     """Yield the advice for a job that didn't succeed, beginning with the most useful."""
     if job["state"] == "failed" and job["reason"] in _OF_COMMAND:
         if typed:
+            yield missing_dataset_advice(client, job, typed)
             yield unsent_download_advice(client, job, typed)
         # A job that has saved its work must have found its script.
         if typed and not has_checkpoint(job):
