@@ -24,7 +24,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.consumer.commit import finish_batch
 from actors.core.consumer.input import BatchInput
 from actors.core.gpu.eviction import gives_way
-from actors.core.job.abandonment import Awaited, abandons_calls, cancel_awaited, naming_awaited
+from actors.core.job.abandonment import Awaited, abandons_calls, cancel_awaited, naming_calls
 from actors.core.job.files.value_files import may_have_result_files
 from actors.core.job.finish import LOST
 from actors.core.job.kept_files.artifacts import release_gpus
@@ -543,7 +543,7 @@ class ExecutorSlot(LoopActor):
                 self._finishing = True
                 yield alone(txn, _Cancel(self.attempt))
                 return
-            ending_ = naming_awaited(ending_, self._awaited)
+            ending_ = naming_calls(self._view, self.attempt, self._awaited, ending_)
         if ending_ is not None:
             ending_ = self._masked(ending_)
             if (log := self._archived) is not None and (log.metrics or log.percent):

@@ -67,7 +67,7 @@ class JobHome(Home):
         return job.due(self.view, key, now_ms=now_ms, rand=rand, describe_call=self._describe_call)
 
     def _describe_call(self, job_id: str) -> str:
-        return describe_awaited(self.view, [job_id], list(self._rooms()), self.clock.now_ms())
+        return describe_awaited(self.view, job_id, list(self._rooms()), self.clock.now_ms())
 
     # -- the feed
 

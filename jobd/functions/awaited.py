@@ -17,6 +17,7 @@ from weakref import WeakKeyDictionary
 
 from actors.core.python.poll import Poll
 from actors.core.python.stop import stop
+from actors.core.text.taken_calls import why_taken_along
 from actors.errors import Conflict, JobdError, NotFound
 from actors.model.job import OWNER
 from jobd.client import Client
@@ -104,9 +105,11 @@ def _take_kept_calls_along() -> None:
             job = client.get_job(job_id)
             for call_id in reversed(list(kept)):  # queued calls first, or they would start
                 with suppress(Conflict, NotFound):
-                    if job.cancel_requested:
-                        client.cancel(call_id, f"job {job_id}, which waited for it, was stopped")
-                    elif not job.held:  # only the node can tell a timeout from a drain
+                    # The wait shows the call to the node, which can tell a timeout from a drain,
+                    # and names the call in the job's ending.
+                    if job.cancel_requested or not job.held:
                         client.run(Ops.get_job(call_id, output=True).waiting(_MOMENT_S))
+                    if job.cancel_requested:
+                        client.cancel(call_id, why_taken_along(job_id))
     except JobdError as error:
         os.write(2, f"JobD can't cancel this job's calls: {error.message}\n".encode())

@@ -3,12 +3,14 @@
 Rules:
 - Only the attempt's node knows those waits, so its slot cancels the calls, before it records the
   attempt's end. The next attempt thus never meets them in the queue.
+- A function that is being stopped waits a moment for each call that it holds, so those count too.
 - An attempt that is interrupted or lost cancels nothing.
 - A durable function's children stay until it finishes (`owner.py`), for its next attempt.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from itertools import islice
 from typing import Final, NamedTuple
 
@@ -19,7 +21,9 @@ from actors.core.job.finish import Ending
 from actors.core.job.stop_reasons import TOTAL_TIMEOUT
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
+from actors.core.text.taken_calls import taken_along, why_taken_along
 from actors.model import keys
+from actors.model.job import Job
 
 _TIMEOUTS: Final = ("timeout", "idle_timeout", TOTAL_TIMEOUT)
 _PER_TXN: Final = 64
@@ -41,14 +45,10 @@ def abandons_calls(ending: Ending) -> bool:
 
 def cancel_awaited(view: View, attempt: str, awaited: Awaited, now_ms: int) -> Txn | None:
     """Return the next transaction that cancels an attempt's own calls, or None if none is left."""
-    text = f"job {keys.attempt_parts(attempt)[0]}, which waited for it, was stopped"
-    entries = ((job_id, view.get(keys.job(job_id))) for job_id in awaited.jobs)
-    own = (
-        (job_id, entry.record.state == "running")
-        for job_id, entry in entries
-        if entry and entry.record.submitter == attempt and not entry.record.parent
-    )
-    queued_first = sorted(own, key=lambda each: each[1])  # or they would get the freed slots
+    text = why_taken_along(keys.attempt_parts(attempt)[0])
+    own = _own_calls(view, attempt, awaited)
+    # The queued calls go first, or they would get the freed slots.
+    queued_first = sorted(own, key=lambda each: each[1].state == "running")
     cancels = (cancel(view, job_id, text, now_ms) for job_id, _ in queued_first)
     if not (txns := list(islice(filter(None, cancels), _PER_TXN))):
         return None
@@ -60,9 +60,21 @@ def cancel_awaited(view: View, attempt: str, awaited: Awaited, now_ms: int) -> T
     )
 
 
-def naming_awaited(ending: Ending, awaited: Awaited) -> Ending:
-    """Return the ending of a timeout with the awaited call as its cause, instead of a guess."""
-    if not awaited.text or ending.reason not in _TIMEOUTS:
-        return ending
-    detail = f"{ending.reason} while it waited for {awaited.text}"
-    return replace(ending, detail=detail, names_call=True)
+def _own_calls(view: View, attempt: str, awaited: Awaited) -> Iterator[tuple[str, Job]]:
+    for job_id in awaited.jobs:
+        entry = view.get(keys.job(job_id))
+        if entry and entry.record.submitter == attempt and not entry.record.parent:
+            yield job_id, entry.record
+
+
+def naming_calls(view: View, attempt: str, awaited: Awaited, ending: Ending) -> Ending:
+    """Name the cancelled calls in an ending. A timeout's cause is its awaited call, not a guess."""
+    parts, parent_id = [], keys.attempt_parts(attempt)[0]
+    if awaited.text and ending.reason in _TIMEOUTS:
+        parts.append(f"{ending.reason} while it waited for {awaited.text}")
+    calls, why = _own_calls(view, attempt, awaited), why_taken_along(parent_id)
+    if names := [call.name for _, call in calls if why in call.cancel_reason]:
+        parent = view.get(keys.job(parent_id))
+        is_function = parent is not None and parent.record.type == "python"
+        parts.append(taken_along(names, can_detach=is_function))
+    return replace(ending, detail="; ".join(parts), names_call=True) if parts else ending

@@ -113,7 +113,7 @@ class Ending(msgspec.Struct, frozen=True):
     percent: int = 0
     lacks_state: bool = False  # its pool hasn't returned its last checkpoint
     notices: tuple[Notice, ...] = ()
-    names_call: bool = False  # its detail explains a timeout, even that of the whole job
+    names_call: bool = False  # its detail also explains the whole job's timeout or cancellation
 
 
 LOST = Ending("lost", "node_lost")
@@ -387,8 +387,11 @@ def _storable_notices(view: View, notices: tuple[Notice, ...]) -> tuple[Notice, 
 
 
 def _with_awaited_call(record: Job | Task, ending: Ending) -> Job | Task:
-    is_explained = ending.names_call and record.state == "failed"
-    return replace(record, detail=ending.detail) if is_explained else record
+    if ending.names_call and record.state == "failed":
+        return replace(record, detail=ending.detail)
+    if ending.names_call and record.state == "cancelled":
+        return _noted(record, ending.detail)
+    return record
 
 
 def _with_metrics(view: View, record: Job | Task, ending: Ending) -> Job | Task:

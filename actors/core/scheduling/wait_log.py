@@ -61,7 +61,7 @@ class WaitLog:
         )
         if not jobs:
             return Awaited()
-        return Awaited(jobs, describe_awaited(self._view, jobs, list(rooms()), now_ms))
+        return Awaited(jobs, describe_awaited(self._view, jobs[0], list(rooms()), now_ms))
 
     def _is_unanswered(self, job_id: str) -> bool:
         """A process that is being stopped may cancel its calls itself."""
@@ -69,15 +69,11 @@ class WaitLog:
         return entry is not None and entry.record.state not in TERMINAL - {"cancelled"}
 
 
-def describe_awaited(
-    view: View, jobs: Sequence[str], rooms: Sequence[NodeRoom], now_ms: int
-) -> str:
-    """Name the first of some awaited jobs, and say why it has no result yet."""
-    if (first := load_job(view, jobs[0])) is None:
-        return f"job {jobs[0]}"
-    others = f" and {len(jobs) - 1} more" if len(jobs) > 1 else ""
-    delay = _delay(view, first, rooms, now_ms)
-    return f"{display_name(first.job)} (job {jobs[0]}){others}; {delay}"
+def describe_awaited(view: View, job_id: str, rooms: Sequence[NodeRoom], now_ms: int) -> str:
+    """Name an awaited job, and say why it has no result yet."""
+    if (call := load_job(view, job_id)) is None:
+        return f"job {job_id}"
+    return f"{display_name(call.job)} (job {job_id}); {_delay(view, call, rooms, now_ms)}"
 
 
 def _delay(view: View, call: Work, rooms: Sequence[NodeRoom], now_ms: int) -> str:

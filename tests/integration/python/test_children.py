@@ -78,7 +78,9 @@ def test_a_cancel_reaches_the_calls_that_a_waiting_job_has_kept(client):
     parent, _ = _parent(client, children + [{"name": "staying"} | k for k in staying], "wait")
     _pid(client, next(client.list_jobs(name="child")), is_waiting=True)
     parent.cancel()
-    assert client.wait(parent).state == "cancelled"
+    ended = client.wait(parent)
+    assert ended.state == "cancelled"
+    assert "awaited or held: child, next; " in ended.detail and "detached=True" in ended.detail
     for name in ("child", "next", "grandchild"):
         assert _states(client, name) == ["cancelled"]
     assert _cancelled(client, "dropped", "staying") == [False] * 4
@@ -93,7 +95,8 @@ def test_a_timeout_reaches_the_calls_that_a_waiting_job_has_kept(client, reuse, 
     ran_s = time.time() - datetime.fromisoformat(client.get_job(parent).started_at).timestamp()
     client.update(parent, timeout=f"{int(ran_s) + 2}s")
     detail, first = client.wait(parent).detail, next(client.list_jobs(name=names[0]))
-    assert f"timeout while it waited for {first.name} (job {first.id}) and 1 more" in detail
+    assert f"timeout while it waited for {first.name} (job {first.id}); " in detail
+    assert f"awaited or held: {names[0]}, {names[1]}; " in detail and "detached=True" in detail
     assert "no=node" in detail and "model" not in detail + _log(client, parent)
     assert _cancelled(client, *names)[:3] == [True, True, False]
 
@@ -103,7 +106,7 @@ def test_a_timeout_reaches_the_call_that_a_script_waits_for(client):
     child["placement"] = {"labels": {"no": "node"}}
     code = "export const run = async (c) => jobd.jobs.wait(await jobd.jobs.submit(c.input))"
     script = {"name": "script", "type": "js", "code": code, "input": child, "timeout": "2s"}
-    assert "of-script" in client.submit(script, wait=True).detail
+    assert client.submit(script, wait=True).detail.endswith("awaited or held: of-script")
     assert _states(client, "of-script") == ["cancelled"]
 
 

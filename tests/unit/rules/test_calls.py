@@ -1,4 +1,4 @@
-"""A call belongs to the job that waits for it, however either was started.
+"""A call belongs to the job that awaits or holds it, however either was started.
 
 `tests/integration/python/test_children.py` has real processes and their signals.
 """
@@ -124,6 +124,9 @@ def test_only_a_cancellation_or_a_timeout_cancels_the_awaited_call(family, case)
             f"GET {path}",
         )
         assert call in shown and "gpu=yes" in shown, shown
+    if is_taken_along and case.kind not in ("map", "durable"):
+        attempts = family.node.call("GET", f"/jobs/{parent}/attempts")["items"]
+        assert f"awaited or held: {family.job(call)['name']}" in attempts[-1]["detail"]
 
 
 def test_a_timeout_cancels_more_calls_than_fit_into_a_transaction(family):
