@@ -17,7 +17,8 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
@@ -64,15 +65,18 @@ class Project:
         return began, printed
 
 
-def _by_ssh(place: Path, port: int) -> str:
-    """Prepare an environment for ssh, and return the line that sends and runs the project."""
+@contextmanager
+def by_ssh(place: Path) -> Iterator[str]:
+    """Start sshd with an environment, and yield the line that sends and runs a project."""
+    port = free_port()
     python = place / "environment/bin/python"
     subprocess.run([sys.executable, "-m", "venv", python.parents[1]], check=True)
     subprocess.run([python, "-m", "pip", "install", "-qq", "six"], check=True)
     ssh = f"ssh -F/dev/null -p{port} -i{place}/key -oBatchMode=yes -oStrictHostKeyChecking=no"
     ssh += f" -oUserKnownHostsFile={place}/hosts"
     run = f"cd {place}/copy && {python} train.py"
-    return f"rsync -a -e '{ssh}' ./ 127.0.0.1:{place}/copy && {ssh} -n 127.0.0.1 '{run}'"
+    with sshd(place, (), f"ListenAddress=127.0.0.1:{port}", f"SetEnv=HOME={place}"):
+        yield f"rsync -a -e '{ssh}' ./ 127.0.0.1:{place}/copy && {ssh} -n 127.0.0.1 '{run}'"
 
 
 def _parts(node: NodeProcess, began: float, printed: float) -> dict[str, float]:
@@ -121,12 +125,12 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=9)
     asked = parser.parse_args()
     with tempfile.TemporaryDirectory() as name, running(Path(name, "data")) as node:
-        place, port = Path(name), free_port()
+        place = Path(name)
         report, project = Report("edit", place), Project(place, asked.files, node)
-        with sshd(place, (), f"ListenAddress=127.0.0.1:{port}", f"SetEnv=HOME={place}"):
+        with by_ssh(place) as line:
             variables = [f"--env={key}={value}" for key, value in REACH.items()]
             flags = ["--project", ".", *variables, "--", "python", "train.py"]
-            peer = Peer("rsync and ssh", _by_ssh(place, port), 1.5)
+            peer = Peer("rsync and ssh", line, 1.5)
             take_turns(report, node, project, flags, peer, asked.rounds)
         report.keep()
 

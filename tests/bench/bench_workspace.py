@@ -4,7 +4,8 @@
 
 Two copies of a project with 100 files take turns on one node, in a changing order. In the workspace
 of one, an earlier run has left ten checkpoints and many small files. With `--downloaded`, these are
-artifacts of every run, so the project's own folder has them too.
+artifacts of every run, so the project's own folder has them too. That folder then takes turns with
+`rsync` and `ssh`, as in `scripts/bench edit`, which needs root.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from operator import truediv
 from pathlib import Path
 
 from actors.folders.known_digests import SETTLED_NS
-from tests.bench.bench_edit import Project
+from tests.bench.bench_edit import Peer, Project, by_ssh, take_turns
 from tests.bench.processes import cpu_s
 from tests.bench.report import Report
 from tests.integration.gpu.downloads import REACH
@@ -43,7 +44,7 @@ class Workspace:
     """A project, and the line that runs it in its workspace."""
 
     def __init__(self, place: Path, node: NodeProcess, *flags: str) -> None:
-        self._project = Project(place, 100, node)
+        self._project, self._node = Project(place, 100, node), node
         self._project.is_idle = lambda: _is_idle(node)
         subprocess.run(["git", "init", "--quiet", self._project.folder], check=True)
         (self._project.folder / ".gitignore").write_text("runs/\n")
@@ -56,6 +57,12 @@ class Workspace:
         writing = ["python", "-c", _EARLIER_RUN, str(files), str(round(gib * 1024 / 10))]
         script = f"{shlex.join(writing)} && python train.py"
         self._project.edit_and_run(shlex.join([*self._run, "sh", "-c", script]))
+
+    def compare_with_ssh(self, report: Report, place: Path, rounds: int) -> None:
+        """Let rsync keep a copy of the whole folder up to date, with its downloads."""
+        with by_ssh(place) as line:
+            flags, peer = [*self._run[2:], "python", "train.py"], Peer("rsync and ssh", line, 1.3)
+            take_turns(report, self._node, self._project, flags, peer, rounds)
 
     def edit_and_run(self) -> float:
         """Return the seconds from an edit to the first line of output."""
@@ -83,6 +90,14 @@ def _take_turns(workspaces: list[Workspace], rounds: int) -> dict[Workspace, lis
     return times
 
 
+def _compare(report: Report, empty: Workspace, full: Workspace, rounds: int) -> None:
+    times = _take_turns([empty, full], rounds)
+    report.add("empty workspace", statistics.median(times[empty]), "s", each=times[empty])
+    report.add("full workspace", statistics.median(times[full]), "s", each=times[full])
+    ratios = map(truediv, times[full], times[empty])
+    report.add("full / empty", statistics.median(ratios), "x", at_most=1.3)
+
+
 def main() -> None:
     """Fill one workspace, and compare it with an empty one."""
     parser = argparse.ArgumentParser(prog="scripts/bench workspace", description=__doc__)
@@ -93,14 +108,13 @@ def main() -> None:
     asked = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, running(Path(folder, "data")) as node:
         place = Path(folder)
-        report, empty = Report("workspace", place), Workspace(place / "empty", node)
+        report = Report("workspace", place)
         full = Workspace(place / "full", node, *(["--get", "runs/"] if asked.downloaded else []))
         full.fill(asked.files, asked.gib)
-        times = _take_turns([empty, full], asked.rounds)
-        report.add("empty workspace", statistics.median(times[empty]), "s", each=times[empty])
-        report.add("full workspace", statistics.median(times[full]), "s", each=times[full])
-        ratios = map(truediv, times[full], times[empty])
-        report.add("full / empty", statistics.median(ratios), "x", at_most=1.3)
+        if asked.downloaded:
+            full.compare_with_ssh(report, place, asked.rounds)
+        else:
+            _compare(report, Workspace(place / "empty", node), full, asked.rounds)
         report.keep()
 
 
