@@ -6,7 +6,7 @@ import os
 import secrets
 import shlex
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path
@@ -19,11 +19,13 @@ from actors.core.files.workspace_update import LOCAL_STATE
 from actors.core.text.sizes import size_text
 from actors.core.text.workspace_refusals import FRESH_FOLDER, workspace_refusal
 from actors.errors import Conflict, Forbidden, InvalidInput, NotFound
+from actors.folders.resuming import Version
 from actors.model.ids import make_id
 from actors.model.notice import Notice
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
 from jobd.client.workspace_questions import ask_workspace, has_artifacts
+from jobd.files.ignored_paths import IgnoredPaths
 from jobd.files.local_paths import has_project, names_workspace
 from jobd.files.local_workspace import LocalWorkspace, Mark
 from jobd.files.outputs import EarlierJobs
@@ -39,7 +41,8 @@ from jobd.notices import mention, report
 class Sender(NamedTuple):
     """`confirm` asks the user a question, if there is a terminal. `line` adds flags to a command.
 
-    `discard` gets the sent files in place of which a workspace keeps its own versions.
+    `discard` gets the sent files in place of which a workspace keeps its own versions. `seen`
+    has the versions of the local files that `--get` has noted, which spares a second look at each.
     """
 
     call: Call
@@ -48,6 +51,7 @@ class Sender(NamedTuple):
     confirm: Callable[[str], bool] | None = None
     line: Line | None = None
     discard: Callable[[Sequence[Path]], object] = lambda _: None
+    seen: Mapping[str, Version] = {}
 
 
 def with_all_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> Any:
@@ -65,7 +69,7 @@ def with_all_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) 
 
 
 def _with_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> Any:
-    if (local := _local_workspace(spec, start)) is None:
+    if (local := _local_workspace(spec, start, sender.seen)) is None:
         return with_sets(spec, start, sender.send, earlier)
     if (mark := local.mark()) is None:
         mark = _former_mark(local, sender)
@@ -107,13 +111,13 @@ def _cluster(
     )
 
 
-def _local_workspace(spec: Any, start: Path) -> LocalWorkspace | None:
+def _local_workspace(spec: Any, start: Path, seen: Mapping[str, Version]) -> LocalWorkspace | None:
     """Return the folder that a job sends to its workspace, if any. Raises InvalidInput."""
     if not isinstance(spec, dict) or not (given := spec.get("workspace")) or "jobs" in spec:
         return None
 
     def at(path: Any) -> LocalWorkspace:
-        return LocalWorkspace(start / os.path.expanduser(path))  # noqa: PTH111 - never raises
+        return LocalWorkspace(start / os.path.expanduser(path), seen)  # noqa: PTH111 - never raises
 
     project = at(spec["project"]) if has_project(spec) else None
     if not names_workspace(spec):  # a resume or a printed spec has the id
@@ -166,7 +170,9 @@ def _former_mark(local: LocalWorkspace, sender: Sender) -> Mark | None:
     for found in former:
         question = "Continue in that workspace, instead of starting a new one?"
         if sender.confirm(f"{_lost_mark_fact(found)}. {question}"):
-            if gone := local.return_to(found["id"]):
+            local.return_to(found["id"])
+            # They may have gone by accident, together with the mark.
+            if gone := local.forget_sent(IgnoredPaths(local, ()).deletions(())):
                 report(_kept_files_notice(local, gone))
             return local.mark()
     return None

@@ -20,6 +20,7 @@ import posixpath
 import re
 import sys
 import unicodedata
+from functools import lru_cache
 from itertools import accumulate
 from pathlib import Path, PurePath
 from typing import Final, Literal, NamedTuple
@@ -46,6 +47,9 @@ _CREDENTIALS: Final = re.compile(
     r"\.env(\.(?!(example|sample|template)$).+)?|\.envrc|\.netrc|\.npmrc|\.pypirc|\.git-credentials"
     r"|\.ssh|\.aws|\.gnupg|\.kube|id_(rsa|dsa|ecdsa|ed25519)|.+\.(pem|key|p12|pfx|curve|token)",
     re.IGNORECASE,
+)
+_PRIVATE: Final = re.compile(
+    rf"{re.escape(LOCAL_STATE)}|{_HISTORY.pattern}|(?i:{_CREDENTIALS.pattern})"
 )
 _LIKELY_CREDENTIALS: Final = re.compile(
     r"(.*[._-])?(creds|credentials?|secrets?|client_secret.*|passwords?|token|api[_-]?keys?"
@@ -212,11 +216,14 @@ def is_never_needed(path: str) -> bool:
 
 def private_part(path: str) -> str:
     """Return the start of a path up to a name such as `.git` or `.env`, or an empty text."""
-    names = path.split("/")
-    for count, name in enumerate(names, 1):
-        if name == LOCAL_STATE or _HISTORY.fullmatch(name) or _CREDENTIALS.fullmatch(name):
-            return "/".join(names[:count])
-    return ""
+    folder, _, name = path.rpartition("/")
+    if folder and (outer := _private_part_of_folder(folder)):
+        return outer
+    return path if _PRIVATE.fullmatch(name) else ""
+
+
+# A download may have 100,000 files, in far fewer folders.
+_private_part_of_folder: Final = lru_cache(maxsize=256)(private_part)
 
 
 def _inherited(rules: _Rules, folder: str) -> _Rules:

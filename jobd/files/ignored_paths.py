@@ -40,16 +40,22 @@ class IgnoredPaths:
     def _rules(self) -> IgnoreRules:
         return IgnoreRules(self._local.folder)
 
-    def is_left_out(self, path: str, *, is_folder: bool) -> bool:
+    def _is_left_out(self, path: str, *, is_folder: bool) -> bool:
         """Return whether the run would leave out a path, if that path existed."""
         if innermost(path, self.named):
             return False
         return bool(self._rules.outermost_left_out(path, is_folder))
 
+    def deletions(self, sent: Collection[str]) -> list[str]:
+        """Return the paths that were once sent and are now gone, except for the ignored ones."""
+        gone = self._local.gone(sent)
+        folders = {path.rpartition("/")[0] for path in gone}
+        return [path for path in gone if not self._is_left_out(path, is_folder=path in folders)]
+
     def has_left_out(self, path: str) -> bool:
         """Return whether a path exists, and the run leaves it out."""
         place = self._local.folder / path
-        return os.path.exists(place) and self.is_left_out(path, is_folder=place.is_dir())  # noqa: PTH110
+        return os.path.exists(place) and self._is_left_out(path, is_folder=place.is_dir())  # noqa: PTH110
 
     def changes(self, is_own: Callable[[str], bool]) -> Iterable[Changes]:
         """Compare each root that is still there, but only at the paths that pass `is_own`."""

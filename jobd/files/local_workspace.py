@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Collection, Container, Iterator
+from collections.abc import Collection, Container, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import cached_property
 from pathlib import Path
@@ -57,7 +57,7 @@ class Mark(msgspec.Struct, frozen=True, omit_defaults=True):
         return has_same_id or self.machine == other.machine
 
 
-class Receipt(msgspec.Struct, frozen=True, array_like=True):
+class Receipt(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """A downloaded file: its local `version`, and its job with the time at which that started."""
 
     version: Version
@@ -91,11 +91,16 @@ def contents_of(entry: FileEntry) -> str:
 
 
 class LocalWorkspace:
-    """The state of one local folder. Methods raise InvalidInput if it can't be written."""
+    """The state of one local folder. Methods raise InvalidInput if it can't be written.
 
-    def __init__(self, folder: Path) -> None:
+    `seen` has the versions of files in the current folder that the caller has just looked at.
+    """
+
+    def __init__(self, folder: Path, seen: Mapping[str, Version] = {}) -> None:
         self.folder = Path(os.path.realpath(folder))
+        self._seen = seen if seen and self.folder == Path.cwd() else {}
         self.name = os.fsencode(self.folder).decode(errors="replace")  # as the cluster lists it
+        self._prefix = f"{self.folder}/"
         self._state = self.folder / LOCAL_STATE
         self._listings: dict[str, Container[str]] = {}
 
@@ -144,25 +149,22 @@ class LocalWorkspace:
         self._write(".gitignore", b"*\n")
         self._write(_MARK, msgspec.json.encode(self.own_mark(workspace_id)) + b"\n")
 
-    def return_to(self, workspace_id: str) -> list[str]:
-        """Adopt this folder's former workspace, and return the sent files that have gone since.
-
-        They may have gone by accident, together with the mark, so no run deletes them.
-        """
+    def return_to(self, workspace_id: str) -> None:
+        """Adopt this folder's former workspace, with the state that the user's cache has of it."""
         for name in _COPIED:
             with suppress(OSError):
                 self._write(name, self._copy_of(workspace_id, name).read_bytes())
         self.adopt(workspace_id)
-        gone = set(self.gone(()))
-        self._store("sent", [path for path in self.sent if path not in gone])
-        del self.sent
-        for path in gone.union(filter(self._is_gone, self.receipts)):
-            self.receipts.pop(path, None)
+        self.receipts = {path: it for path, it in self.receipts.items() if self.version_of(path)}
         self.save_receipts()
-        files = [path for path in self.contents.files if path in gone]
-        for path in files:
-            del self.contents.files[path]
+
+    def forget_sent(self, paths: Collection[str]) -> list[str]:
+        """Let no run delete these paths. Return those that the last run has sent as files."""
+        files = [path for path in paths if self.contents.files.pop(path, None) is not None]
         self.save_contents()
+        forgotten = set(paths)
+        self.sent = [path for path in self.sent if path not in forgotten]
+        self._store("sent", self.sent)
         return files
 
     def forget(self) -> None:
@@ -209,7 +211,7 @@ class LocalWorkspace:
     def version_of(self, path: str) -> Version | None:
         """Return the present version of a file, if it is there."""
         # Each run asks about every download, and building a Path would triple that time.
-        status = status_of(f"{self.folder}/{path}")
+        status = status_of(self._prefix + path)
         return None if status is None else version_of(status)
 
     def gone(self, paths: Collection[str]) -> list[str]:
@@ -250,11 +252,16 @@ class LocalWorkspace:
 
     def review_all(self) -> dict[str, State]:
         """Return the state of each download. Read those with a new time, and update receipts."""
-        return {path: self._review(path) for path in self.receipts}
+        states: dict[str, State] = {}
+        for path, receipt in self.receipts.items():
+            is_unchanged = self._seen.get(path) == receipt.version and not receipt.was_edited
+            states[path] = "unchanged" if is_unchanged else self._review(path)
+        return states
 
     def _review(self, path: str) -> State:
-        state, receipt = self.state_of(path), self.receipts[path]
-        if state != "edited" or receipt.was_edited:
+        if (state := self.state_of(path)) != "edited" or (
+            receipt := self.receipts[path]
+        ).was_edited:
             return state
         # After a reported deletion, the workspace may lack the file that the user has restored.
         if not receipt.is_deletion_reported and (version := self._version_if_same(path)):

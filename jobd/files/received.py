@@ -17,7 +17,7 @@ from jobd.files.cache_files import cache_of, name_for, save
 from jobd.files.sizes import some_of
 
 
-class _Receipt(msgspec.Struct, frozen=True, array_like=True):
+class _Receipt(msgspec.Struct, frozen=True, array_like=True, gc=False):
     kind: int
     size_bytes: int
     modified_ns: int

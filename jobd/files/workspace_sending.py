@@ -113,8 +113,7 @@ def _run(
     files = sent.originals.entries
     downloads = earlier_downloads(local.folder, ["."], among=files)
     downloads |= {p: local.receipts[p].job_id for p in files if states.get(p) == "unchanged"}
-    folders = {path.rpartition("/")[0] for path in local.sent}
-    gone = [p for p in local.gone(files) if not ignored.is_left_out(p, is_folder=p in folders)]
+    gone = ignored.deletions(files)
     datasets = (entry.get("target") or entry["dataset"] for entry in entries_with("dataset", job))
     replaced = Patterns([*incoming_artifacts(job, earlier), *datasets])
 

@@ -28,6 +28,7 @@ from jobd.client.short_ids import id_with_end, id_with_part
 from jobd.discovery.choice import Given, discover
 
 if TYPE_CHECKING:
+    from jobd.files.merge import Before
     from jobd.files.sources import Prepared
 
 LISTED: Final = 10  # of those that a name may mean
@@ -62,6 +63,7 @@ class Session:
         self.needs_quorum = True  # or else a node that is cut off may resolve names
         self.inherits_code = False  # whether a spec's `code` is that of a resumed job
         self.resumed = ""  # the id of the job that the spec resumes
+        self.before: Before | None = None  # the local files that `--get` may replace
         self.line: Callable[..., str] | None = None  # returns the typed line with further flags
         self.origins: dict[Path, dict[str, str]] = {}  # the headers for each folder that was sent
         self.listed: dict[str, dict[str, Any]] = {}  # by id, as they were when found by name

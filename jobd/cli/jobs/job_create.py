@@ -168,7 +168,7 @@ def _start(
     _warn_of_overruled_flags(request, spec, options)
     session.resumed = request.resume or ""
     session.line = typed.with_flags if request.file is None else None
-    before = before_get(options["get"] if request.stays else ())
+    before = session.before = before_get(options["get"] if request.stays else ())
     with ExitStack() as stack:
         if is_run or request.stays:
             outlive_output()

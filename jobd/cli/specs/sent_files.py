@@ -56,6 +56,7 @@ def send_files(session: Session, spec: Any, start: Path, syntax: Syntax) -> Any:
                 _confirm if is_attended() else None,
                 session.line,
                 partial(_discard, uploads),
+                session.before.versions if session.before else {},
             )
             sent = with_all_sets(spec, start, earlier_jobs(sender.call, session.resumed), sender)
         _report(uploads, list(dict.fromkeys(facts)), is_dry_run=session.is_dry_run)
