@@ -29,6 +29,7 @@ class Project:
         self.habits = [habit for habit in _HABITS if random.random() < 0.6]
         self.outputs = ["model/", *(_OUTPUTS[habit] for habit in self.habits if habit in _OUTPUTS)]
         self.ignored = ["data/", *(path for path in self.outputs if random.random() < 0.5)]
+        self.ignored.append("labels/")
         self.has_volume = "downloads" in self.habits and random.random() < 0.5
         self._revision = 0
         self._requirements: list[str] = []

@@ -9,6 +9,7 @@ import re
 
 import pytest
 
+from actors.core.text import named_paths
 from tests.docs.pages import ROOT
 from tests.integration.week.workspace_week import Difference, WorkspaceWeek
 from tests.support.seeds import chosen_seeds
@@ -18,7 +19,10 @@ _RICH_SEED = 19  # this week shows every difference, and queues runs behind each
 
 @pytest.mark.parametrize("seed", chosen_seeds() or [_RICH_SEED])
 @pytest.mark.timeout(600)
-def test_a_week_in_a_workspace_goes_as_in_a_shell(seed, nodes, jobctl, tmp_path, request):
+def test_a_week_in_a_workspace_goes_as_in_a_shell(
+    seed, nodes, jobctl, tmp_path, request, monkeypatch
+):
+    monkeypatch.setattr(named_paths, "NAMED_PATHS", 100)
     week = WorkspaceWeek(seed, tmp_path, nodes, jobctl)
     try:
         week.play()

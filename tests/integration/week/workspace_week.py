@@ -1,12 +1,14 @@
 """Play a seeded week in a workspace, beside a shell whose one folder lasts for the whole week.
 
 The shell gets each change of the laptop, and runs each command as soon as it is submitted. Every
-attempt must print what the shell prints, which includes a checksum of each file.
+attempt must print what the shell prints, which includes a checksum of each file. Wherever those
+files differ from the laptop's, `OwnFiles` must accept that.
 """
 
 from __future__ import annotations
 
 import re
+import shlex
 import shutil
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -15,18 +17,24 @@ from pathlib import Path
 from random import Random
 from typing import NamedTuple
 
+import click
+
 from tests.cluster.cluster import ClusterNode
 from tests.integration.node_process import until
+from tests.integration.week.own_files import OwnFiles
 from tests.integration.week.project import Project, below, outside
 from tests.integration.week.shell import Files, Shell, ShellRun, files_in
-from tests.support.jobctl import Ran
+from tests.support.jobctl import Ran, answering
 from tests.unit.files.local_files import write
 
 _CHANGES = (
     *("edit", "undo_edit", "change_data", "delete_data", "rename_package", "tune"),
     *("write_ignored", "edit_download", "delete_download"),
 )
-_EVERY_WEEK = ("hold", "reboot", "move", "cancel")
+_EVERY_WEEK = (
+    *("hold", "reboot", "move", "cancel"),
+    *("download_older", "stop_sending", "queue_edits", "lose_mark", "fill_disk"),
+)
 _OTHERS = ("run", "run_without_get", "mistype", "resume")
 
 
@@ -69,6 +77,8 @@ class WorkspaceWeek:
         self._written: set[str] = set()  # the shell's files whose last writer is a run
         self._downloads: Files = {}  # as they have last arrived
         self._due_codes: set[str] = set()  # of the next run
+        self._own = OwnFiles()
+        self._said = ""  # by the last submission
         self.differences: set[Difference] = set()
         self.diary = [f"habits: {self._project.habits}, ignored: {self._project.ignored}"]
 
@@ -145,6 +155,9 @@ class WorkspaceWeek:
         yield
         after = self._project.files()
         edits = dict(after.items() - before.items())
+        self._own.you_change(path for path, _ in after.items() ^ before.items())
+        if below(self._project.ignored, edits).keys() & self._downloads.keys():
+            self._due_codes.add("workspace_lacks_files")
         sent = outside(self._project.ignored, edits)
         if sent != edits:
             self.differences.add(Difference.IGNORED)
@@ -215,17 +228,106 @@ class WorkspaceWeek:
             self._nodes[0].lose_power()
             self._nodes[0].start()
 
+    def download_older(self) -> None:
+        """Evaluate an earlier model. Take the advice, or train on."""
+        self.run()
+        older = self._runs[-1]
+        self.run_without_get()
+        self._tell("job", "download", older.id, "model/last", code=0)
+        self._own.you_change(["model/last"])
+        self._look("workspace_lacks_files")
+        if self._random.random() < 0.5:
+            self._due_codes.add("workspace_lacks_files")
+            self.run()
+            return
+        outputs = below(self._project.outputs, older.attempts[-1].end)
+        self._own.a_run_writes(outputs)
+        self._written |= outputs.keys()
+        write(self._shell.folder, outputs)
+        self._look("workspace_files_replaced", flags=self._advice("--from-job"))
+        self.run()
+
+    def stop_sending(self) -> None:
+        """Send ignored labels once, and correct them. Then take the advice, or move them away."""
+        ours, theirs = self._laptop / "labels", self._shell.folder / "labels"
+        write(ours, {"cat/1": "cat", "cat/2": "cat", "dog/3": "dog"})
+        shutil.copytree(ours, theirs)
+        self._look(flags=["--send", "labels"])
+        self._look()
+        write(ours, {"cat/1": "cow", "dog/4": "dog"})
+        (ours / "cat/2").rename(ours / "dog/2")
+        self._own.you_change(f"labels/{path}" for path in ("cat/1", "cat/2", "dog/2", "dog/4"))
+        self._look("workspace_lacks_files")
+        if self._random.random() < 0.5:
+            shutil.rmtree(theirs)
+            shutil.copytree(ours, theirs)
+            self._look(flags=self._advice("--send"))
+        else:  # the one exception: if the whole path is gone, you rely on the workspace's copy
+            shutil.rmtree(ours)
+            self._own.a_run_writes(below(["labels/"], files_in(self._shell.folder)))
+        self.run()
+
+    def queue_edits(self) -> None:
+        with self._interrupting(restarts=False, edits=3) as job_id:
+            self._jobctl("cancel", job_id, code=0)
+
+    def lose_mark(self) -> None:
+        """Clean the folder of a sent file and of its mark, and return to the workspace."""
+        with self._also_in_the_shell():
+            write(self._laptop, {"scratch": "untracked"})
+        self.run()
+        for name in ("scratch", ".jobd-workspace"):
+            _remove(self._laptop / name)
+        self._own.you_change(["scratch"])
+        with self._also_in_the_shell():
+            self.edit()
+        with answering(True):
+            self._look("workspace_keeps_files")
+        self._tell(*shlex.split(re.search("`jobctl (workspace .*)`", self._said)[1]), code=0)
+        _remove(self._shell.folder / "scratch")
+        self.run()
+
+    def fill_disk(self) -> None:
+        """Only the worker has a small disk, and only if the test may mount one."""
+        if not any(node.data.is_mount() for node in self._nodes):
+            return
+        if not self._nodes[0].data.is_mount():
+            self.move()
+        self.run()
+        self._tell("run", "--workspace=.", *self._flags, "--", "cp", "/dev/zero", "endless", code=1)
+        until(lambda: "disk_full" in str(self._api.call("GET", "/nodes")))
+        self._change_something()
+        run = self._submit("--detach")
+        why = self._jobctl("job", "why", run.id, code=0).text
+        line = re.search(r"`jobctl (workspace delete \w+) PATH`.*? endless \(", why)
+        assert line, why
+        self._tell(*line[1].split(), "endless", code=0)
+        self._check(run)
+
     # -- running
 
+    def _look(self, *codes: str, flags: Sequence[str] = ()) -> None:
+        """Run a command that only reads, and expect these notices."""
+        self._due_codes.update(codes)
+        self._check(self._submit(*flags, mode="look"))
+
+    def _advice(self, flag: str) -> list[str]:
+        """Return the flag with its value, as the last notice has added them to the line."""
+        return [flag, re.search(rf"`jobctl run {flag} (\S+)", self._said)[1]]
+
     @contextmanager
-    def _interrupting(self, *, restarts: bool) -> Iterator[str]:
-        """Yield a training that is halfway, with up to two runs queued behind it."""
-        runs = [self._submit("--detach", *self._get, waits=True, restarts=restarts)]
+    def _interrupting(self, *, restarts: bool, edits: int = 0) -> Iterator[str]:
+        """Yield a training that is halfway, with a few runs queued behind it."""
+        runs = [self._submit("--detach", *self._get, mode="wait", restarts=restarts)]
         until(self._waiting.exists)
         self._waiting.unlink()
         until(lambda: "trains on" in self._log(runs[0].id, 1))  # or a power cut could lose that
-        for _ in range(self._random.randrange(3)):
-            self._change_something()
+        for _ in range(edits or self._random.randrange(3)):
+            if edits:
+                with self._also_in_the_shell():
+                    self.edit()
+            else:
+                self._change_something()
             runs.append(self._submit("--detach", *self._get))
         yield runs[0].id
         for run in runs:
@@ -235,21 +337,27 @@ class WorkspaceWeek:
             self._tell("job", "download", runs[-1].id, "--force", code=0)
             self._check_download(runs[-1], before, is_forced=True)
 
-    def _submit(self, *flags: str, waits: bool = False, restarts: bool = False) -> Run:
+    def _submit(self, *flags: str, mode: str = "", restarts: bool = False) -> Run:
         command = ["sh", "nightly.sh", self._label()]
-        commands = [[*command, "wait"]] if waits else [command]
+        commands = [[*command, mode]] if mode else [command]
         if restarts:
             commands.append(command)
         attempts = [self._shell.run_in_place(words) for words in commands]
         words = "--workspace=.", "--name", self._name, *flags, "--", *commands[0]
+        yours = self._project.files()
         ran = self._tell("run", *self._flags, *words)
         job_id = self._api.call("GET", "/jobs?limit=1")["items"][0]["id"]
         assert job_id not in [run.id for run in self._runs], f"refused: {ran.err}"
-        codes = set(re.findall(r"\[(\w+)\]$", ran.err, re.MULTILINE))
+        self._said = click.unstyle(ran.err)
+        self._own.you_hear(self._said)
+        surprises = self._own.surprises(yours, attempts[0].start)
+        assert not surprises, f"no notice has said that {job_id} doesn't get your {surprises}"
+        codes = set(re.findall(r"\[(\w+)\]$", self._said, re.MULTILINE))
         self._runs.append(Run(job_id, attempts, self._due_codes, codes))
         self._due_codes = set()
         for attempt in attempts:
             self._written |= attempt.written.keys()
+            self._own.a_run_writes(attempt.written)
         return self._runs[-1]
 
     def _tell(self, *words: str, code: int | None = None) -> Ran:
@@ -296,6 +404,7 @@ class WorkspaceWeek:
                 run.due_codes.update(() if is_forced else ["own_file_replaced"])
         unlike = sorted(self._project.files().items() ^ expected.items())
         assert not unlike, f"the laptop has other files than the shell: {unlike}"
+        self._own.you_change(path for path, _ in expected.items() ^ before.items())
         self._downloads = {path: text for path, text in outputs.items() if path in self._written}
         if end.items() - outputs.items() - expected.items():
             self.differences.add(Difference.GET)
