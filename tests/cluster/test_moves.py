@@ -14,7 +14,7 @@ from jobd.api.base.stamp import stamp
 from tests.cluster.cluster import running
 from tests.cluster.files import hidden_worker
 from tests.docs.pages import ROOT
-from tests.integration.node_process import until
+from tests.integration.node_process import Refused, until
 from tests.support.jobctl import Jobctl
 
 # Like many training scripts, it continues from the save with the latest time.
@@ -167,23 +167,39 @@ def test_a_given_up_run_exits_before_the_next_run_enters_its_workspace(home, tmp
     Jobctl(home.cloud.data, tmp_path)("workspace", "delete", ".", code=0)
 
 
-@pytest.mark.parametrize("restarts", [False, True])
-def test_no_path_is_deleted_under_a_given_up_run_that_is_still_saving(home, tmp_path, restarts):
+def test_no_path_is_deleted_under_a_given_up_run_that_is_still_saving(home, tmp_path):
     jobctl = Jobctl(home.cloud.data, tmp_path)
-    slow = "trap 'sleep 4; cp old copy; exit' TERM; touch old; echo saved; sleep 600 & wait"
+    saves = f"until test -e {tmp_path}/go; do sleep 0.1; done; cp old copy; exit"
+    slow = f"trap '{saves}' TERM; touch old; echo saved; sleep 600 & wait"
     at_once = "--set", "node_lost={wait: 1ms, then: fail}", "--set", "checkpoint.wait=1ms"
-    flags = "-d", "--workspace", ".", "--node", "rented", *at_once
+    flags = "-d", "--workspace", ".", "--node", "rented", "--set", "kill_grace=2m", *at_once
     job = jobctl("run", *flags, "--", "sh", "-c", slow, code=0).text.strip()
     until(lambda: home.cloud.job(job)["state"] == "running" and "saved" in home.log(job))
     home.rented.freeze()
     try:
         assert home.cloud.ended(job)["state"] == "failed"
-        if restarts:
-            home.rented.kill()
-            home.rented.launch()
     finally:
         home.rented.thaw()
-    until(lambda: jobctl("workspace", "delete", ".", "old").code == 0)
+    [workspace] = [
+        each for each in home.cloud.call("GET", "/workspaces")["items"] if each["last_job"] == job
+    ]
+
+    def outcome():
+        try:
+            return home.cloud.call(
+                "POST", f"/workspaces/{workspace['id']}/prune", {"paths": ["old"]}
+            )
+        except Refused as refusal:
+            return refusal.body["detail"]
+
+    try:
+        until(lambda: "an earlier attempt may still be using" in outcome())
+        home.rented.kill()
+        home.rented.start()  # now no slot knows of the attempt
+        until(lambda: "an earlier attempt may still be using" in outcome())
+    finally:
+        (tmp_path / "go").touch()
+    until(lambda: isinstance(outcome(), dict))
     assert any(home.rented.data.glob("work/workspace-*/files/copy"))
     jobctl("workspace", "delete", ".", code=0)
 

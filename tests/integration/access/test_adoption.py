@@ -64,7 +64,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         jobctl("login", invite_of(cloud.start()), "--name", "owner")
         cloud.call("PUT", "/secrets/db", b"fish", {"Content-Type": "application/octet-stream"})
         invite = jobctl("invite", "--node").text.strip()
-        pc = NodeProcess(tmp_path / "pc", "--name=pc", "--slots=3", f"--join={invite}")
+        pc = NodeProcess(tmp_path / "pc", "--name=pc", "--slots=4", f"--join={invite}")
         pc.lower(ADOPTION_SILENCE_S=1).patch(TALKATIVE)
         stack.callback(pc.end)
         on_pc = {"placement": {"node": "pc"}, "environment": {"DB": {"secret": "db"}}}
@@ -83,6 +83,8 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         unrecorded = pc.submit(shell=model, artifacts=["model"], checkpoint={}, tasks=2, **on_pc)
         until(lambda: sum(f.stat().st_size for f in pc.data.glob("work/*/checkpoint/epoch")) == 16)
         until(lambda: pc.logs(unrecorded, task=1))
+        forgotten = in_workspace(jobctl, "unknown", "echo up; sleep 600", "-d").text.strip()
+        until(lambda: "up" in str(pc.logs(forgotten)))
         cloud.kill()
 
         port = next(word for word in cloud._args if word.startswith("--cluster="))
@@ -99,6 +101,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         assert "warning: node/pc has newer records" in adopted
         assert "[newer_than_backup]" in adopted
         fetch_unknown_files(jobctl, new, unrecorded, adopted)
+        assert "in a workspace" in jobctl("job", "download", forgotten, "--folder").err
         logs = unknown_logs(jobctl, new, pc)
         assert logs[f"{newer}.0.1"] == "done ***\n" and f"{job}.0.1" not in logs
         assert logs[f"{unrecorded}.1.1"] == "weights\nbye\n"
