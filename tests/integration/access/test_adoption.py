@@ -47,6 +47,12 @@ def back_up_before_work_in_workspaces(jobctl, cloud):
     return backup
 
 
+def start_in_unknown_workspace(jobctl, pc):
+    job = in_workspace(jobctl, "unknown", "echo begun; sleep 600", "-d").text.strip()
+    until(lambda: "begun" in str(pc.logs(job)))
+    return job
+
+
 def check_that_workspaces_ask_for_the_adoption(jobctl):
     for folder in ("moved", "unknown"):
         assert "jobctl cluster adopt pc" in in_workspace(jobctl, folder, "true", code=None).err
@@ -83,8 +89,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         unrecorded = pc.submit(shell=model, artifacts=["model"], checkpoint={}, tasks=2, **on_pc)
         until(lambda: sum(f.stat().st_size for f in pc.data.glob("work/*/checkpoint/epoch")) == 16)
         until(lambda: pc.logs(unrecorded, task=1))
-        forgotten = in_workspace(jobctl, "unknown", "echo up; sleep 600", "-d").text.strip()
-        until(lambda: "up" in str(pc.logs(forgotten)))
+        forgotten = start_in_unknown_workspace(jobctl, pc)
         cloud.kill()
 
         port = next(word for word in cloud._args if word.startswith("--cluster="))
