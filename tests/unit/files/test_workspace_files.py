@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import time
 from contextlib import suppress
 from itertools import count
 
@@ -13,6 +14,7 @@ from actors.backends.folder_store.contents import FolderContents
 from actors.backends.folder_store.kept import KeptDirectories
 from actors.backends.folder_store.shared import JobDirectories
 from actors.backends.work_directories import WorkDirectories
+from actors.backends.workspace_files import WorkspaceUpdate
 from actors.core.files.kept import Selection, workspace_folder
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry, digest_of
@@ -28,6 +30,10 @@ class Crash(Exception):
     pass
 
 
+def crash(*_):
+    raise Crash
+
+
 def go_on(*_):
     pass
 
@@ -36,6 +42,7 @@ def go_on(*_):
 def without_syncs(monkeypatch):
     monkeypatch.setattr(sent_files, "sync_file_system", go_on)
     monkeypatch.setattr(os, "fsync", go_on)
+    monkeypatch.setattr(time, "sleep", go_on)
 
 
 class Workspace:
@@ -74,13 +81,13 @@ def test_any_run_completes_an_update_that_has_crashed(tmp_path, is_next_older):
         it.send(old)
         (it.top / "config").write_bytes(b"job")
 
-        def crash(left=left):
+        def crash_later(left=left):
             if next(left, None) is None:
                 raise Crash
 
         has_crashed = True
         with suppress(Crash):
-            it.send(new, crash, gone=frozenset({"gone", "shape/a"}))
+            it.send(new, crash_later, gone=frozenset({"gone", "shape/a"}))
             has_crashed = False
         wanted = old if is_next_older else new
         it.send(wanted, gone=frozenset({*old, *new} - {*wanted, "shape"}))
@@ -90,6 +97,23 @@ def test_any_run_completes_an_update_that_has_crashed(tmp_path, is_next_older):
         assert aside == [b"job"] or (is_next_older and not aside), steps
         if not has_crashed:
             return
+
+
+def test_a_file_that_a_crashed_update_has_moved_in_still_counts_as_sent(it, monkeypatch):
+    it.send({"a": b"1"})
+    with monkeypatch.context() as patch, pytest.raises(Crash):
+        patch.setattr(WorkspaceUpdate, "_notices", crash)
+        it.send({"a": b"22", "b": b"22"})
+    assert it.send({"a": b"333"}, gone=frozenset({"b"})) == []
+    assert it.contents() == {"a": b"333"}
+
+
+def test_a_file_that_a_crashed_update_has_deleted_is_sent_again(it, monkeypatch):
+    it.send({"a": b"1"})
+    with monkeypatch.context() as patch, pytest.raises(Crash):
+        patch.setattr(WorkspaceUpdate, "_notices", crash)
+        it.send({}, gone=frozenset({"a"}))
+    assert it.send({"a": b"1"}) == [] and it.contents() == {"a": b"1"}
 
 
 def test_an_edit_never_follows_the_links_of_a_job(it, tmp_path):

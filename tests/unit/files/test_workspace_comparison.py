@@ -1,0 +1,157 @@
+"""A node compares a workspace with your files, and one notice words the differences."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors.backends.workspace_comparison import Comparison
+from actors.core.files.listing import FileEntry, digest_of
+from actors.core.files.times import SECOND_NS, in_later_second
+from actors.core.files.unreceived import (
+    OutOfTime,
+    Unreceived,
+    differs_by_stamp,
+    fate_of_choice,
+    unreceived_notice,
+)
+from actors.core.files.workspace_update import LocalChanges, is_deleted, replaces, take_changes
+from actors.errors import InvalidInput
+from actors.model.workspace_files import AskedFile, HeldFile
+from tests.support.tables import table
+from tests.unit.files.local_files import write
+
+
+def asking(path, data):
+    return AskedFile(path, (digest_of(data),), len(data))
+
+
+@table(
+    {
+        "the version that differed is still there": ("old", "written", "old", 1, True),
+        "a run has rewritten it since": ("old", "written", "new", 9, False),
+        "a run has deleted it since": ("old", "missing", "missing", 0, False),
+        "a queued run has brought your earlier edit": ("old", "sent", "new", 9, True),
+        "or perhaps this very file": ("old", "sent", "new", 0, None),
+        "even an empty file can be missing": ("", "missing", "missing", 0, True),
+        "another size needs no reading": ("", "written", "new", 9, True),
+        "the same size does": ("", "written", "new", 0, None),
+    }
+)
+def test_what_a_stamp_decides(seen, there, stamp, size_bytes, differs):
+    asked = AskedFile("w", (), 0, seen=seen)
+    assert differs_by_stamp(asked, HeldFile(there, stamp), size_bytes) is differs
+
+
+@table(
+    {
+        "the node takes it for an edit": (None, True, True, "settled"),
+        "the node is away": (None, True, False, "open"),
+        "it isn't sent, and the node is away": (None, False, True, "open"),
+        "it arrives in a gap": (("missing", True), True, False, "settled"),
+        "it replaces a sent file": (("sent", None), True, False, "settled"),
+        "it is too large to compare now": (("written", None), True, False, "open"),
+        "the workspace has it": (("written", False), False, True, "settled"),
+        "a job's version stays": (("written", True), True, False, "withheld"),
+        "it is ignored, so a sent version stays": (("sent", True), False, True, "withheld"),
+        "it is ignored, and nothing is there": (("missing", True), False, True, "absent"),
+    }
+)
+def test_the_fate_of_a_chosen_download(answer, is_sent, is_edit, fate):
+    held = answer and HeldFile(answer[0], "stamp", answer[1])
+    assert fate_of_choice(held, is_sent=is_sent, is_edit=is_edit) == fate
+
+
+def line(*flags):
+    return " ".join(["jobctl run", *flags, "-- ls"])
+
+
+@table(
+    {
+        "your own line": (
+            ["data", {"job": "j"}],
+            {"line": line},
+            "run `jobctl run --send data --from-job j -- ls`",
+        ),
+        "a node knows only the flags": (["my data", "my data"], {}, "add `--send 'my data'`"),
+        "a program has no flags": (
+            [{"job": "j"}],
+            {"has_flags": False},
+            'add {"job": "j"} to `files`',
+        ),
+        "no flag has a target": (
+            [{"source": "/d"}],
+            {"line": line},
+            'add {"source": "/d"} to `files`',
+        ),
+    }
+)
+def test_the_remedy(entries, options, remedy):
+    groups = [Unreceived("your", ["a"], entry) for entry in entries]
+    assert unreceived_notice(groups, **options).remedy == f"to use yours, {remedy}"
+
+
+@pytest.mark.parametrize(
+    ("count", "sent"), [(10, "--send d/0 --get d/0"), (11, "--send d --get d ")]
+)
+def test_downloads_without_artifacts_are_stored_first(count, sent):
+    groups = [Unreceived("your", [f"d/{n}" for n in range(count)], None, "from job j")]
+    notice = unreceived_notice(groups)
+    assert sent in notice.remedy and notice.remedy.endswith("add `--from-job my-files`")
+    assert notice.text.endswith("more (from job j)")
+
+
+def test_a_comparison_follows_no_link_and_stays_inside(tmp_path):
+    write(tmp_path, {"files/own": "1", "outside/secret": "1"})
+    (tmp_path / "files/link").symlink_to(tmp_path / "outside")
+    comparison = Comparison(tmp_path, lambda: None)
+    held = comparison.answers([asking("own", b"1"), asking("link/secret", b"1")])
+    assert (held["own"].differs, held["link/secret"].there) == (False, "missing")
+    with pytest.raises(InvalidInput):
+        comparison.answers([asking("../outside/secret", b"1")])
+
+
+def test_a_comparison_that_runs_out_of_time_keeps_its_answers(tmp_path):
+    write(tmp_path, {"files/a": "1", "files/b": "22"})
+    checks = iter(range(2))
+
+    def check():
+        if next(checks, None) is None:
+            raise OutOfTime
+
+    held = Comparison(tmp_path, check).answers([asking("a", b"2"), asking("b", b"2")])
+    assert (held["a"].differs, held["b"].differs) == (None, True)
+
+
+@table(
+    {
+        "a file that replaces none": ({"a": 5.5}, [], 5.6, {}),
+        "a later second needs no wait": ({"a": 5.0}, [4.9], 5.1, {}),
+        "the same second": ({"a": 5.5}, [1, 5.1], 5.6, {"a": 6}),
+        "one early file moves all, in order": (
+            {"b": 6.0, "a": 5.9, "c": 5.9},
+            [5.1],
+            6.25,
+            {"a": 6.25, "c": 6.25, "b": 6.250001},
+        ),
+        "nobody waits for a time in the future": ({"a": 5.5}, [6.0], 5.6, {}),
+        "which hides no other file": ({"a": 5.5}, [99, 5.0], 5.6, {"a": 6}),
+    }
+)
+def test_the_times_of_files_that_replace_others(arriving, replaced, now, expected):
+    def ns(seconds):
+        return round(seconds * SECOND_NS)
+
+    times = in_later_second({p: ns(t) for p, t in arriving.items()}, map(ns, replaced), ns(now))
+    assert times == {path: ns(seconds) for path, seconds in expected.items()}
+
+
+def test_a_dataset_or_a_volume_comes_and_goes_with_each_run():
+    assert replaces("sent", "mount:set", "mount:set", is_download=False)
+    assert is_deleted("data", "mount:set", LocalChanges())
+
+
+@table({"too large": (2**26 + 1, b"{}"), "invalid": (2**26, b"[]")})
+def test_a_bad_list_of_changes_is_refused(size_bytes, data, request):
+    listed = FileEntry(".jobd-workspace/changes.json", "file", size_bytes, ("chunk",))
+    with pytest.raises(InvalidInput, match=request.node.callspec.id):
+        take_changes([listed], lambda _: data)
