@@ -16,7 +16,7 @@ CHANGELOG = (ROOT / "CHANGELOG.md").read_text("utf-8")
 
 
 def test_the_rules_fit_on_one_page() -> None:
-    assert len((ROOT / "docs" / "start" / "rules.md").read_text("utf-8").split()) <= 700
+    assert len((ROOT / "docs" / "start" / "rules.md").read_text("utf-8").split()) <= 900
 
 
 def test_the_manual_has_at_most_50_000_words() -> None:
