@@ -140,6 +140,8 @@ class SlotKeeper(StoreActor):
             self._waiting.permit_changed(key.split("/")[1], is_freed=change.deleted)
         else:
             self._waiting.watched_changed(key)
+            if key.startswith(keys.NODES):
+                self._waiting.nodes_changed()
             if key.startswith(_HOLDERS):
                 self._waiting.holders_changed()
 

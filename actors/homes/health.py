@@ -25,7 +25,7 @@ from actors.core.health.nodes import NodeProblem, assess_node, node_problems
 from actors.core.health.references import REFERRED_KINDS
 from actors.core.health.subjects import DEFINED_KINDS
 from actors.core.health.usual_nodes import put_usual, refreshed
-from actors.core.health.work_index import WorkIndex
+from actors.core.health.work_index import SubjectWork, WorkIndex
 from actors.core.ownership.homes import ranks
 from actors.core.placement import DISK_FULL, NodeRoom
 from actors.core.store.level import level_of
@@ -114,6 +114,7 @@ class HealthWatch(StoreActor):
                 if isinstance(run := row[1].record, Run):
                     yield from gates_of(self.view, keys.last(after), run)
         yield from [key for key, _ in self.view.scan(keys.DEPLOYS)]
+        yield from [key for key, _ in self.view.scan(keys.APPS)]
         yield from self._state.jobs.unfinished()
         yield from [key for _, key in self._state.jobs.finished()]
 
@@ -215,7 +216,7 @@ class HealthWatch(StoreActor):
             if key.startswith((keys.JOBS, keys.RUNS)):
                 for subject in self._index.read(key):
                     self._due.set(subject, 0)
-            elif key.startswith(keys.DEPLOYS):
+            elif key.startswith((keys.DEPLOYS, keys.APPS)):
                 self._due.set(keys.app(keys.last(key)), 0)
             elif key.startswith((keys.HEALTH, keys.USUAL_NODES)):
                 self._due.set(key.partition("/")[2], 0)
@@ -238,9 +239,9 @@ class HealthWatch(StoreActor):
         usual_nodes = []
         for subject in subjects:
             try:
-                health = found[subject] = self._assess(subject, rooms, now_ms)
-                has_work = self._index.has_open(subject)
-                usual = refreshed(self.view, subject, now_ms, has_work=has_work, health=health)
+                work = self._index.work_of(subject)
+                health = found[subject] = self._assess(subject, work, rooms, now_ms)
+                usual = refreshed(self.view, subject, now_ms, work, health)
                 if change := put_usual(self.view, subject, usual):
                     usual_nodes.append(change)
             except Exception as error:
@@ -255,14 +256,16 @@ class HealthWatch(StoreActor):
             self._settle()
         yield from self.submit(keys.HEALTH, txn)
 
-    def _assess(self, subject: str, rooms: Sequence[NodeRoom], now_ms: int) -> HealthRecord | None:
+    def _assess(
+        self, subject: str, work: SubjectWork, rooms: Sequence[NodeRoom], now_ms: int
+    ) -> HealthRecord | None:
         if subject.startswith(keys.NODES):
             return assess_node(self.view, subject, self._node_problems.get(subject), now_ms)
         if subject == LOSSES:
             return assess_losses(self.view, now_ms)
         if subject.startswith(keys.STEPS):
             return assess_gate(self.view, subject)
-        return assess(self.view, rooms, subject, self._index.work_of(subject), now_ms)
+        return assess(self.view, rooms, subject, work, now_ms)
 
     def _settle(self) -> None:
         """Forget the results that have been counted, and plan each subject's next check."""

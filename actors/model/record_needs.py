@@ -76,7 +76,7 @@ from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRecord
 from actors.model.unprocessed import UNPROCESSED_SCHEMA
 from actors.model.used_image import USED_IMAGE_SCHEMA
-from actors.model.usual_node import SAVING_SCHEMA, USUAL_SCHEMA, UsualNode
+from actors.model.usual_node import HOLDING_SCHEMA, SAVING_SCHEMA, USUAL_SCHEMA, UsualNode
 from actors.model.worker_starts import WORKER_STARTS_SCHEMA, WorkerStarts
 from actors.model.workspace import WORKSPACE_SCHEMA, Workspace
 
@@ -360,6 +360,12 @@ def _of_task(task: Task) -> int:
     return 1
 
 
+def _of_usual_node(usual: UsualNode) -> int:
+    if usual.holds_all or usual.fitted or usual.has_run or usual.was_cordoned:
+        return HOLDING_SCHEMA
+    return SAVING_SCHEMA if usual.waits_for_worker or usual.doubt else USUAL_SCHEMA
+
+
 def _of_token(token: Token) -> int:
     if token.identity and token.identity.needs_trust:
         return 7
@@ -433,9 +439,7 @@ NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Topic: lambda _: 4,
     TriggerRecord: _of_trigger,
     Uptime: lambda _: KEEPING_SCHEMA,
-    UsualNode: lambda usual: (
-        SAVING_SCHEMA if usual.waits_for_worker or usual.doubt else USUAL_SCHEMA
-    ),
+    UsualNode: _of_usual_node,
     WorkerStarts: lambda _: WORKER_STARTS_SCHEMA,
     Workspace: lambda _: WORKSPACE_SCHEMA,
 }

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 import msgspec
+
+KEEPS_ITS_WORK: Final = "keeps its work"  # the problem of the one item after a second node joins
 
 
 class Unpinned(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A definition of some `kind` that has no placement.
+    """A definition or an app of some `kind` that has no placement.
 
     You can pin it to `node`. If `is_example`, JobD doesn't know which node has its files. If it
     `is_spread`, it already runs on any node.

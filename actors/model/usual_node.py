@@ -11,10 +11,11 @@ from actors.model.health import HealthFinding
 USUAL_SCHEMA: Final = 10
 CONSUMER_SCHEMA: Final = 11  # an older node would delete the record of a consumer
 SAVING_SCHEMA: Final = 11  # an older node would let a command without a sign run anywhere
+HOLDING_SCHEMA: Final = 12  # an older node would let other job types and calls run anywhere
 
 
 class UsualNode(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """usual/<definition>: `node` is empty while the definition may run on any node."""
+    """usual/<definition or app>: `node` is empty while the work may run on any node."""
 
     node: str = ""
     name: str = ""  # of that node, which outlasts its removal or a restore
@@ -28,6 +29,10 @@ class UsualNode(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     is_retired: bool = False  # after an edit, it applies only to the work that is still unfinished
     waits_for_worker: bool = False  # false if an older release has saved it, or after `spread`
     doubt: str = ""  # why the saving chose a node that may not be on the saving machine
+    holds_all: bool = False  # or else only the parts with a sign, and the commands beside them
+    fitted: tuple[int, ...] = ()  # the marks of the parts that have ever fitted `node`
+    has_run: bool = False  # before a second node joined
+    was_cordoned: bool = False  # when `node` was last seen alone
 
 
 class Saver(msgspec.Struct, frozen=True, array_like=True):

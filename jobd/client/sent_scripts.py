@@ -34,9 +34,10 @@ def warn_of_scripts(spec: Any, start: Path, syntax: Syntax, call: Call) -> None:
     """Warn at most once about a spec whose local paths exist, and begin at `start`."""
     if not (kind := _saved_kind(spec)):
         return
-    from actors.core.spec.machine_signs import is_unplaced_job, sign_in  # slow to import
+    # This module is slow to import.
+    from actors.core.spec.machine_signs import is_fan_out, is_unplaced_job, sign_in
 
-    unplaced = [job for job in jobs_in(spec) if is_unplaced_job(job)]
+    unplaced = [job for job in jobs_in(spec) if is_unplaced_job(job) and not is_fan_out(job)]
     if any(map(sign_in, unplaced)):  # so all of its commands get a usual node
         return
     for job in unplaced:
@@ -58,7 +59,7 @@ def warn_of_scripts(spec: Any, start: Path, syntax: Syntax, call: Call) -> None:
 
 
 def _has_usual_node(kind: str, name: Any, call: Call) -> bool:
-    """A definition keeps its usual node, and the commands of a lone node get one."""
+    """A definition keeps its usual node, and the work of a lone node gets one."""
     with suppress(JobdError):  # the definition is new, or the token may not read
         if len(call(Ops.list_nodes())["items"]) < 2:
             return True

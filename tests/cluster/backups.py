@@ -1,6 +1,7 @@
 """A scheduled backup, and a pipeline whose steps share a folder. Both log their nodes."""
 
 import os
+import re
 
 from tests.integration.consumers.stream_triggers import consume, produce
 from tests.integration.node_process import until
@@ -53,6 +54,14 @@ class Backups:
     def listed(self, problem):
         items = self.node.call("GET", "/attention")["items"]
         return sorted(item["name"] for item in items if item["problem"] == problem)
+
+    def kept(self):
+        """Return the work that the reminder of the join lists."""
+        items = self.node.call("GET", "/attention")["items"]
+        details = (item["detail"] for item in items if item["problem"] == "keeps its work")
+        return [
+            name for text in details for name in re.findall(r"[\w-]+", re.split("[:.]", text)[1])
+        ]
 
 
 class Certbot:

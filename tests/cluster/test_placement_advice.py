@@ -58,7 +58,7 @@ def check_advice(save):
     """`save` takes a setting, and returns the messages."""
     said = save("")
     found = re.findall(r"To pin it, [^`]*`(.+?)`.* To allow any node, add `(.+?)`", said)
-    assert len(found) == 1 and "runs on its usual node" in said, said
+    assert len(found) == 1 and "on its usual node" in said, said
     pin, spread = found[0]
     assert "n1" in pin or "pc" in pin
     assert "To pin it" not in save(pin) + save(spread)

@@ -12,6 +12,27 @@ from tests.integration.screens.pseudo_terminal import on_terminal
 from tests.support.jobctl import Jobctl
 
 BOTH = ["db", "www"]
+BLOG = """\
+import os, time, jobd
+app = jobd.App("blog", deployed=True, PLACEMENT)
+
+@app.job
+def thumbnail(n: int) -> str:
+    time.sleep(0.2)
+    return os.environ["JOBD_NODE"]
+
+@app.job
+def album() -> list[str]:
+    return list(thumbnail.map(range(8)))
+
+@app.job(resources={"memory": MOST})
+def encode() -> int:
+    return 1
+
+@app.job(resources={"memory": MOST})
+def film() -> int:
+    return encode.submit().result()
+"""
 
 
 @pytest.fixture(scope="module")
@@ -48,7 +69,7 @@ def test_backups_stay_on_their_node(backups):
 
 
 def test_status_and_saving_ask_for_a_placement(backups):
-    until(lambda: backups.listed("isn't pinned") == BOTH)
+    until(lambda: backups.kept() == BOTH)
     assert backups.save() == []
     for message in backups.places:
         assert "runs on its usual node n1" in message
@@ -81,7 +102,7 @@ def test_a_backup_waits_for_its_node_until_any_node_is_allowed(backups):
     jobctl(backups, "job", "cancel", "www")
     assert backups.save(placement={"spread": True}) == []
     assert backups.run() == {"pc"}
-    assert backups.listed("isn't pinned") == []
+    assert backups.kept() == []
     jobctl(backups, "node", "uncordon", "n1")
 
 
@@ -126,3 +147,38 @@ def test_a_consumer_that_names_its_machine_stays_on_one_node_unless_it_may_sprea
             assert cluster.nodes[0].call("GET", "/triggers/archive")["health"]["usual_node"] == "n1"
             spreading = Archive(cluster.nodes[0], tmp_path, placement={"spread": True})
             assert spreading.feed() == {"n1", "pc"}
+
+
+def test_the_calls_of_an_app_stay_on_its_lone_node_until_its_deploy_spreads_them(tmp_path):
+    with running([tmp_path / "n1"], "--slots=2") as cluster:
+        node, project = cluster.nodes[0], tmp_path / "blog"
+        project.mkdir()
+        jobctl = Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, project)
+        most = node.call("GET", "/nodes")["items"][0]["memory_bytes_total"] * 3 // 5
+
+        def deploy(placement=""):
+            code = BLOG.replace("PLACEMENT", placement).replace("MOST", f'"{most >> 20}MiB"')
+            (project / "blog.py").write_text(code)
+            return jobctl("app", "deploy", "blog", code=0).err
+
+        def call(function, **arguments):
+            return node.call("POST", f"/apps/blog/functions/{function}", {"kwargs": arguments})[
+                "id"
+            ]
+
+        def nodes_of_thumbnails():
+            album, calls = call("album"), [call("thumbnail", n=n) for n in range(16)]
+            assert {node.ended(id_)["state"] for id_ in (album, *calls)} == {"succeeded"}
+            outputs = [node.call("GET", f"/jobs/{id_}/output") for id_ in (album, *calls)]
+            return {*outputs[0], *outputs[1:]}
+
+        deploy()
+        with cluster.worker("pc", "--slots=2"):
+            assert nodes_of_thumbnails() == {"n1"}
+            # The idle PC doesn't hide that this wait can never end.
+            assert "can never start" in node.ended(call("film"))["detail"]
+            (line,) = re.findall(
+                r"calls wait 10m for it.* To allow any node, add `(.+?)`", deploy()
+            )
+            assert "blog runs on any node" in deploy(line)
+            assert nodes_of_thumbnails() == {"n1", "pc"}

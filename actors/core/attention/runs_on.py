@@ -1,4 +1,4 @@
-"""Say where a stored definition will run, as its saving does in every client."""
+"""Say where a definition or an app will run, as its saving or its deploy does in every client."""
 
 from __future__ import annotations
 
@@ -6,66 +6,112 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Final
 
+from actors.core.attention.staying import wait_sentence
 from actors.core.attention.unpinned import find_unpinned, syntax_of
 from actors.core.cluster.node_names import name_of
-from actors.core.job.usual_node.nodes import current_node, usual_of
-from actors.core.places.parts import Part, parts_of
+from actors.core.job.usual_node.part import Part
+from actors.core.places.where import Place, pinnable_nodes, places_of
 from actors.core.store.view import View
+from actors.core.supervisor.volume import is_name, volumes_of
 from actors.core.text.placement_advice import placement_advice
 from actors.model import keys
 from actors.model.pipeline import StepSpec
 from actors.model.unpinned import RunsOn, Unpinned
 
 _ANYWHERE: Final = "on any node"
-_STEPS_NAMED: Final = 8  # for each place
+_PARTS_NAMED: Final = 8  # for each place
 
 
 def runs_on(view: View, subject: str) -> RunsOn | None:
-    """Return where a definition will run, or None if it starts no work or its node is alone."""
+    """Return where work will run, or None if it starts no jobs or its node is alone."""
     entry = view.get(subject)
     if entry is None or view.count("node") < 2:
         return None
     target = getattr(entry.record, "target", None)
     if target is not None and target.kind == "pipeline":
         return runs_on(view, keys.pipeline(target.name))
-    parts, node = list(parts_of(view, subject)), current_node(view, usual_of(view, subject))
-    places = defaultdict[str, list[Part]](list)
-    for part in parts:
-        places[_place_of(view, part, node)].append(part)
+    places = places_of(view, subject)
     if not places:
         return None
-    where = (place + (_steps_in(own) if len(places) > 1 else "") for place, own in places.items())
-    text = f"{keys.last(subject)} runs {' and '.join(where)}"
-    usual_node = name_of(view, node) if node and any(part.stays for part in parts) else None
-    is_placed = all(part.placement or _pipeline_of(part) for part in parts)
-    if is_placed or find_unpinned(view, subject):  # its warning has the settings
+    text = f"{keys.last(subject)} runs {_where(view, places)}{_caveat(subject, places)}"
+    home = next((place.home for place in places if place.home), "")
+    usual_node = name_of(view, home) if home else None
+    has_choice = any(place.part.may_stay and len(place.nodes) > 1 for place in places)
+    if not has_choice or find_unpinned(view, subject):  # its warning has the settings
         return RunsOn(text=text, message=text, usual_node=usual_node)
-    example = usual_node or min(name_of(view, keys.last(key)) for key, _ in view.scan(keys.NODES))
-    unpinned = Unpinned(text, keys.kind(subject), example, not usual_node, not usual_node)
+    return _with_advice(view, subject, places, text, home)
+
+
+def _with_advice(view: View, subject: str, places: list[Place], text: str, home: str) -> RunsOn:
+    """Add the settings that pin the work to a node that fits all of it, and that spread it."""
+    usual_node, pinnable = name_of(view, home) if home else None, pinnable_nodes(places)
+    if home:
+        node = name_of(view, home) if home in pinnable else ""
+    else:
+        node = min((name_of(view, node) for node in pinnable), default="")
+    if not (home or node):
+        return RunsOn(text=text, message=text)
+    is_waiting = any(place.home and place.usual and place.usual.was_alone for place in places)
+    problem = text
+    if usual_node and is_waiting and subject.startswith(keys.APPS):
+        problem += f". {wait_sentence(usual_node, 'calls')}"
+    unpinned = Unpinned(problem, keys.kind(subject), node, not home, not home)
     message = placement_advice(unpinned, syntax_of(view, subject)).message
-    return RunsOn(text=text, message=message, usual_node=usual_node, unpinned=unpinned)
+    # An older client would print a pin without a node.
+    return RunsOn(
+        text=text, message=message, usual_node=usual_node, unpinned=unpinned if node else None
+    )
 
 
-def _place_of(view: View, part: Part, usual_node: str) -> str:
-    placement = part.placement
-    if pipeline := _pipeline_of(part):
-        return f"where the pipeline {pipeline} runs"
+def _where(view: View, places: Sequence[Place]) -> str:
+    parts_by_words = defaultdict[str, list[Part]](list)
+    for place in places:
+        parts_by_words[_words_for(view, place)].append(place.part)
+    if len(parts_by_words) == 1:
+        return next(iter(parts_by_words))
+    return " and ".join(f"{words} ({_names(parts)})" for words, parts in parts_by_words.items())
+
+
+def _words_for(view: View, place: Place) -> str:
+    work, placement = place.part.work, place.part.placement
+    if isinstance(work, StepSpec) and work.pipeline:
+        return f"where the pipeline {work.pipeline} runs"
     if "pool" in placement:
         return f"in the pool {placement['pool']}"
     if "node" in placement:
         return f"on node {name_of(view, str(placement['node']))}"
     if "labels" in placement:
         return f"{_ANYWHERE} that has its labels"
-    if usual_node and part.stays and part.fits(view, usual_node):
-        return f"on its usual node {name_of(view, usual_node)}"
-    return _ANYWHERE
+    if len(place.nodes) == 1:
+        return f"on {name_of(view, place.nodes[0])}, the only node that fits"
+    if place.home:
+        return f"on its usual node {name_of(view, place.home)}"
+    return _ANYWHERE if len(place.nodes) == view.count("node") else f"{_ANYWHERE} that fits"
 
 
-def _pipeline_of(part: Part) -> str:
-    return part.work.pipeline if isinstance(part.work, StepSpec) else ""
+def _caveat(subject: str, places: Sequence[Place]) -> str:
+    """Name what differs from node to node, for the parts that may run on several."""
+    for place in places:
+        is_elsewhere = "pool" in place.part.placement or place.home
+        if is_elsewhere or len(place.nodes) < 2:
+            continue
+        if volume := _named_volume(place.part):
+            return f", so its volume {volume} differs from node to node"
+        if place.part.sign and subject.startswith(keys.APPS):
+            return f", although it names {place.part.sign}"
+    return ""
 
 
-def _steps_in(parts: Sequence[Part]) -> str:
-    names = ", ".join(part.work.name for part in parts[:_STEPS_NAMED])
-    more = f" and {len(parts) - _STEPS_NAMED} more" if parts[_STEPS_NAMED:] else ""
-    return f" (step{'s' if parts[1:] else ''} {names}{more})"
+def _named_volume(part: Part) -> str:
+    sources = (
+        volume.get("source") for volume in volumes_of(part.spec.backend if part.spec else {})
+    )
+    return next((source for source in sources if isinstance(source, str) and is_name(source)), "")
+
+
+def _names(parts: Sequence[Part]) -> str:
+    names = ", ".join(part.name for part in parts[:_PARTS_NAMED])
+    more = f" and {len(parts) - _PARTS_NAMED} more" if parts[_PARTS_NAMED:] else ""
+    if not parts[0].is_step:
+        return f"{names}{more}"
+    return f"step{'s' if parts[1:] else ''} {names}{more}"

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from actors.core.attention.item import Item
 from actors.core.cluster.node_names import name_of
+from actors.core.job.deployed import code_of
 from actors.core.job.usual_node.nodes import current_node, usual_of
-from actors.core.places.parts import parts_of, sign_of_definition
+from actors.core.places.parts import sign_of_definition
+from actors.core.places.where import Place, pinnable_nodes, places_of
 from actors.core.python.app_name import APP
 from actors.core.store.view import View
 from actors.core.text.placement_advice import Syntax, placement_advice
@@ -19,20 +23,20 @@ def find_unpinned(view: View, subject: str) -> Unpinned | None:
     """Describe a stored definition that may run on the wrong machine, so that you should act."""
     if view.count("node") < 2:
         return None
+    places = places_of(view, subject)
+    if misfit := _misfit(view, subject, places):
+        return misfit
     name, usual = keys.last(subject), usual_of(view, subject) or UsualNode()
     sign, node = sign_of_definition(view, subject), current_node(view, usual)
-    nodes = [keys.last(key) for key, _ in view.scan(keys.NODES)]
-    if node and (misfit := _misfit(view, subject, node)):
-        problem = f"{misfit} doesn't fit on its usual node {usual.name}, so each run will move"
-        return Unpinned(problem, keys.kind(subject), _other(view, nodes, node), is_example=True)
-    if not sign or (node and not usual.doubt):
+    nodes = pinnable_nodes(place for place in places if place.part.sign)
+    if not sign or len(nodes) < 2 or (node and not usual.doubt):
         return None
     if node:
         nodes, fate = [node], f"{usual.doubt}, {usual.name}"
     elif usual.rivals:
-        nodes = list(usual.rivals)
         past = "has had the choice of" if _is_consumer(view, subject) else "has succeeded on"
-        fate = f"{past} several nodes ({_names(view, nodes)}), so it runs on any node"
+        fate = f"{past} several nodes ({_names(view, usual.rivals)}), so it runs on any node"
+        nodes.sort(key=lambda node: node not in usual.rivals)
     else:
         fate = f"may have its first run on any node ({_names(view, nodes)})"
     problem = f"{name} names {sign}, but {fate}"
@@ -48,6 +52,9 @@ def advice_for(view: View, subject: str) -> Notice | None:
 def syntax_of(view: View, subject: str) -> Syntax:
     """Return the syntax of the code that owns a definition, or else that of a spec file."""
     name = keys.last(subject)
+    if keys.is_under(subject, keys.APPS) and (app := view.get(subject)):
+        has_tasks = any(function.task for function in code_of(view, app.record).functions.values())
+        return "mapping" if has_tasks else "decorator"
     template = view.get(keys.template(name))
     if template is None or keys.kind(subject) not in ("schedule", "trigger"):
         return "yaml"
@@ -70,34 +77,23 @@ def placement_item(view: View, subject: str, usual: UsualNode, from_ms: int) -> 
         return Item(subject, name, "ran elsewhere", move.detail, move.at_ms, "warning", move.work)
     if not usual.rivals and usual.joined_ms <= max(from_ms, 0):
         return None
-    if advice := advice_for(view, subject) or _reminder(view, subject, usual):
+    if advice := advice_for(view, subject):
         return Item(subject, name, "isn't pinned", advice.message, usual.joined_ms, "warning")
     return None
 
 
-def _reminder(view: View, subject: str, usual: UsualNode) -> Notice | None:
-    stays = any(part.stays for part in parts_of(view, subject))
-    if not stays or not current_node(view, usual) or view.count("node") < 2:
-        return None
-    problem = (
-        f"{keys.last(subject)} was saved while {usual.name} was the only node, so it runs on "
-        f"another node only if {usual.name} is unavailable"
-    )
-    unpinned = Unpinned(problem, keys.kind(subject), usual.name, is_example=False)
-    return placement_advice(unpinned, syntax_of(view, subject))
-
-
-def _misfit(view: View, subject: str, node: str) -> str:
-    """Name the first part that must leave its node. A step without a sign is free to do so."""
-    name, is_pipeline = keys.last(subject), keys.kind(subject) == "pipeline"
-    for part in parts_of(view, subject):
-        if (part.sign if is_pipeline else part.stays) and not part.fits(view, node):
-            return f"the step {part.work.name} of {name}" if is_pipeline else name
-    return ""
-
-
-def _other(view: View, nodes: list[str], node: str) -> str:
-    return name_of(view, next(other for other in nodes if other != node))
+def _misfit(view: View, subject: str, places: list[Place]) -> Unpinned | None:
+    """Describe the first part that must leave its usual node, with an alert, for another node."""
+    for part, nodes, usual in places:
+        if usual is None or usual.node in nodes or not nodes:
+            continue
+        name, kind = keys.last(subject), keys.kind(subject)
+        if part.name:
+            name = f"{'the step ' if part.is_step else ''}{part.name} of {name}"
+            kind = "step" if part.is_step else "function"  # a pin for all would move the others
+        problem = f"{name} doesn't fit on its usual node {usual.name}, so each run will move"
+        return Unpinned(problem, kind, name_of(view, nodes[0]), is_example=len(nodes) > 1)
+    return None
 
 
 def _is_consumer(view: View, subject: str) -> bool:
@@ -105,6 +101,6 @@ def _is_consumer(view: View, subject: str) -> bool:
     return entry is not None and getattr(entry.record, "stream", None) is not None
 
 
-def _names(view: View, nodes: list[str]) -> str:
+def _names(view: View, nodes: Sequence[str]) -> str:
     names = ", ".join(name_of(view, node) for node in nodes[:5])
     return f"{names}, …" if nodes[5:] else names

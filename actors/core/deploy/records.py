@@ -18,10 +18,12 @@ from msgspec.structs import astuple, replace
 
 from actors import limits
 from actors.core.files.references import drop, gain
+from actors.core.health.usual_nodes import record_deployed
 from actors.core.job import cancel
 from actors.core.job.deployed import unchecked_deploy
 from actors.core.job.work import put
 from actors.core.records.content import Change, release
+from actors.core.store.extension import ViewAfter
 from actors.core.store.level import level_of
 from actors.core.store.txn import Op, Txn, as_read, merged
 from actors.core.store.view import View
@@ -78,7 +80,12 @@ def write(
     cancels = (cancel(view, each, "its deploy no longer needs it", now_ms) for each in unneeded)
     own = Txn((as_read(view, key), as_read(view, deploy_key)), tuple(ops))
     references = _references(view, key, _kept(old_app, before), _kept(app, after))
-    return merged(now_ms, own, *(Txn(*each) for each in references), *more, *cancels)
+    txn = merged(now_ms, own, *(Txn(*each) for each in references), *more, *cancels)
+    if (app and app.digest) == (old_app and old_app.digest):
+        return txn
+    is_rollback = app is not None and app.restores > 0
+    usual = record_deployed(view, ViewAfter(view, txn), key, is_rollback=is_rollback)
+    return merged(now_ms, txn, usual)
 
 
 def _waits(deploy: Deploy | None) -> object:

@@ -15,9 +15,9 @@ Rules:
 - A stream trigger's news is what its group has left unprocessed (`unprocessed.py`). Its failed
   batches are news only if they keep coming and the group has counted nothing, or can't count yet.
 - A hook has a problem while it is disabled.
-- An app needn't be deployed, so its health exists only for `HEALTH_APP_S` after a failed call. A
-  call's delay is no problem of its app, unless the call is stuck behind waiting jobs. A deploy that
-  fails after a wait counts like a call.
+- An app needn't be deployed, so its health exists only for `HEALTH_APP_S` after a call has failed
+  or moved. A call's delay is no problem of its app, unless the call is stuck behind waiting jobs. A
+  deploy that fails after a wait counts like a call.
 - Older nodes don't know that hooks and apps have health. What failed before the last of them was
   upgraded is no news.
 - A definition has a problem while a name in it leads nowhere, or its cursor is in the future. Times
@@ -148,13 +148,15 @@ def _assess_app(
     if failure is not None and failure.at_ms > max(health.unstarted_ms, from_ms):
         health = replace(health, unstarted_ms=failure.at_ms)
         results.append((failure, Origin(True, "a deploy")))
-    health = _counted(health, results, is_scheduled=False)
+    health = _with_move(view, subject, _counted(health, results, is_scheduled=False))
     if stuck := behind_waiters(view, rooms, work.open, now_ms):
         return with_problem(health, stuck, now_ms)
     # Without its record, an app that was stuck couldn't announce its recovery.
     is_announced = any(each.news == "broken" for each in health.announced.values())
     owes_recovery = is_announced and not health.failures
-    if not owes_recovery and all(each.finding.at_ms <= from_ms for each in health.separate):
+    has_moved = health.move is not None and health.move.at_ms > from_ms
+    has_failed = any(each.finding.at_ms > from_ms for each in health.separate)
+    if not (owes_recovery or has_moved or has_failed):
         return None
     return with_problem(health, health.last if health.failures else None, now_ms)
 

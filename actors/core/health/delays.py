@@ -14,7 +14,8 @@ from actors.core.job.files.file_sets import holders_for
 from actors.core.job.permits import first_full
 from actors.core.job.usual_node.choice import awaited_worker_of, usual_wait
 from actors.core.job.usual_node.nodes import sole_node
-from actors.core.job.work import load_job, waits_since_ms
+from actors.core.job.usual_node.ties import as_part, tie_of
+from actors.core.job.work import Work, load_job, waits_since_ms
 from actors.core.placement import NodeRoom, feasible
 from actors.core.scheduling.explain import explain
 from actors.core.scheduling.stalls import Stalls
@@ -99,7 +100,7 @@ def _long_usual_wait(view: View, key: str, job: Job, now_ms: int) -> HealthFindi
     if work is None or first_full(view, work.spec):
         return None
     bound = usual_wait(view, work, now_ms)
-    if bound is None:
+    if bound is None or (bound.until_ms is None and _is_one_of_many(view, work)):
         return None
     if awaited_worker_of(view, work, now_ms):  # only the time since its return counts
         up_ms = _sessions_ms(view, {bound.node}, is_up=True)
@@ -111,6 +112,13 @@ def _long_usual_wait(view: View, key: str, job: Job, now_ms: int) -> HealthFindi
         f"{remedy}, or allow any node with `placement: {{spread: true}}`"
     )
     return HealthFinding("stuck", stuck_ms, detail, key)
+
+
+def _is_one_of_many(view: View, work: Work) -> bool:
+    """Return whether a job is a call, an item or a batch, for which a long queue is normal."""
+    part = as_part(view, work.job, work.spec)
+    is_call = tie_of(view, work.job, work.spec).startswith(keys.APPS)
+    return is_call or part.is_fan_out or part.is_consumer
 
 
 def _overdue(key: str, from_ms: int, limit_ms: int, now_ms: int) -> HealthFinding | None:

@@ -1,4 +1,4 @@
-"""Keep the record of a usual node in step with its definition and with the cluster."""
+"""Keep the record of a usual node in step with its definition or app, and with the cluster."""
 
 from __future__ import annotations
 
@@ -9,9 +9,19 @@ from msgspec.structs import replace
 from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
 from actors.core.consumer.consumer import consumers_of
+from actors.core.health.work_index import SubjectWork
 from actors.core.job.usual_node.learning import first_record, late_record, lone_node_of
 from actors.core.job.usual_node.nodes import absence_of, members_at, misfit_of, sole_node, usual_of
-from actors.core.places.parts import fits_on, parts_of, sign_of_definition
+from actors.core.job.usual_node.part import is_command
+from actors.core.places.lone_node import (
+    at_join,
+    has_had_several_nodes,
+    held_like,
+    lone_record,
+    record_of_app,
+    with_fitted,
+)
+from actors.core.places.parts import covered_parts, fits_on, parts_of, sign_of_definition
 from actors.core.places.saving import with_chosen_node
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, as_read
@@ -19,8 +29,9 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.health import HealthRecord
+from actors.model.job import Job
 from actors.model.trigger import TriggerRecord
-from actors.model.usual_node import SAVING_SCHEMA, USUAL_SCHEMA, Saver, UsualNode
+from actors.model.usual_node import HOLDING_SCHEMA, SAVING_SCHEMA, USUAL_SCHEMA, Saver, UsualNode
 
 
 def record_saved(
@@ -29,42 +40,54 @@ def record_saved(
     """Return the change for a saved definition, which inherits from the namesake it replaces."""
     if level_of(before) < USUAL_SCHEMA:
         return None
-    has_sign = bool(sign_of_definition(after, subject))
-    can_choose = level_of(before) >= SAVING_SCHEMA
     usual = _inherited(before, after, subject, namesakes)
-    is_free_but_alone = usual and not (usual.node or has_sign) and sole_node(after)
-    if usual is None or is_free_but_alone:
-        usual = first_record(before, subject) if has_sign else _record_of_commands(after, subject)
-        usual = usual and replace(usual, waits_for_worker=can_choose)
-    is_open = usual and not usual.rivals and not (usual.is_settled and is_member(after, usual.node))
-    if usual and is_open and has_sign and can_choose:
-        own = Saver(usual.node, is_on_machine=True) if is_member(after, usual.node) else saver
-        usual = with_chosen_node(after, subject, usual, own)
-    return put_usual(before, subject, usual)
+    # The classes and schedules of an app go with the app, so a rollback decides nothing for them.
+    model = record_of_app(after, subject) or lone_record(after)
+    if model and model.holds_all and _may_stay(after, subject):
+        usual = held_like(after, subject, usual, model)
+    if usual is None or not usual.holds_all:
+        usual = _saved_by_signs(before, after, subject, usual, saver)
+    return put_usual(before, subject, usual and with_fitted(after, subject, usual))
+
+
+def record_deployed(before: View, after: View, subject: str, *, is_rollback: bool) -> Txn | None:
+    """Return the change for an app that has another version, or has been deleted."""
+    if level_of(before) < HOLDING_SCHEMA:
+        return None
+    if after.get(subject) is None:
+        return put_usual(before, subject, None)
+    usual = usual_of(before, subject) if before.get(subject) else UsualNode()
+    if usual is None:
+        usual = _first_of_app(before, subject) or UsualNode()
+    if not is_rollback and (lone := lone_record(after)):
+        usual = held_like(after, subject, usual, lone)
+    return put_usual(before, subject, _with_functions(after, subject, replace(usual, unfit=())))
 
 
 def refreshed(
-    view: View, subject: str, now_ms: int, *, has_work: bool, health: HealthRecord | None = None
+    view: View, subject: str, now_ms: int, work: SubjectWork, health: HealthRecord | None = None
 ) -> UsualNode | None:
-    """Return the record that a definition should have now. Unfinished work keeps its node."""
+    """Return the record that a definition or an app should have now."""
     if level_of(view) < USUAL_SCHEMA:
         return None
-    usual = usual_of(view, subject)
+    usual, is_app = usual_of(view, subject), subject.startswith(keys.APPS)
+    if is_app and (level_of(view) < HOLDING_SCHEMA or view.get(subject) is None):
+        return None
     if usual is None:  # an earlier release may have saved it
-        if not sign_of_definition(view, subject):
-            return _record_of_commands(view, subject, health)
-        return _of_spread_consumer(view, subject) or _record_of_signs(view, subject, health)
-    is_placed_or_deleted = not any(part.may_stay for part in parts_of(view, subject))
-    if usual.is_retired or is_placed_or_deleted:
-        return replace(usual, is_retired=True) if has_work else None
+        return (
+            _first_of_app(view, subject) if is_app else _first_of_definition(view, subject, health)
+        )
+    if not is_app and (usual.is_retired or not _may_stay(view, subject)):
+        return replace(usual, is_retired=True) if work.open else None  # that work keeps its node
     rivals = [node for node in usual.rivals if is_member(view, node)]
     if usual.rivals and len(rivals) < 2:
         return first_record(view, subject, health)
-    if usual.was_alone and not usual.joined_ms and view.count("node") > 1:
-        usual = replace(usual, joined_ms=now_ms)
+    if usual.was_alone and not usual.joined_ms:
+        usual = _until_join(view, subject, usual, now_ms, has_run=_has_run(work, health))
     if is_member(view, usual.node):
         usual = replace(usual, name=name_of(view, usual.node))
-    return replace(usual, absent=tuple(node for node in usual.absent if absence_of(view, node)))
+    usual = replace(usual, absent=tuple(node for node in usual.absent if absence_of(view, node)))
+    return _with_functions(view, subject, usual) if is_app else with_fitted(view, subject, usual)
 
 
 def put_usual(view: View, subject: str, usual: UsualNode | None) -> Txn | None:
@@ -76,14 +99,38 @@ def put_usual(view: View, subject: str, usual: UsualNode | None) -> Txn | None:
     return Txn((as_read(view, key),), ((key, encode(usual) if usual else None),))
 
 
+def _may_stay(view: View, subject: str) -> bool:
+    return any(part.may_stay for part in parts_of(view, subject))
+
+
+def _saved_by_signs(
+    before: View, after: View, subject: str, usual: UsualNode | None, saver: Saver | None
+) -> UsualNode | None:
+    """Return the record of a saved definition that no lone node holds."""
+    has_sign = bool(sign_of_definition(after, subject))
+    can_choose = level_of(before) >= SAVING_SCHEMA
+    is_free = usual is None or not (usual.node or usual.rivals or usual.is_retired)
+    if has_sign and is_free:
+        usual = replace(first_record(before, subject), waits_for_worker=can_choose)
+    elif usual is None and (usual := _record_without_sign(after, subject)):
+        usual = replace(usual, waits_for_worker=can_choose)
+    is_open = usual and not usual.rivals and not (usual.is_settled and is_member(after, usual.node))
+    if usual and is_open and has_sign and can_choose:
+        own = Saver(usual.node, is_on_machine=True) if is_member(after, usual.node) else saver
+        return with_chosen_node(after, subject, usual, own)
+    return usual
+
+
 def _inherited(
     before: View, after: View, subject: str, namesakes: Sequence[str]
 ) -> UsualNode | None:
     for key in namesakes:
         if before.get(key) and (usual := usual_of(before, key)):
+            if usual.is_retired and record_of_app(after, subject) == UsualNode():
+                return None  # it has spread with its app, which a rollback doesn't undo
             # If nothing ever stayed, its paths come from its inputs, and may still do so.
-            has_stayed = usual.is_retired or any(part.stays for part in parts_of(before, key))
-            stays = any(part.stays for part in parts_of(after, subject))
+            has_stayed = usual.is_retired or bool(covered_parts(before, key, usual))
+            stays = bool(covered_parts(after, subject, usual))
             usual = replace(usual, waits_for_worker=_still_waits(after, subject, usual))
             return replace(usual, unfit=(), is_retired=has_stayed and not stays)
     return None
@@ -91,42 +138,98 @@ def _inherited(
 
 def _still_waits(view: View, subject: str, usual: UsualNode) -> bool:
     """Return whether the jobs of an edited definition wait for an absent worker."""
-    parts = list(parts_of(view, subject))
-    if any(part.stays for part in parts):
+    if covered_parts(view, subject, usual):
         # If it had been retired, it is like a new definition.
         return level_of(view) >= SAVING_SCHEMA if usual.is_retired else usual.waits_for_worker
     # `spread` frees the jobs that already wait. They move with the usual warning and alert.
-    return usual.waits_for_worker and not any(part.placement.get("spread") for part in parts)
+    return usual.waits_for_worker and not _asks_to_spread(view, subject)
+
+
+def _asks_to_spread(view: View, subject: str) -> bool:
+    return any(part.placement.get("spread") for part in parts_of(view, subject))
+
+
+def _with_functions(view: View, subject: str, usual: UsualNode) -> UsualNode:
+    """Bring an app's record up to date. Once the app has spread, a rollback can't undo that."""
+    is_placed = usual.holds_all and not _may_stay(view, subject)
+    if is_placed and not sole_node(view) and _asks_to_spread(view, subject):
+        return UsualNode()
+    return with_fitted(view, subject, usual)
+
+
+def _until_join(
+    view: View, subject: str, usual: UsualNode, now_ms: int, *, has_run: bool
+) -> UsualNode:
+    """Return the record of work that was saved on a lone node, which may have company by now."""
+    if lone := lone_record(view):  # that node may have been upgraded or cordoned
+        usual = held_like(view, subject, usual, lone)
+    if usual.holds_all and has_run:
+        usual = replace(usual, has_run=True)
+    return at_join(view, subject, usual, now_ms) if view.count("node") > 1 else usual
+
+
+def _has_run(work: SubjectWork, health: HealthRecord | None) -> bool:
+    results = (result.state for result in (health.recent if health else ()))
+    records = (*work.open.values(), *(entry.record for entry in work.finished.values()))
+    if any(isinstance(record, Job) and record.started_ms for record in records):
+        return True
+    states = {*results, *(record.state for record in records)}
+    return not states.isdisjoint(("succeeded", "failed"))
+
+
+def _first_of_app(view: View, subject: str) -> UsualNode | None:
+    """Return the first record of an earlier release's app, whose past calls are unknown."""
+    if has_had_several_nodes(view):
+        return UsualNode()
+    lone = lone_record(view)
+    return lone and replace(held_like(view, subject, None, lone), has_run=True)
+
+
+def _first_of_definition(view: View, subject: str, health: HealthRecord | None) -> UsualNode | None:
+    if sign_of_definition(view, subject):
+        return _of_spread_consumer(view, subject) or _record_of_signs(view, subject, health)
+    lone = lone_record(view)
+    if lone and _may_stay(view, subject) and not has_had_several_nodes(view):
+        return held_like(view, subject, None, lone)
+    return _record_without_sign(view, subject, health)
 
 
 def _record_of_signs(view: View, subject: str, health: HealthRecord | None) -> UsualNode:
     """Return the first record of a definition with a sign that got none when it was saved."""
     usual, lone = late_record(view, subject, health), lone_node_of(view, subject)
-    if usual.was_alone and level_of(view) >= SAVING_SCHEMA and fits_on(view, subject, lone):
+    can_choose = usual.was_alone and level_of(view) >= SAVING_SCHEMA
+    if can_choose and fits_on(view, subject, usual, lone):
         return replace(usual, node=lone, name=name_of(view, lone), is_settled=True)
     return usual
 
 
-def _record_of_commands(
+def _record_without_sign(
     view: View, subject: str, health: HealthRecord | None = None
 ) -> UsualNode | None:
-    """Return the first record of a definition without a sign, if it has commands.
+    """Return the first record of a definition without a sign that no lone node holds.
 
-    Those of a cluster get a record without a node, because a restored cluster looks like a lone
-    node for a while.
+    That of a cluster has no node, and keeps the work free while a restored cluster has one node.
     """
-    if not any(part.is_command for part in parts_of(view, subject)):
+    if any(is_command(view, part) for part in parts_of(view, subject)):
+        if usual := _record_of_commands(view, subject, health):
+            return usual
+    elif level_of(view) < HOLDING_SCHEMA or not _may_stay(view, subject):
         return None
+    is_known = level_of(view) >= HOLDING_SCHEMA and has_had_several_nodes(view)
+    return UsualNode() if is_known else None
+
+
+def _record_of_commands(view: View, subject: str, health: HealthRecord | None) -> UsualNode | None:
+    """Return the first record of commands, which an earlier release may have saved alone."""
     lone = lone_node_of(view, subject)
     entry = view.get(keys.node(lone)) if lone else None
     if entry is None or entry.record.worker:
         return UsualNode() if view.count("node") > 1 else None
-    if not fits_on(view, subject, lone):
+    held = UsualNode(node=lone, name=name_of(view, lone), is_settled=True, was_alone=True)
+    if not fits_on(view, subject, held, lone):
         return None
     usual = first_record(view, subject, health, has_sign=False)
-    if usual.rivals or usual.node not in ("", lone):
-        return UsualNode()
-    return UsualNode(node=lone, name=name_of(view, lone), is_settled=True, was_alone=True)
+    return UsualNode() if usual.rivals or usual.node not in ("", lone) else held
 
 
 def _of_spread_consumer(view: View, subject: str) -> UsualNode | None:

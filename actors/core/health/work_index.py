@@ -51,10 +51,6 @@ class WorkIndex:
         """Return whether a job or run was unfinished when it was last read."""
         return key in self._subjects
 
-    def has_open(self, subject: str) -> bool:
-        """Return whether a subject has unfinished work."""
-        return subject in self._open
-
     def has_work(self, subject: str) -> bool:
         """Return whether a subject has unfinished work or uncounted results."""
         return subject in self._open or subject in self._finished

@@ -39,7 +39,7 @@ from actors.core.job.files.workspace import awaited_run
 from actors.core.job.files.workspace_turns import take_turn
 from actors.core.job.finish import Ending
 from actors.core.job.states import move
-from actors.core.job.usual_node.choice import choose, usual_wait
+from actors.core.job.usual_node.choice import Choice, choice_for, wait_of
 from actors.core.job.usual_node.moving import move_warning, record_claim
 from actors.core.job.work import Work, is_queued, load, put
 from actors.core.records.content import combined
@@ -86,7 +86,8 @@ def claim(
     work = load(view, job_id, task_index)
     if work is None:
         return Wait("gone", "the job is not in this node's view")
-    if wait := _obstacle(view, work, node, gpus, now_ms):
+    choice = choice_for(view, work, now_ms)
+    if wait := _obstacle(view, work, choice, node, gpus, now_ms):
         return wait
     n = max(work.record.n, work.job.undone_n) + 1
     attempt = keys.attempt(job_id, work.task_index, n)
@@ -108,11 +109,12 @@ def claim(
         record = replace(record, after_failure=failed)
     else:
         state = at_claim(view, work, node, is_fresh=fresh is not None)
-    if work.job.cause and (choice := choose(view, work.job, work.spec, now_ms)):
+    moved = ""
+    if choice is not None:
         state = combined(state, record_claim(view, work, choice, node, now_ms))
-        warning = move_warning(view, work, choice, node) or work.job.move_warning
-        record = replace(record, move_warning=warning)
-    warned = _with_warning(work, record, fresh or start_after_pool_loss(view, work, node, n))
+        moved = move_warning(view, work, choice, node)
+    fresh = fresh or start_after_pool_loss(view, work, node, n)
+    warned = _with_warnings(work, record, fresh, moved)
     ops = [*warned, *state.ops, put(attempt, held), *(put(*each) for each in taken.items())]
     checks += (*state.checks, *map(absent, taken))
     events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)
@@ -134,17 +136,26 @@ def _as_running(work: Work, n: int, now_ms: int) -> Job | Task:
     )
 
 
-def _with_warning(work: Work, record: Job | Task, fresh: FreshStart | None) -> tuple[Op, ...]:
-    """Write a claimed record, and note on its job if it starts without its checkpoint."""
-    if fresh is None:
+def _with_warnings(
+    work: Work, record: Job | Task, fresh: FreshStart | None, moved: str
+) -> tuple[Op, ...]:
+    """Write a claimed record, and note on its job if it lacks its checkpoint or has moved."""
+    if fresh is None and moved in ("", work.job.move_warning):
         return (put(work.key, record),)
+    job = record if isinstance(record, Job) else work.job
+    job = replace(job, fresh_start=fresh or job.fresh_start, move_warning=moved or job.move_warning)
     if isinstance(record, Job):
-        return (put(work.key, replace(record, fresh_start=fresh)),)
-    return put(work.key, record), put(keys.job(work.job_id), replace(work.job, fresh_start=fresh))
+        return (put(work.key, job),)
+    return put(work.key, record), put(keys.job(work.job_id), job)
 
 
 def _obstacle(
-    view: View, work: Work, node: str, gpus: tuple[GpuGrant, ...], now_ms: int
+    view: View,
+    work: Work,
+    choice: Choice | None,
+    node: str,
+    gpus: tuple[GpuGrant, ...],
+    now_ms: int,
 ) -> Wait | None:
     if not is_queued(work.record):
         return Wait("state", f"it is {work.record.state}")
@@ -160,7 +171,7 @@ def _obstacle(
         return Wait("workspace", f"it is the turn of job {other}")
     if required_node(view, work) not in ("", node):
         return Wait("checkpoint", "another node has its checkpoint")
-    if work.job.cause and (bound := usual_wait(view, work, now_ms)) and bound.node != node:
+    if choice and (bound := wait_of(view, work, choice, now_ms)) and bound.node != node:
         return Wait("usual_node", "it waits for its usual node")
     if full := permits.first_full(view, work.spec):
         return Wait("concurrency", f"key {full.key}: all {full.max} permits are in use")

@@ -56,6 +56,7 @@ from actors.core.job.stop_reasons import (
     cancel_text,
 )
 from actors.core.job.usual_node.learning import record_job_success
+from actors.core.job.usual_node.ties import may_be_tied
 from actors.core.job.work import Work, brief, load, part_of, put
 from actors.core.metrics.series import merged
 from actors.core.python.durable import REPLAY
@@ -355,7 +356,7 @@ def _end(
     if work.spec.cache is not None and record.state == "succeeded" and not work.stopping:
         record, cached = _cached(view, work, record, ending, inputs)
         held, kept = Change(), combined(held, kept, cached)
-    if record.state == "succeeded" and (work.spec.checkpoint or work.job.cause):
+    if record.state == "succeeded" and (work.spec.checkpoint or may_be_tied(work.job, work.spec)):
         kept = combined(kept, _of_success(view, work, ending, summary.node))
     is_quiet = work.spec.batch is not None and record.state == "succeeded"
     checks = *extra, at(attempt_key, entry.revision), *work.checks()

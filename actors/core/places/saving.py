@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import name_of
-from actors.core.places.parts import parts_of
+from actors.core.places.parts import signed_parts
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.usual_node import Saver, UsualNode
@@ -34,7 +34,7 @@ def saver_in(view: View, job_id: str) -> Saver | None:
 
 def with_chosen_node(view: View, subject: str, usual: UsualNode, saver: Saver | None) -> UsualNode:
     """Choose among the nodes that fit the most parts with a sign: the saver's, or the oldest."""
-    signed = [part for part in parts_of(view, subject) if part.sign]
+    signed = list(signed_parts(view, subject))
     nodes = [keys.last(key) for key, _ in view.scan(keys.NODES)]
     fitting = {node: sum(part.fits(view, node) for part in signed) for node in nodes}
     if not nodes or (len(nodes) > 1 and not any(fitting.values())):
@@ -42,9 +42,10 @@ def with_chosen_node(view: View, subject: str, usual: UsualNode, saver: Saver | 
     own = saver.node if saver else ""
     node = min(nodes, key=lambda node: (-fitting[node], node != own, node))
     is_on_machine, doubt = saver is not None and saver.is_on_machine, ""
-    if is_on_machine and node != own:
+    has_choice = sum(count > 0 for count in fitting.values()) > 1
+    if has_choice and is_on_machine and node != own:
         doubt = f"doesn't fit on {name_of(view, own)}, so it got the oldest node that fits"
-    elif not is_on_machine and len(nodes) > 1:
+    elif has_choice and not is_on_machine:
         which = "the node that received the request" if node == own else "the oldest node that fits"
         doubt = f"JobD knows no node on the machine that saved it, so it got {which}"
     name = name_of(view, node)

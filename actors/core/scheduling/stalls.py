@@ -21,6 +21,8 @@ from typing import Final, NamedTuple
 
 from actors import limits
 from actors.core.job.display_name import named
+from actors.core.job.files.checkpoint_wait import pinned
+from actors.core.job.usual_node.choice import usual_wait
 from actors.core.job.work import Work
 from actors.core.placement import NodeRoom, feasible, fits
 from actors.core.python.function_name import function_of
@@ -125,6 +127,12 @@ class Stalls:
     def _idle_rooms(self) -> list[NodeRoom]:
         return idle_rooms(self._view)
 
+    def _suitable(self, work: Work) -> list[NodeRoom]:
+        """Return the idle nodes that could run a job. A busy usual node doesn't let a job go."""
+        bound = usual_wait(self._view, work, self._now_ms)
+        spec = pinned(work.spec, bound.node) if bound and bound.until_ms is None else work.spec
+        return [idle for idle in self._idle_rooms if fits(spec, idle)]
+
     def _kept(self, work: Work, waiters: Sequence[Waiter], *, is_final: bool) -> Kept | None:
         """Return what the waiters keep from a job wherever it could run.
 
@@ -133,9 +141,9 @@ class Stalls:
         if kept := kept_key(self._view, work, waiters):
             return kept
         found = []
-        for idle in self._idle_rooms if work.spec.placement.pool is None else ():
+        for idle in self._suitable(work) if work.spec.placement.pool is None else ():
             live = self._rooms.get(idle.node)
-            if fits(work.spec, idle) and (is_final or (live and not live.capacity.cordoned)):
+            if is_final or (live and not live.capacity.cordoned):
                 kept = kept_room(work, self._as_it_stays(work, idle, waiters), waiters)
                 kept = kept or (self._too_deep if is_final else self._places)(work, idle, waiters)
                 if kept is None:
@@ -286,7 +294,7 @@ class Stalls:
 
     def _is_behind_sibling(self, waiter: Waiter, work: Work) -> bool:
         """At the bound on waiting calls, a waiter's calls run one at a time (see `lending.py`)."""
-        suitable = (self._rooms.get(e.node) for e in self._idle_rooms if fits(work.spec, e))
+        suitable = (self._rooms.get(idle.node) for idle in self._suitable(work))
         return all(room and room.held_back.covers(work.spec) for room in suitable) and any(
             attempts_of(self._view, child) for child in self._graph.children(waiter)
         )

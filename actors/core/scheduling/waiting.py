@@ -13,12 +13,14 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from actors.core.cluster.node_state import is_alone
 from actors.core.job.files.checkpoint_wait import bound_to, pinned, placed_there
 from actors.core.job.files.file_sets import Holders, holders_for
 from actors.core.job.files.workspace import awaited_run
 from actors.core.job.permits import first_full, hash_of, is_full
 from actors.core.job.priority import DEFAULT, URGENT, raising_attempt, rank_of
 from actors.core.job.usual_node.choice import choose, usual_wait
+from actors.core.job.usual_node.ties import may_be_tied
 from actors.core.job.work import Work, is_queued, load, open_jobs, peek_spec
 from actors.core.placement import (
     Candidate,
@@ -36,6 +38,7 @@ from actors.core.scheduling.lending import is_child
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.unfetchable import Unfetchable
 from actors.core.scheduling.watchers import Watchers
+from actors.core.spec.machine_signs import is_unplaced
 from actors.core.store.state import State
 from actors.core.store.view import View
 from actors.model import keys
@@ -83,7 +86,9 @@ class WaitingWork:
         self._lending = lending
         self._unfetchable = Unfetchable()
         self._bound: dict[Key[Job | Task], int] = {}  # until when each waits for one node
+        self._staying: dict[Key[Job | Task], str] = {}  # its node, until a watched key changes
         self._watchers = Watchers()
+        self._is_alone = is_alone(view)
         self._children: dict[str, Pending] = {}  # those that may take a lent slot, the newest last
 
     def __len__(self) -> int:
@@ -124,6 +129,7 @@ class WaitingWork:
         self.blocked.discard(job_id, index)
         self.withdraw(job_id, index)
         self._bound.pop(key, None)
+        self._staying.pop(key, None)
         if key in self._watchers.watched:
             self._watchers.remove(key)
         self._unfetchable.discard(job_id, index)
@@ -157,7 +163,7 @@ class WaitingWork:
         if record.state == "waiting":
             place_ms = self._now_ms()
         waits = Pending(*work_of(key), priority, place_ms, tie)
-        if spec.checkpoint is not None or job.cause is not None:
+        if spec.checkpoint is not None or may_be_tied(job, spec):
             spec = self._bind(key, record, job, spec)
         if job.is_awaited:
             self.awaited[key], spec = waits, without_slot(spec)
@@ -177,13 +183,15 @@ class WaitingWork:
         saved = bound_to(self._view, job_id, job, index, record, spec)
         if saved is not None:
             self._watchers.add(key, (keys.session(saved.node), keys.node(saved.node)))
-        choice = choose(self._view, job, spec, now_ms)
+        choice = choose(self._view, job, record, spec, now_ms)
         if choice is not None:
             self._watchers.add(key, choice.read)
         for bound in (saved, choice.bound if choice else None):
             if bound is not None and bound.holds(now_ms):
                 if bound.until_ms is not None:
                     self._bound[key] = bound.until_ms
+                elif spec.checkpoint is None and spec.server is None:
+                    self._staying[key] = bound.node
                 return pinned(spec, bound.node)
         return spec
 
@@ -191,6 +199,14 @@ class WaitingWork:
         """Update the work whose node or turn depends on a key."""
         for work in self._watchers.of(key):
             self.update(work)
+
+    def nodes_changed(self) -> None:
+        """Bind the queue to its usual node when a second node joins. A lone node binds nothing."""
+        was_alone, self._is_alone = self._is_alone, is_alone(self._view)
+        if was_alone and not self._is_alone and self._view.count("usual"):
+            for job_id, index in list(self.backlog):
+                if self._view.get(keys.spec(job_id)):  # the view may be ahead of the queue
+                    self.update(record_of(self._view, job_id, index))
 
     def holders_changed(self) -> None:
         """Update the work whose files can be fetched."""
@@ -215,8 +231,10 @@ class WaitingWork:
         """Return the spec of a job or task as it is to be placed now."""
         spec = spec_of(self._view, job_id)
         watched = self._watchers.watched
-        may_be_bound = spec.checkpoint is not None or (watched and keys.job(job_id) in watched)
-        if not may_be_bound and spec.server is None:
+        key = record_of(self._view, job_id, index) if watched else None
+        if key in self._staying and is_unplaced(spec):  # the view may be ahead of the queue
+            return pinned(spec, self._staying[key])
+        if key not in watched and spec.checkpoint is None and spec.server is None:
             return spec
         work = load(self._view, job_id, index)
         assert work is not None, "what is placed is in the view"

@@ -9,10 +9,10 @@ from typing import Any, Final
 
 from actors.core.spec.shebang import script_in
 from actors.core.supervisor.volume import volumes_of
-from actors.model.pipeline import StepSpec
 from actors.model.spec import JobSpec, Placement
 
 _SHOWN_CHARS: Final = 60
+_NO_PLACEMENT: Final = Placement()
 _LOOPBACK: Final = re.compile(
     r"""
     (?:(?<![\w-])|(?<=-h)) localhost (?![\w.-])
@@ -62,21 +62,20 @@ _ON_EVERY_MACHINE: Final = re.compile(r"/(?:dev|proc/self|(?:usr/)?s?bin)(?:/|$)
 
 
 def is_unplaced(spec: JobSpec) -> bool:
-    """Return whether a job may have a usual node. Fan-outs are meant to spread."""
-    return spec.placement == Placement() and not spec.fanned_out
-
-
-def is_unplaced_step(step: StepSpec) -> bool:
-    """Like `is_unplaced`, for a step as it was written."""
-    return step.map is None and is_unplaced_job(step.job)
+    """Return whether a job may have a usual node."""
+    return spec.placement == _NO_PLACEMENT
 
 
 def is_unplaced_job(job: Mapping[str, Any]) -> bool:
     """Like `is_unplaced`, for the keys of a job or a step."""
     placement = job.get("placement")
     is_placed = any(placement.values()) if isinstance(placement, dict) else bool(placement)
-    is_fan_out = "map" in job or job.get("tasks", 1) != 1
-    return "type" in job and not is_placed and not is_fan_out
+    return "type" in job and not is_placed
+
+
+def is_fan_out(job: Mapping[str, Any]) -> bool:
+    """Return whether the keys of a job or a step ask for several tasks or items."""
+    return "map" in job or job.get("tasks", 1) != 1
 
 
 def sign_of(spec: JobSpec, *, is_server: bool = False) -> str:

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Final, Literal
 from actors.model.notice import Notice
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from actors.model.unpinned import Unpinned
 
 Syntax = Literal["yaml", "flags", "mapping", "decorator", "javascript"]
@@ -18,13 +20,19 @@ _SETTINGS: Final[dict[Syntax, tuple[str, str]]] = {  # the pin, and the setting 
     "decorator": ('placement={"node": "NAME"}', 'placement={"spread": True}'),
     "javascript": ('placement: { node: "NAME" }', "placement: { spread: true }"),
 }
-_PLACE_BY_KIND: Final = {"pipeline": " to its steps or its `defaults`", "hook": " to its job"}
+_PLACE_BY_KIND: Final = {
+    "step": " to that step",
+    "pipeline": " to its steps or its `defaults`",
+    "hook": " to its job",
+}
 _PLACE_BY_SYNTAX: Final = {"decorator": " to its decorator", "javascript": " to its options"}
 _YAML_WORDS: Final = ("true", "false", "null", "yes", "no", "on", "off")
 
 
 def placement_advice(unpinned: Unpinned, syntax: Syntax) -> Notice:
     """Return the problem, the setting that pins the work, and the setting that allows any node."""
+    if not unpinned.node:  # no pin would suit all parts
+        return Notice("unpinned", unpinned.problem, spread_advice([(unpinned.kind, syntax)]))
     pin, spread = _SETTINGS[syntax]
     node = unpinned.node
     may_be_misread = node[:1].isdigit() or node in _YAML_WORDS
@@ -33,8 +41,23 @@ def placement_advice(unpinned: Unpinned, syntax: Syntax) -> Notice:
     setting = f"`{pin.replace('NAME', node)}`"
     if unpinned.is_example:
         setting = f"a setting like {setting}"
-    place = _PLACE_BY_KIND.get(unpinned.kind) or _PLACE_BY_SYNTAX.get(syntax, "")
-    remedy = f"To pin it, add {setting}{place}"
+    remedy = f"To pin it, add {setting}{_place_of(unpinned.kind, syntax)}"
     if not unpinned.is_spread:
         remedy += f". To allow any node, add `{spread}`"
     return Notice("unpinned", unpinned.problem, remedy)
+
+
+def spread_advice(written: Iterable[tuple[str, Syntax]]) -> str:
+    """Return the settings that allow any node, for work of these kinds in these syntaxes."""
+    places: dict[str, set[str]] = {}
+    for kind, syntax in written:
+        places.setdefault(_SETTINGS[syntax][1], set()).add(_place_of(kind, syntax))
+    # One setting may serve several kinds, each of which has it in another place.
+    settings = (f"`{line}`{min(own) if len(own) == 1 else ''}" for line, own in places.items())
+    return f"To allow any node, add {', or '.join(settings)}"
+
+
+def _place_of(kind: str, syntax: Syntax) -> str:
+    if kind == "app":
+        return " to the task backend's `OPTIONS`" if syntax == "mapping" else " to `jobd.App`"
+    return _PLACE_BY_KIND.get(kind) or _PLACE_BY_SYNTAX.get(syntax, "")

@@ -14,6 +14,7 @@ from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import own_token
 from jobd.api.routing.query import ChangeQuery, ReadQuery
+from jobd.api.view_builders.staying import staying_warning
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.node_views import DrainMode, NodePage, NodeView, SoleCopies
 
@@ -130,7 +131,7 @@ async def drain_node(call: Call[ChangeQuery, DrainBody]) -> Reply:
     revision = await call.gateway.cluster.drain(node, call.body.mode, deadline_ms)
     if call.body.evacuate:
         call.gateway.evacuations.start(node)
-    return Reply(node_in_path(call), revision=revision)
+    return Reply(await _with_warning(call), revision=revision)
 
 
 @ROUTES.add(
@@ -157,7 +158,7 @@ async def release_cluster(call: Call[ChangeQuery, None]) -> Reply:
 async def cordon_node(call: Call[ChangeQuery, None]) -> Reply:
     """Stop scheduling new jobs on a node. Its running jobs continue."""
     revision = await call.gateway.cluster.cordon(node_in_path(call).id)
-    return Reply(node_in_path(call), revision=revision)
+    return Reply(await _with_warning(call), revision=revision)
 
 
 @ROUTES.add("POST", "/nodes/{id}/uncordon", "write", "Uncordon a node", returns=NodeView)
@@ -165,6 +166,11 @@ async def uncordon_node(call: Call[ChangeQuery, None]) -> Reply:
     """Resume scheduling jobs on a cordoned or drained node."""
     revision = await call.gateway.cluster.uncordon(node_in_path(call).id)
     return Reply(node_in_path(call), revision=revision)
+
+
+async def _with_warning(call: Call[Any, Any]) -> NodeView:
+    node = node_in_path(call)
+    return msgspec.structs.replace(node, warning=await staying_warning(call.gateway.view, node.id))
 
 
 def node_in_path(call: Call[Any, Any]) -> NodeView:

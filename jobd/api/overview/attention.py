@@ -31,6 +31,7 @@ from actors.model import keys
 from actors.model.ids import make_id
 from actors.model.job import Job
 from actors.model.run import RUN_SUCCEEDED
+from actors.model.unpinned import KEEPS_ITS_WORK
 from jobd.api.base.pacing import paced
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.gateway.gateway import Gateway
@@ -40,6 +41,7 @@ from jobd.api.overview.unread_partitions import of_groups
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
+from jobd.api.view_builders.staying import reminders
 from jobd.api.views.health_views import AttentionItem, AttentionList
 
 _FAILED: Final = JobList(state=["failed", "expired"])
@@ -79,6 +81,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += [each async for each in _of_webhooks(gateway, from_ms)]
     items += [each async for each in _of_artifacts(gateway, from_ms)]
     items += [each async for each in _of_usual_nodes(gateway, from_ms)]
+    items += await reminders(view, from_ms)
     items += await _of_usual_waits(gateway, now_ms)
     items += [each async for each in live.of_topics(gateway)]
     items += [each async for each in of_groups(gateway, now_ms)]
@@ -200,7 +203,7 @@ async def _of_usual_nodes(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]
 
 
 async def _of_usual_waits(gateway: Gateway, now_ms: int) -> Iterable[Item]:
-    """Return an item for the oldest job of each definition that waits for an absent worker."""
+    """Return an item for the oldest job of each definition that waits for an absent node."""
     view, items = gateway.view, dict[str, Item]()
     if not view.count("usual") or not any(
         absence_of(view, keys.last(key)) for key, _ in view.scan(keys.NODES)
@@ -221,7 +224,8 @@ async def _of_deletions(gateway: Gateway, from_ms: int) -> Iterable[Item]:
 
 def _rank(item: Item) -> tuple[bool, bool, bool, int]:
     kind = keys.kind(item.subject)
-    return kind not in _FIRST, item.level == "warning", kind in _LAST, -item.since_ms
+    is_first = kind in _FIRST and item.problem != KEEPS_ITS_WORK
+    return not is_first, item.level == "warning", kind in _LAST, -item.since_ms
 
 
 def _view(item: Item) -> AttentionItem:

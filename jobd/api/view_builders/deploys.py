@@ -57,7 +57,7 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
     ]
     job = next((check.job for check in deploy.checks if check.job), deploy.failed_job)
     notices = [NoticeView.of(group) for group in _notices(view, app, deploy)]
-    stored = owned(view, app) if deploy.state == "done" else ()
+    place = runs_on(view, keys.app(app)) if deploy.state == "done" else None
     return DeployView(
         version=version,
         state="waiting" if is_waiting else deploy.state,
@@ -68,7 +68,7 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
         warnings=[each.notice.message for each in notices],
         notices=notices,
         discarded=deploy.discarded or None,
-        runs_on=list(filter(None, (runs_on(view, key_of(view, name)) for name in stored))),
+        runs_on=[place] if place else [],
     )
 
 
@@ -79,7 +79,12 @@ def _notices(view: View, app: str, deploy: Deploy) -> Iterator[NoticeGroup]:
         yield NoticeGroup(stored_notice(stored), is_ignored=True)
     if expiry := _expiry(view, deploy.version):
         yield judged(code_of(view, deploy.version), expiry)
-    for name in owned(view, app) if deploy.state == "done" else ():
+    if deploy.state != "done":
+        return
+    if misfit := advice_for(view, keys.app(app)):
+        yield judged(code_of(view, deploy.version), misfit)
+        return
+    for name in owned(view, app):
         if advice := advice_for(view, key_of(view, name)):
             template = view.get(keys.template(name))
             is_ignored = template is not None and advice.code in template.record.ignore

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from actors.core.job.usual_node.nodes import sole_node, usual_of
 from actors.core.places.parts import sign_of_definition
+from actors.core.places.where import usual_node_of
 from actors.core.store.view import View
 from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from actors.model.health import SeparateFailure
+from actors.model.usual_node import UsualNode
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.views.health_views import FailedWork, WorkHealth
 
@@ -49,14 +51,20 @@ def _failed_work(failure: SeparateFailure) -> FailedWork:
 
 def _usual_node(view: View, subject: str) -> tuple[str | None, str | None]:
     """Return the name of the work's usual node, and why the work runs elsewhere at present."""
-    usual = usual_of(view, subject)
-    if usual is None or usual.is_retired:
-        return None, None
     if sole_node(view) and not sign_of_definition(view, subject):
-        return None, None  # every saved command has one, which matters only once a node joins
+        return None, None  # all saved work has one, which matters only once a node joins
+    usual = usual_node_of(view, subject) or _learned(view, subject)
+    if usual is None:
+        return None, None
     is_elsewhere = usual.node in usual.absent or usual.unfit
     moved = usual.move.detail if usual.move and is_elsewhere else None
     return usual.name or None, moved
+
+
+def _learned(view: View, subject: str) -> UsualNode | None:
+    """Return a node that a success has chosen, because only a run's inputs have a sign."""
+    usual = usual_of(view, subject)
+    return usual if usual and not (usual.is_retired or usual.holds_all) else None
 
 
 def state_of_started(view: View, key: str, started: str) -> str | None:

@@ -14,8 +14,8 @@ class AppView(msgspec.Struct, frozen=True, kw_only=True):
     """The current version of an app. Its calls act as the token `principal`.
 
     `checked` says whether a node had installed and imported this version when it was deployed.
-    An app has `health` for a day after a call has failed. `versions` are the current version
-    and those to which you can roll back, the newest first.
+    An app has `health` for a day after a call has failed or moved. `versions` are the current
+    version and those to which you can roll back, the newest first.
     """
 
     name: str

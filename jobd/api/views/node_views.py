@@ -103,6 +103,7 @@ class NodeView(msgspec.Struct, frozen=True, kw_only=True):
     last contact, and are empty or 0 before any contact. `executed` counts the consensus commands
     that the node has executed. `addresses` gives the address of each of its endpoints.
     `remote_upgrades` is true if an admin can upgrade and configure the node through the API.
+    The response to a cordon or a drain has a `warning` if saved work is going to wait for the node.
     """
 
     id: str
@@ -129,6 +130,7 @@ class NodeView(msgspec.Struct, frozen=True, kw_only=True):
     addresses: dict[str, str]
     remote_upgrades: bool = False
     last_change: LastChange | None = None
+    warning: str | None = None
 
 
 class ActorView(msgspec.Struct, frozen=True, kw_only=True):

@@ -15,6 +15,7 @@ from actors.errors import NodeUnreachable
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column
+from jobd.cli.base.drawing.words import as_sentence, capitalized
 from jobd.cli.base.failure import CHANGE_FAILED, Failure
 from jobd.cli.base.findings import exit_code_of_findings, print_findings
 from jobd.cli.base.output import (
@@ -209,7 +210,9 @@ def cordon(session: Session, reference: str, form: str) -> None:
 
     Jobs that are already running on the node continue.
     """
-    _show(session.client.call(Ops.cordon_node(node_id(session, reference))), form)
+    shown = session.client.call(Ops.cordon_node(node_id(session, reference)))
+    _note_staying_work(shown)
+    _show(shown, form)
 
 
 @node.command()
@@ -261,6 +264,7 @@ def drain(
     mode = mode or ("requeue" if evacuate and not deadline else "finish")
     body = {"mode": mode, "deadline": deadline, **({"evacuate": True} if evacuate else {})}
     shown = session.client.call(Ops.drain_node(node_id(session, reference), body=body))
+    _note_staying_work(shown)
     if not (waits or evacuate):
         _show(shown, form)
         note_stranded(shown["name"], session.client.find(Ops.get_sole_copies(shown["id"])))
@@ -277,6 +281,11 @@ def drain(
             f"the evacuation is incomplete: node {shown['name']} {cause}", exit_code=CHANGE_FAILED
         )
     _show(shown, form)
+
+
+def _note_staying_work(shown: dict[str, Any]) -> None:
+    if warning := shown.get("warning"):
+        note(as_sentence(capitalized(warning)))
 
 
 def _show(shown: dict[str, Any], form: str) -> None:

@@ -7,6 +7,7 @@ from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from actors.model.notice import Notice
+from actors.model.unpinned import KEEPS_ITS_WORK
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.details import facts, next_step, prose, sections, warnings
 from jobd.cli.base.drawing.layout import Layout
@@ -116,8 +117,9 @@ def _attention(attention: Attention) -> list[str]:
 
 
 def _has_steps(item: _Item) -> bool:
-    """The commands that recover a trigger's records are too long for its row."""
-    return bool(item["kind"] == "trigger" and "`jobctl " in item["detail"])
+    """The commands that recover a trigger's records, or a list of work, are too long for a row."""
+    has_commands = item["kind"] == "trigger" and "`jobctl " in item["detail"]
+    return bool(has_commands or item["problem"] == KEEPS_ITS_WORK)
 
 
 def _subject(item: _Item) -> str:
@@ -137,7 +139,9 @@ def _next_step(attention: Attention) -> list[str]:
     first, steps = attention.items[0], []
     if work := work_of(first):
         steps += next_step(f"To look into {first['name']}", f"jobctl get {short(work)}")
-    if not work or any("`placement: " in item["detail"] for item in attention.items):
+    cut_off = [item for item in attention.items if not _has_steps(item)]
+    is_whole = first["problem"] == KEEPS_ITS_WORK and not cut_off
+    if not (work or is_whole) or any("`placement: " in item["detail"] for item in cut_off):
         steps += next_step("To see the whole messages", "jobctl status -o wide")
     return steps
 

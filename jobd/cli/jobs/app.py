@@ -15,7 +15,8 @@ import click
 import jobd
 from actors.errors import Conflict
 from jobd.cli.base.complete import APP
-from jobd.cli.base.output import warn
+from jobd.cli.base.drawing.words import as_sentence
+from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
@@ -137,6 +138,8 @@ def rollback(session: Session, name: str, version: int | None) -> None:
     )
     for notice in notices_of(done):
         warn(notice, name)
+    for runs_on in done.runs_on:
+        note(as_sentence(runs_on.message))
     if done.problem:
         raise Conflict(done.problem)
 

@@ -159,6 +159,8 @@ def show(session: Session, name: str, *, form: str) -> None:
     facts = {"name": name, "version": _version(app), "health": _health(app)}
     if deploy.get("problem") or _deploy(app):
         facts |= {"problem": deploy["problem"], "check": deploy["job"]}
+    for runs_on in deploy.get("runs_on", ()):
+        facts["place"] = runs_on["text"]
     print_lines(_heading(facts) if is_screen(form) else field_lines("table", facts))
     calls = [
         each[field] | {"function": each["name"], "which": field.replace("_", " ")}
@@ -189,7 +191,12 @@ def show(session: Session, name: str, *, form: str) -> None:
 def _heading(facts: _Item) -> list[str]:
     state = "failed" if facts.get("problem") else "running"
     check = facts.get("check") and f"`jobctl logs {short(facts['check'])}` shows its check."
-    causes = [facts["health"], *(facts.get("problem") or "").splitlines(), check]
+    causes = [
+        facts["health"],
+        *(facts.get("problem") or "").splitlines(),
+        check,
+        facts.get("place"),
+    ]
     first = summary(state, facts["name"], f"is at version {facts['version']}")
     return [*first, *prose(f"  {cause}" for cause in causes if cause)]
 

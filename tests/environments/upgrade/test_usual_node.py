@@ -42,14 +42,14 @@ def test_backups_stay_when_a_node_joins_after_the_upgrade(old):
     upgrade()
     with cluster.worker("pc", "--slots=2"):
         assert backups.run(RUNS) == {"n1"}
-        until(lambda: backups.listed("isn't pinned") == ["db", "www"])
+        until(lambda: backups.kept() == ["db", "www"])
 
 
 def test_backups_are_listed_if_the_node_has_joined_before_the_upgrade(old):
     cluster, backups, upgrade = old
     with cluster.worker("pc", "--slots=2"):
         upgrade()
-        until(lambda: backups.listed("isn't pinned") == ["db", "www"])
+        until(lambda: backups.kept() == ["db", "www"])
         assert backups.run(RUNS) == {"n1"}
 
 
@@ -73,7 +73,9 @@ def test_a_consumer_of_an_earlier_release_keeps_spreading_if_it_has(old, tmp_pat
     with cluster.worker("pc", "--slots=2"):
         assert not has_spread or archive.feed() == {"n1", "pc"}
         upgrade()
-        until(lambda: "archive" in backups.listed("isn't pinned"))
+        until(
+            lambda: "archive" in (backups.listed("isn't pinned") if has_spread else backups.kept())
+        )
         assert (
             backups.node.call("GET", "/triggers/archive")["health"]["usual_node"] is None
         ) == has_spread
@@ -108,7 +110,7 @@ def test_the_definitions_of_0_7_0_keep_their_places_during_and_after_an_upgrade(
             installation.install(ROOT)
             node.start()
             until(lambda: node.call("GET", "/cluster")["level"] == SCHEMA)
-            until(lambda: "certbot" in backups.listed("isn't pinned"))
+            until(lambda: "certbot" in backups.kept())
             assert backups.run(RUNS) == lone.run() == {"n1"}
             assert spread.run() == anywhere.run() == {"n1", "pc"}
             assert "runs on its usual node pc" in create(pc, "new")

@@ -1,4 +1,4 @@
-"""A definition never leaves the node that its saving has named without a warning and an alert."""
+"""Work never leaves the node that JobD has named without a warning and an alert."""
 
 import pytest
 
@@ -24,10 +24,13 @@ def test_the_simulation_finds_a_silent_move(monkeypatch):
     ("module", "name", "released", "letter"),
     [
         (usual_nodes, "with_chosen_node", lambda view, subject, usual, saver: usual, "says"),
-        (ties, "is_command", lambda view, spec: False, "stays"),
+        (ties, "stays", lambda view, usual, part: not part.is_fan_out, "waits"),
+        (ties, "tie_to_app", lambda view, spec: "", "warns"),
         (choice, "_patience_ms", lambda view, node, usual: 0, "waits"),
     ],
 )
-def test_the_simulation_finds_the_placement_of_0_7_0(monkeypatch, module, name, released, letter):
+def test_the_simulation_finds_the_placement_of_earlier_releases(
+    monkeypatch, module, name, released, letter
+):
     monkeypatch.setattr(module, name, released)
     assert next(filter(None, (live(seed).letter for seed in range(20))), "") == letter

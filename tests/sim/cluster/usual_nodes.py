@@ -1,4 +1,4 @@
-"""No definition runs anywhere but where its saving said, unless there is an alert.
+"""No work runs anywhere but where JobD has said, unless there is an alert.
 
 python -m tests.sim.cluster.usual_nodes --seeds 100 --seed 0        # exit code 1 on a violation
 
@@ -22,12 +22,16 @@ from actors import addresses, limits
 from actors.core.attention.runs_on import runs_on
 from actors.core.define.define import define
 from actors.core.define.request import DefineRequest
+from actors.core.deploy.contents import contents_of
+from actors.core.deploy.requests import put_app
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.places.saving import saver_on
+from actors.core.python.app_name import APP
 from actors.core.spec.job import job_from_mapping
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Txn
 from actors.model import keys
+from actors.model.app import AppCode
 from actors.model.codec import SCHEMA, encode
 from actors.model.hook import Alert, HookRecord
 from actors.model.level import Level
@@ -47,8 +51,11 @@ from tests.sim.violation import need
 _COMMAND = {"type": "command", "cmd": "300:0", "node_lost": "requeue"}
 _SIGN = {"cwd": "/srv/backups"}
 _PLAIN = {"dump": _COMMAND, "logs": _COMMAND, "upload": _COMMAND | {"needs": ["dump", "logs"]}}
-_LONE = "schedule/certbot"  # it names no path, and was saved while a was the only node
-_SUBJECTS = ("schedule/www", "pipeline/db", _LONE)
+# These name no path, and were saved while a was the only node.
+_LONE = ("schedule/certbot", "schedule/shards", "pipeline/dumps", "app/blog")
+_SUBJECTS = ("schedule/www", "pipeline/db", *_LONE)
+# The simulated nodes run only commands, so the calls of the app are commands with its label.
+_CALL = JobSpec(name="thumbnail", type="command", argv=("300:0",), labels={APP: "blog"})
 _WAIT_S, _WORKER_WAIT_S = 6, 12
 _SKEW_MS = 1000
 
@@ -95,7 +102,9 @@ class MoveMonitor(Monitor):
         job = entry.record
         if job.name == "filler":
             return
-        subject = "pipeline/db" if job.run else keys.schedule(job.name)
+        subject = keys.app("blog") if job.name == _CALL.name else keys.schedule(job.name)
+        if job.run:
+            subject = keys.pipeline(self.truth.get(keys.run(job.run)).record.pipeline)
         usual, of_run = self.usual.get(subject), self._run_nodes.get(job.run)
         if job.run:
             self._run_nodes[job.run] = node
@@ -117,7 +126,7 @@ class MoveMonitor(Monitor):
 
     def _check_wait(self, subject, usual):
         """A wait counts from the start of an absence, or from that of a job if the node is up."""
-        wait_s = _WAIT_S if subject == _LONE else 0
+        wait_s = _WAIT_S if subject in _LONE else 0
         is_requeuing = self.truth.get(keys.node(usual)).record.drain == "requeue"
         if self._machines[usual].is_worker and not is_requeuing:
             wait_s = _WORKER_WAIT_S
@@ -145,6 +154,8 @@ class Backups(Simulation):
         troubles = [self._fill, self._drain, self._fail, self._cut_off, self._save]
         for trouble in self.rng.sample(troubles, len(troubles)):
             trouble(self.rng.choice([*self.monitor.usual.values(), self.rng.choice(self.names)]))
+            for _ in range(3):
+                self.clients.submit(_CALL)
             self._await(lambda: self.is_ready and all(map(self.monitor.takes_jobs, self.names)))
             self.run_for(6)
             for subject, moves in self.monitor.moves.items():
@@ -183,10 +194,25 @@ class Backups(Simulation):
 
     def _save_alone(self):
         """No node commits by itself here, so this decides from a view that lacks the second."""
-        alone = ViewAfter(self.monitor.truth, Txn((), ((keys.node("b"), None),)))
-        defined = define(alone, self._schedule("certbot"), self.host.true_ms)
-        self.host.ask(at("a", addresses.REPLICA), SubmitTxn(defined.txn))
-        self.monitor.usual[_LONE] = "a"
+        truth, now_ms = self.monitor.truth, self.host.true_ms
+        alone = ViewAfter(truth, Txn((), ((keys.node("b"), None),)))
+        steps = {"dump": _COMMAND | {"map": {"over": [1, 2]}}}
+        dumps = {"name": "dumps", "schedule": {"every": "7s"}, "jobs": steps}
+        requests = (
+            self._schedule("certbot"),
+            self._schedule("shards", tasks=2, trigger={"every": "7s"}),
+            DefineRequest("dumps", pipeline_from_mapping(dumps, now_ms=0), "me"),
+        )
+        blog = contents_of(AppCode([], {}))
+        txns = [define(alone, request, now_ms).txn for request in requests]
+        txns.append(put_app(alone, "blog", blog, principal="me", is_checked=True, now_ms=now_ms))
+        self.monitor.usual |= dict.fromkeys(_LONE, "a")
+        for txn in txns:
+            self.host.ask(at("a", addresses.REPLICA), SubmitTxn(txn))
+        self._await(lambda: all(map(truth.get, _LONE)))
+        for request in requests:
+            line = runs_on(truth, request.key).text
+            need(line == f"{request.name} runs on its usual node a", "says", line)
 
     def _save(self, machine):
         """Save a new version of the other definitions from a machine, through any node."""

@@ -2,11 +2,11 @@
 
 import pytest
 
-from actors.core.attention.unpinned import placement_item
 from actors.core.cluster import session
 from actors.core.define.define import define
 from actors.core.define.request import DefineRequest
 from actors.core.health.usual_nodes import put_usual, refreshed
+from actors.core.health.work_index import SubjectWork
 from actors.core.job.usual_node.nodes import usual_of
 from actors.core.job.work import put
 from actors.core.spec.job import job_from_mapping
@@ -46,7 +46,8 @@ class Home(Alerted):
         self.commit(Txn((), ((keys.node(NODE), None), (keys.session(NODE), None))))
 
     def look(self, subject=KEY):
-        usual = refreshed(self.state, KEY, self.now, has_work=any(self.state.jobs.unfinished()))
+        unfinished = {key: self.state.get(key).record for key in self.state.jobs.unfinished()}
+        usual = refreshed(self.state, KEY, self.now, SubjectWork(unfinished, {}, {}))
         if txn := put_usual(self.state, KEY, usual):
             self.commit(txn)
         return super().look(subject)
@@ -150,15 +151,6 @@ def test_a_new_pin_does_not_release_the_waiting_job(home):
     home.end(home.jobs[-1])
     home.look()
     assert usual_of(home.state, KEY) is None
-
-
-def test_only_the_second_node_puts_the_backup_on_the_list(home):
-    home.look()
-    joined_ms = home.now
-    assert placement_item(home.state, KEY, usual_of(home.state, KEY), joined_ms - 1)
-    home.join("n2", "cloud")
-    home.wait()
-    assert not placement_item(home.state, KEY, usual_of(home.state, KEY), joined_ms)
 
 
 @pytest.mark.parametrize(("joined_after_ms", "waits"), [(1, True), (-1, False)])

@@ -17,6 +17,7 @@ def record_health(node: MemoryNode) -> None:
     index = WorkIndex(state)
     defined = [key for kind in DEFINED_KINDS for key, _ in state.scan(f"{kind}/")]
     subjects = set(map(index.read_definition, defined))
+    subjects.update(key for key, _ in state.scan(keys.APPS))
     for key, _ in (*state.scan(keys.JOBS), *state.scan(keys.RUNS)):
         subjects.update(index.read(key))
     rooms = list(node.gateway.rooms())

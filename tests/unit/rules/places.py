@@ -15,8 +15,9 @@ from actors.core.cluster import session
 from actors.core.cluster.absence import obstacles
 from actors.core.deploy.progress import advance as deploy
 from actors.core.health.usual_nodes import put_usual, refreshed
+from actors.core.health.work_index import WorkIndex
 from actors.core.job import Ending, claim
-from actors.core.job.work import load
+from actors.core.job.work import is_queued, load
 from actors.core.scheduling.waiting import as_placed
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -33,6 +34,8 @@ from tests.unit.rules.work import change, open_tasks
 MINUTE_MS, HOUR_MS = 60_000, 3_600_000
 NODES = ("n1", "cloud", "pc")
 ANY = "any node"
+REMINDER = "keeps its work"
+FUNCTION = {"name": "shop", "type": "python", "code": "def run(): ...", "function": "run"}
 # The source of the files and the client, as `starts.Site` knows them.
 SAVERS = {
     "apply": ("spec file", "terminal"),
@@ -47,7 +50,8 @@ SAVERS = {
     "register": ("library", "http"),
 }
 _PLACE = re.compile(
-    r"(?:on (?:its usual )?node (\w+)|on (any node)|in the (pool) big)(?: \((.*?)\))?"
+    r"(?:on (?:its usual )?node (\w+)|on (\w+), the only node that fits"
+    r"|on (any node)(?: that fits)?|in the (pool) big)(?: \((.*?)\))?"
 )
 
 
@@ -66,7 +70,7 @@ class Cluster(starts.Site):
         super().__init__(served, jobctl, caplog, starts.Case(type_, files, start, "pool", client))
         caplog.set_level(logging.INFO, "jobd.client")
         self.saver, self.told, self.claims = saver, "", []
-        self.between = lambda: None
+        self.between = self.before_claim = lambda: None
         self.script_node = "n1"
         self.join("n1")
 
@@ -104,11 +108,15 @@ class Cluster(starts.Site):
 
         def look():
             state, now_ms = self.node.state, self.node.clock.time_ms
-            for kind in (keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.PIPELINES):
+            record_health(self.node)  # it takes over a move before that record may go
+            index = WorkIndex(state)
+            for key, _ in (*state.scan(keys.JOBS), *state.scan(keys.RUNS)):
+                index.read(key)
+            for kind in (keys.APPS, keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.PIPELINES):
                 for key, _ in list(state.scan(kind)):
-                    if txn := put_usual(state, key, refreshed(state, key, now_ms, has_work=True)):
+                    usual = refreshed(state, key, now_ms, index.work_of(key))
+                    if txn := put_usual(state, key, usual):
                         self.node.commit(txn)
-            record_health(self.node)
             return deliver_alerts(self.node)
 
         return self.served.do(look)
@@ -123,7 +131,7 @@ class Cluster(starts.Site):
         return [
             f"{item['name']} {item['problem']}: {item['detail']}"
             for item in items
-            if item["kind"] != "node"
+            if item["kind"] != "node" or item["problem"] == REMINDER
         ]
 
     # Saving
@@ -172,18 +180,26 @@ class Cluster(starts.Site):
 
     def _deploy(self, document):
         base = {key: value for key, value in document.items() if key != "trigger"}
-        body = {"bases": [base], "functions": {"run": {}}, "now": True}
-        body["definitions"] = [document | {"name": "shop-work"}]
+        self.deploy(base, document | {"name": "shop-work"})
+
+    def deploy(self, shared, *definitions, **functions):
+        """Deploy the app shop with the function `run`, and return what that has shown."""
+        base = FUNCTION | shared | {"labels": {"jobd.app": "shop"}}
+        body = {"bases": [base], "definitions": definitions, "now": True}
+        body["functions"] = {name: {"keys": own} for name, own in ({"run": {}} | functions).items()}
 
         def send(client):
             client.call(Ops.deploy_app("shop", body=body))
-            while self.decide(
-                lambda state, now_ms: deploy(state, "shop", (), now_ms, self.node.new_id)
-            ):
-                pass
+            self.finish_deploy()
             follow(client, "shop", client.apps.get_deploy("shop"), self.said.append)
 
-        self.python(send)
+        return self._told_by(lambda: self.python(send))
+
+    def finish_deploy(self):
+        while self.decide(
+            lambda state, now_ms: deploy(state, "shop", (), now_ms, self.node.new_id)
+        ):
+            pass
 
     def _register(self, document):
         script = {key: document[key] for key in ("type", "code", "environment") if key in document}
@@ -211,7 +227,7 @@ class Cluster(starts.Site):
 
     def place_told(self, step=""):
         """Return the node that the saving has named for a job, or `ANY`, `pool` or ""."""
-        line = self.told.partition("work runs ")[2].partition(". ")[0]
+        line = re.split("(?:work|shop) runs ", self.told + " work runs ")[1].partition(". ")[0]
         for *place, steps in _PLACE.findall(line):
             if not steps or step in re.split(r",? ", steps):
                 return "".join(place)
@@ -219,7 +235,8 @@ class Cluster(starts.Site):
 
     def run(self):
         """Run each job on the worst node that may claim it, and wait if none may."""
-        while tasks := self.served.do(open_tasks, self.node):
+        while tasks := self.served.do(self._queued):
+            self.before_claim()
             job_id, task = tasks[-1]
             began_ms, job = self.node.clock.time_ms, self.node.state.get(keys.job(job_id)).record
             while not (node := self._worst_claimant(job_id, task, job.step)):
@@ -231,6 +248,10 @@ class Cluster(starts.Site):
             waited_ms = self.node.clock.time_ms - began_ms
             self.claims.append(Ran(job.step, node, waited_ms, [each["code"] for each in notices]))
             self.ran.append(job_id)
+
+    def _queued(self):
+        state = self.node.state
+        return [task for task in open_tasks(self.node) if is_queued(load(state, *task).record)]
 
     def while_waiting(self):
         self.node.clock.time_ms += 5 * MINUTE_MS

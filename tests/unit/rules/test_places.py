@@ -1,35 +1,49 @@
-"""Saving a definition tells you where it will run. It leaves its usual node only with an alert.
+"""Adding a machine moves nothing, and saving says where work will run.
 
-The oracle knows only that rule and its page: what the saving has shown, which nodes may claim each
-job, and the alerts. `tests/sim/cluster/usual_nodes.py` has real schedulers and hand-overs, and
+The twin plays each story on a lone node, and again while a second node joins. The other oracle
+knows only what the saving has shown, which nodes may claim each job, and the alerts.
+`tests/sim/cluster/usual_nodes.py` has real schedulers and hand-overs, and
 `tests/environments/upgrade/test_usual_node.py` the definitions of real older releases.
 """
 
 from __future__ import annotations
 
 import json
-from contextlib import nullcontext
+import re
+from contextlib import nullcontext, suppress
 from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 
+import msgspec
 import pytest
 
 from actors.core import schedule
 from actors.core.job import Ending
+from actors.core.scheduling.waiting import WaitingWork
 from actors.core.server.starting import next_step
 from actors.core.server.status import server_named
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn
 from actors.model import keys
-from actors.model.codec import SCHEMA
+from actors.model.codec import SCHEMA, decode
+from actors.model.usual_node import UsualNode
 from tests.support.crossing import covering, crossed
+from tests.support.jobctl import InProcess
+from tests.unit.http.facade import facade
 from tests.unit.memory.topics import topics_of
 from tests.unit.rules import starts
-from tests.unit.rules.places import ANY, HOUR_MS, MINUTE_MS, NODES, SAVERS, Cluster
-from tests.unit.rules.work import on_terminal, open_tasks, set_level
-
-pytestmark = pytest.mark.slow
+from tests.unit.rules.places import (
+    ANY,
+    FUNCTION,
+    HOUR_MS,
+    MINUTE_MS,
+    NODES,
+    REMINDER,
+    SAVERS,
+    Cluster,
+)
+from tests.unit.rules.work import change, on_terminal, open_tasks, set_level
 
 ONE_OFFS = ("hand", "delay", "sweep", "call", "broadcast", "retry", "resume")
 PLACEMENTS = {"none": {}, "pin": {"node": "cloud"}, "spread": {"spread": True}}
@@ -45,6 +59,9 @@ DIMENSIONS = {
 COMMAND = {"type": "command", "cmd": "true"}
 BACKUP = COMMAND | {"args": ["/srv/www"]}
 LARGE = {"resources": {"cpu": 32}}  # it fits only on the PC
+SCRIPT = {"type": "js", "code": "export const run = () => 1"}
+MANUAL = {"name": "work", "trigger": "manual"}
+SPREAD = {"placement": {"spread": True}}
 HOURLY = {"trigger": {"cron": "0 * * * *"}}
 MOVED = "ran on another node"
 
@@ -80,10 +97,9 @@ class Case(NamedTuple):
 
     @property
     def has_usual_node(self):
-        if self.placement != "none" or self.start == "map":
+        if self.placement != "none":
             return False
-        is_command = starts.TYPES[self.type][1]["type"] == "command" and self.start != "consumer"
-        return self.has_sign or (is_command and self.saved_on == "lone node")
+        return self.saved_on == "lone node" or (self.has_sign and self.start != "map")
 
     @property
     def own_node(self):
@@ -107,6 +123,8 @@ def cases():
 
 
 def _counts(case):
+    if (case.saved_on, case.between, case.placement) == ("lone node", "nothing", "none"):
+        return False  # the twin plays these
     if case.between == "upgrade" and (case.saved_on != "lone node" or case.start == "hook"):
         return False
     if case.between in ("drain", "reboot", "absence") and not case.has_usual_node:
@@ -143,6 +161,129 @@ def test_the_cases_have_every_job_type():
     assert {keys["type"] for _, keys in starts.TYPES.values()} == set(JOB_TYPES)
 
 
+# -- the twin
+
+
+def _saved_fan_out(cluster, more):
+    starts.STARTS["start"].play(cluster, more | {"tasks": 3})
+
+
+def _called_by_name(cluster, more):
+    cluster.deploy(more)
+    cluster.between()
+    for _ in range(3):
+        cluster.http("POST /apps/shop/functions/run", {})
+
+
+def _called_with_code(cluster, more):
+    """Such a call has options that a call by name can't have."""
+    cluster.deploy(more)
+    cluster.between()
+    for _ in range(3):
+        cluster.http("POST /jobs", FUNCTION | more | {"labels": {"jobd.app": "shop"}})
+
+
+def _scheduled_by_app(cluster, more):
+    cluster.deploy(more, FUNCTION | more | {"name": "shop-work"} | HOURLY)
+    cluster.between()
+    cluster.http("POST /schedules/shop-work/fire", {})
+
+
+def _mapped_over_pipeline(cluster, more):
+    cluster.save(pipeline(inner=cluster.uploaded(cluster.spec(more))) | {"name": "child"})
+    cluster.save(pipeline(a={"pipeline": "child", "map": {"over": [{}, {}, {}]}}))
+    cluster.between()
+    cluster.http("POST /pipelines/work/trigger", {})
+
+
+STORIES_OF_APPS = {
+    "call by name": _called_by_name,
+    "call with code": _called_with_code,
+    "app's schedule": _scheduled_by_app,
+}
+STORIES = {
+    **{start: starts.STARTS[start].play for start in DIMENSIONS["start"]},
+    "fan-out": _saved_fan_out,
+    "map of pipelines": _mapped_over_pipeline,
+    **STORIES_OF_APPS,
+}
+WITH_SEVERAL_JOBS = ("map", "fan-out", "map of pipelines", "call by name", "call with code")
+
+
+class Twin(NamedTuple):
+    type: str
+    story: str
+    has_sign: bool
+    joins: str
+
+    @property
+    def is_possible(self):
+        if self.story in STORIES_OF_APPS and self.type != "python":
+            return False
+        return self.joins != "after one job" or self.story in WITH_SEVERAL_JOBS
+
+
+def twins():
+    moments = ("after saving", "while queued", "after one job")
+    every = map(Twin._make, product(starts.TYPES, STORIES, (False, True), moments))
+    possible = [twin for twin in every if twin.is_possible]
+    # A sign could hide that work without one moves.
+    unsigned = covering([twin for twin in possible if not twin.has_sign])
+    chosen = [*unsigned, *crossed([twin for twin in possible if twin.has_sign])]
+    quick = Twin("python", "schedule", False, "after saving")
+    return [
+        quick,
+        *(pytest.param(twin, marks=pytest.mark.slow) for twin in chosen if twin != quick),
+    ]
+
+
+def _seen_in(twin, cluster, *, joins):
+    """Play a story, and return what you can see afterwards. Each job leaves a file on its node."""
+
+    def join_at(moment):
+        if joins and twin.joins == moment and not cluster.node.workers:
+            cluster.join("pc")
+        cluster.look()
+
+    cluster.between = lambda: join_at("after saving")
+    cluster.before_claim = lambda: join_at("after one job" if cluster.claims else "while queued")
+    address = "host.docker.internal" if "container" in twin.type else "localhost"
+    STORIES[twin.story](cluster, {"environment": {"DB": address}} if twin.has_sign else {})
+    cluster.run()
+    assert cluster.claims
+    assert bool(cluster.node.workers) == joins
+    warnings = re.findall(r"warning: .*", "\n".join(cluster.said))
+    return {"jobs": cluster.claims, "alerts": cluster.look(), "warnings": warnings}
+
+
+@pytest.mark.parametrize("twin", twins(), ids=lambda twin: "-".join(map(str, twin)))
+def test_a_second_node_changes_nothing_but_one_reminder(
+    twin, capfdbinary, caplog, tmp_path, monkeypatch
+):
+    seen, listed = {}, {}
+    for joins in (False, True):
+        (project := tmp_path / str(joins) / "project").mkdir(parents=True)
+        monkeypatch.chdir(project)
+        with facade() as served, _topics_for(served, twin.story):
+            monkeypatch.setenv("JOBD_URL", served.url)
+            monkeypatch.setenv("JOBD_TOKEN", served.token)
+            jobctl = InProcess(capfdbinary)
+            cluster = Cluster(served, jobctl, caplog, type_=twin.type, saver="library")
+            cluster.add_alert()
+            seen[joins], listed[joins] = _seen_in(twin, cluster, joins=joins), cluster.attention()
+    assert seen[True] == seen[False]
+    (reminder,) = (item for item in listed[True] if item not in listed[False])
+    assert reminder.startswith(f"n1 {REMINDER}")
+    assert ("shop" if twin.story in STORIES_OF_APPS else "work") in reminder.partition(":")[2]
+
+
+def _topics_for(served, start):
+    return topics_of(served, Path("../topics").absolute()) if start == "consumer" else nullcontext()
+
+
+# -- what the saving says
+
+
 def _happen(cluster, case):
     if case.between == "upgrade":
         set_level(cluster.served, SCHEMA)
@@ -174,13 +315,10 @@ def _play(cluster, case):
         starts.STARTS[case.start].play(cluster, case.keys)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", cases(), ids=lambda case: "-".join(map(str, case)))
 def test_a_definition_runs_where_its_saving_said_or_alerts(make, served, case):
-    with (
-        topics_of(served, Path("../topics").absolute())
-        if case.start == "consumer"
-        else nullcontext()
-    ):
+    with _topics_for(served, case.start):
         cluster = make(case.saved_on, type_=case.type, saver=case.saver, start=case.start)
         if case.between == "upgrade":
             set_level(served, 10)
@@ -239,13 +377,13 @@ def pipeline(**steps):
     return {"name": "work", "jobs": steps}
 
 
+@pytest.mark.slow
 def test_command_steps_stay_with_their_pipeline_where_they_fit(make):
     cluster = make("cloud")
-    script = {"type": "js", "code": "export const run = () => 1"}
-    steps = pipeline(restart=COMMAND, pull=BACKUP, train=COMMAND | LARGE, mail=script)
+    steps = pipeline(restart=COMMAND, pull=BACKUP, train=COMMAND | LARGE, mail=SCRIPT)
     cluster.told = cluster.save(steps)
     told = {step: cluster.place_told(step) for step in steps["jobs"]}
-    assert told == {"restart": "cloud", "pull": "cloud", "train": ANY, "mail": ANY}
+    assert told == {"restart": "cloud", "pull": "cloud", "train": "pc", "mail": ANY}
     for _ in range(2):
         nodes = start(cluster)
         assert [nodes[step] for step in ("restart", "pull", "train")] == ["cloud", "cloud", "pc"]
@@ -254,23 +392,7 @@ def test_command_steps_stay_with_their_pipeline_where_they_fit(make):
     assert not cluster.look()
 
 
-def test_work_that_does_not_fit_the_saving_machine_gets_a_notice_with_its_node(make):
-    cluster = make("cloud")
-    cluster.told = cluster.save({"name": "work", "trigger": "manual"} | BACKUP | LARGE)
-    assert cluster.place_told() == "pc"
-    assert "doesn't fit on cloud" in cluster.told
-    assert "[unpinned]" in cluster.told
-
-
-def test_a_command_that_never_fitted_its_lone_node_has_no_usual_node(make):
-    cluster = make("lone node")
-    cluster.save({"name": "work", "trigger": "manual"} | COMMAND | LARGE)
-    cluster.look()
-    cluster.join("cloud", "pc")
-    assert start(cluster, "/triggers/work/fire") == {"": "pc"}
-    assert (cluster.claims[0].notices, cluster.look(), cluster.attention()) == ([], [], [])
-
-
+@pytest.mark.slow
 @pytest.mark.parametrize("edit", [COMMAND, BACKUP | HOURLY, BACKUP | {"args": ["/mnt"]}])
 def test_saving_again_never_changes_the_node(make, edit):
     cluster = make("cloud")
@@ -283,6 +405,7 @@ def test_saving_again_never_changes_the_node(make, edit):
     assert start(cluster, f"/{kind}/work/fire") == {"": "cloud"}
 
 
+@pytest.mark.slow
 def test_a_first_success_elsewhere_does_not_change_the_node(make):
     cluster = make("cloud")
     cluster.told = cluster.save({"name": "work", "trigger": "manual"} | BACKUP)
@@ -296,6 +419,7 @@ def test_a_first_success_elsewhere_does_not_change_the_node(make):
     assert start(cluster, "/triggers/work/fire") == {"": "cloud"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("saved_on", ["lone node", "pc"])
 @pytest.mark.parametrize("is_hook", [False, True])
 def test_a_path_in_a_sent_script_gets_a_warning_unless_the_work_stays(make, saved_on, is_hook):
@@ -309,19 +433,7 @@ def test_a_path_in_a_sent_script_gets_a_warning_unless_the_work_stays(make, save
     assert ["[machine_in_script]" in each for each in told] == [saved_on == "pc"] * 2
 
 
-def test_the_reminder_prints_the_line_that_spreads_a_command(make):
-    cluster = make("lone node")
-    cluster.save({"name": "work"} | COMMAND | HOURLY)
-    cluster.join("pc")
-    cluster.look()
-    (item,) = cluster.attention()
-    assert "`placement: {spread: true}`" in item
-    cluster.save({"name": "work", "placement": {"spread": True}} | COMMAND | HOURLY)
-    cluster.look()
-    assert not cluster.attention()
-    assert start(cluster, "/schedules/work/fire") == {"": "pc"}
-
-
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["job", "pipeline"])
 def test_an_older_command_that_has_succeeded_on_several_nodes_keeps_spreading(make, kind):
     cluster = make("lone node")
@@ -341,20 +453,7 @@ def test_an_older_command_that_has_succeeded_on_several_nodes_keeps_spreading(ma
     assert not [item for item in cluster.attention() if "work" in item]
 
 
-@pytest.mark.parametrize("is_saved_again", [False, True])
-def test_a_command_of_a_cluster_stays_free_through_a_restore(make, is_saved_again):
-    cluster = make("cloud")
-    cluster.save(spec := {"name": "work", "trigger": "manual"} | COMMAND)
-    gone = tuple((keys.node(name), None) for name in ("cloud", "pc"))
-    cluster.served.do(cluster.node.commit, Txn((), gone))
-    cluster.node.workers = ()
-    cluster.look()
-    if is_saved_again:  # on a lone node
-        cluster.save(spec | {"args": ["-v"]})
-    cluster.join("new")
-    assert start(cluster, "/triggers/work/fire") == {"": "n1" if is_saved_again else "new"}
-
-
+@pytest.mark.slow
 def test_before_all_nodes_are_upgraded_the_saving_promises_nothing(make):
     cluster = make("pc")
     set_level(cluster.served, 10)
@@ -363,6 +462,7 @@ def test_before_all_nodes_are_upgraded_the_saving_promises_nothing(make):
     assert "[unpinned]" in cluster.told
 
 
+@pytest.mark.slow
 def test_an_older_definition_does_not_wait_for_its_worker(make):
     cluster = make("pc")
     set_level(cluster.served, 10)
@@ -377,6 +477,7 @@ def test_an_older_definition_does_not_wait_for_its_worker(make):
     assert cluster.claims[0].waited_ms == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["job", "pipeline"])
 def test_status_shows_the_night_of_a_worker_and_nobody_is_alerted(make, jobctl, kind):
     cluster = make("pc")
@@ -405,6 +506,7 @@ def test_status_shows_the_night_of_a_worker_and_nobody_is_alerted(make, jobctl, 
     assert not [item for item in cluster.attention() if item.startswith("work")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["job", "pipeline"])
 @pytest.mark.parametrize("edits", ["spread", "pin", "pin, spread", "spread, undo"])
 def test_spread_ends_the_wait_for_a_worker_with_an_alert(make, kind, edits):
@@ -432,6 +534,7 @@ def test_spread_ends_the_wait_for_a_worker_with_an_alert(make, kind, edits):
         assert [text for text in cluster.look() if "instead of its usual node pc" in text]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("resume", [False, True])
 def test_a_retry_or_a_resume_of_a_saved_command_stays(make, resume):
     cluster = make("lone node")
@@ -443,6 +546,7 @@ def test_a_retry_or_a_resume_of_a_saved_command_stays(make, resume):
     assert start(cluster, again) == {"": "n1"}
 
 
+@pytest.mark.slow
 def test_a_rerun_stays_with_the_steps_that_have_moved(make):
     cluster = make("cloud")
     cluster.told = cluster.save(pipeline(a=COMMAND, b=BACKUP | {"needs": ["a"]}))
@@ -457,6 +561,7 @@ def test_a_rerun_stays_with_the_steps_that_have_moved(make):
     assert start(cluster) == {"a": "cloud", "b": "cloud"}
 
 
+@pytest.mark.slow
 def test_a_sub_pipeline_runs_where_its_own_saving_said(make):
     cluster = make("pc")
     cluster.save(pipeline(inner=BACKUP) | {"name": "child"})
@@ -467,6 +572,7 @@ def test_a_sub_pipeline_runs_where_its_own_saving_said(make):
     assert not any(ran.notices for ran in cluster.claims)
 
 
+@pytest.mark.slow
 def test_a_saved_server_stays_on_its_lone_node(make):
     cluster = make("lone node")
     cluster.save({"name": "work", "trigger": {"serve": {"port": 8000}}} | COMMAND)
@@ -481,6 +587,7 @@ def test_a_saved_server_stays_on_its_lone_node(make):
     assert cluster.claimants(job_id) == ["n1"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("files", [(), ("--workspace", ".")])
 def test_one_off_work_with_a_saved_command_s_name_has_no_usual_node(make, files):
     cluster = make("lone node")
@@ -494,15 +601,7 @@ def test_one_off_work_with_a_saved_command_s_name_has_no_usual_node(make, files)
     assert not any("left_usual_node" in ran.notices for ran in cluster.claims)
 
 
-def test_a_saved_fan_out_uses_a_new_node(make):
-    cluster = make("lone node")
-    cluster.save({"name": "work", "trigger": "manual", "tasks": 2} | BACKUP)
-    cluster.join("cloud", "pc")
-    cluster.command("", None, "POST /triggers/work/fire", {})
-    tasks = cluster.served.do(open_tasks, cluster.node)
-    assert [cluster.claimants(*task) for task in tasks] == [[*NODES]] * 2
-
-
+@pytest.mark.slow
 def test_a_lone_node_shows_no_usual_node_for_an_ordinary_command(make, jobctl):
     cluster = make("lone node")
     cluster.save({"name": "work"} | COMMAND | HOURLY)
@@ -513,9 +612,334 @@ def test_a_lone_node_shows_no_usual_node_for_an_ordinary_command(make, jobctl):
     assert "usual_node" in jobctl("get", "schedule/work", code=0).text
 
 
+@pytest.mark.slow
 def test_scripts_get_the_released_output(make, jobctl):
     make("pc")
     made = jobctl("job", "create", "work", "--every", "1h", "-o", "json", "--", "true", code=0)
     assert json.loads(made.text).keys() == {"id", "idempotency_key", "defined"}
     assert "--node" in made.both
     assert "runs_on" not in jobctl("get", "schedule/work", code=0).text
+
+
+# -- the work of a lone node
+
+
+def call(cluster, function="run"):
+    cluster.claims.clear()
+    cluster.http(f"POST /apps/shop/functions/{function}", {})
+    cluster.run()
+    return cluster.claims[0]
+
+
+# How to save each kind of work with some keys, and the request that starts it.
+KINDS = {
+    "job": (lambda cluster, more: cluster.save(MANUAL | SCRIPT | more), "/triggers/work/fire"),
+    "fan-out": (
+        lambda cluster, more: cluster.save(MANUAL | COMMAND | {"tasks": 2} | more),
+        "/triggers/work/fire",
+    ),
+    "map": (
+        lambda cluster, more: cluster.save(pipeline(a=COMMAND | {"map": {"over": [1, 2]}} | more)),
+        "/pipelines/work/trigger",
+    ),
+    "app": (Cluster.deploy, "/apps/shop/functions/run"),
+}
+
+
+def run_once(cluster, kind):
+    """Return the nodes, the longest wait, whether the last job has a warning, and the alerts."""
+    start(cluster, KINDS[kind][1])
+    alerts = [text for text in cluster.look() if MOVED in text]
+    has_warning = "left_usual_node" in cluster.claims[-1].notices
+    waited_ms = max(ran.waited_ms for ran in cluster.claims)
+    return {ran.node for ran in cluster.claims}, waited_ms, has_warning, len(alerts)
+
+
+def is_free(cluster, kind):
+    cluster.http(f"POST {KINDS[kind][1]}", {})
+    claimants = cluster.claimants(*cluster.served.do(open_tasks, cluster.node)[0])
+    cluster.run()
+    return claimants == ["n1", *cluster.node.workers]
+
+
+def restore(cluster):
+    """Leave one node, and the sessions of the others."""
+    gone = tuple((keys.node(name), None) for name in cluster.node.workers)
+    cluster.served.do(cluster.node.commit, Txn((), gone))
+    cluster.node.workers = ()
+    cluster.look()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("has_fitted", [False, True])
+def test_work_that_does_not_fit_alerts_only_if_it_has_fitted(make, kind, has_fitted):
+    cluster, (save, _) = make("lone node"), KINDS[kind]
+    save(cluster, {} if has_fitted else LARGE)
+    cluster.join("cloud", "pc")
+    cluster.look()
+    told = save(cluster, LARGE | {"description": "large"})
+    assert "runs on pc, the only node that fits" in told
+    assert ("doesn't fit on its usual node n1" in told) == has_fitted
+    assert run_once(cluster, kind) == ({"pc"}, 0, has_fitted, has_fitted)
+    assert run_once(cluster, kind) == ({"pc"}, 0, has_fitted, 0)
+    assert bool(cluster.attention()) == has_fitted
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+def test_work_waits_ten_minutes_for_its_node_and_returns(make, kind):
+    cluster = make("lone node")
+    KINDS[kind][0](cluster, {})
+    cluster.join("pc")
+    cluster.look()
+    cluster.cordon("n1")
+    assert run_once(cluster, kind) == ({"pc"}, 10 * MINUTE_MS, True, 1)
+    assert run_once(cluster, kind) == ({"pc"}, 0, True, 0)
+    cluster.served.do(lambda: change(cluster.node, keys.node("n1"), cordoned=False))
+    assert run_once(cluster, kind) == ({"n1"}, 0, False, 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+def test_work_leaves_a_removed_node_with_one_alert(make, kind):
+    cluster = make("lone node")
+    KINDS[kind][0](cluster, {})
+    cluster.join("pc")
+    cluster.look()
+    gone = (keys.node("n1"), None), (keys.session("n1"), None)
+    cluster.http(f"POST {KINDS[kind][1]}", {})
+    cluster.served.do(open_tasks, cluster.node)
+    cluster.served.do(cluster.node.commit, Txn((), gone))
+    cluster.run()
+    assert len([text for text in cluster.look() if "had been removed" in text]) == 1
+    assert run_once(cluster, kind) == ({"pc"}, 0, False, 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("past", ["nothing", "a run", "a sign", "a later cordon"])
+def test_a_cordoned_node_keeps_only_work_that_has_run_there_or_has_a_sign(make, kind, past):
+    cluster = make("lone node")
+    KINDS[kind][0](cluster, {"environment": {"DB": "localhost"}} if past == "a sign" else {})
+    if past == "a run":
+        run_once(cluster, kind)
+    if past != "a later cordon":
+        cluster.cordon("n1")
+    cluster.look()
+    cluster.join("pc")
+    cluster.cordon("n1")
+    cluster.look()
+    is_kept = past != "nothing"
+    assert run_once(cluster, kind) == ({"pc"}, 10 * MINUTE_MS if is_kept else 0, is_kept, is_kept)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize(
+    "steps", ["upgrade, join", "join, upgrade", "join, restore, upgrade, join"]
+)
+def test_an_upgrade_changes_the_place_of_nothing(make, kind, steps):
+    cluster = make("lone node")
+    set_level(cluster.served, 11)
+    KINDS[kind][0](cluster, {})
+    actions = {
+        "upgrade": lambda: set_level(cluster.served, SCHEMA),
+        "join": lambda: cluster.join("pc"),
+        "restore": lambda: restore(cluster),
+    }
+    for step in steps.split(", "):
+        actions[step]()
+        cluster.look()
+    assert is_free(cluster, kind) == steps.startswith("join")
+
+
+@pytest.mark.slow
+def test_the_commands_of_0_8_0_keep_their_usual_node_and_its_other_steps_stay_free(make):
+    cluster = make("lone node")
+    set_level(cluster.served, 11)
+    cluster.save(steps := pipeline(a=COMMAND, b=SCRIPT))
+    cluster.join("pc")
+    cluster.look()
+    set_level(cluster.served, SCHEMA)
+    cluster.look()
+    cluster.told = cluster.save(steps | {"description": "edited"})
+    assert [cluster.place_told(step) for step in "ab"] == ["n1", ANY]
+    cluster.told = ""  # so each job runs away from n1 if it may
+    assert start(cluster) == {"a": "n1", "b": "pc"}
+
+
+def test_a_usual_node_of_0_8_0_opens():
+    fields = ["n", "box", True, True, 0, [], None, [], [], False, True, ""]
+    assert decode("usual", bytes([11]) + msgspec.msgpack.encode(fields)) == UsualNode(
+        node="n", name="box", is_settled=True, was_alone=True, waits_for_worker=True
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("is_saved_again", [False, True])
+def test_the_work_of_a_cluster_stays_free_through_a_restore(make, kind, is_saved_again):
+    cluster = make("cloud")
+    KINDS[kind][0](cluster, {})
+    restore(cluster)
+    if is_saved_again:  # on a lone node
+        KINDS[kind][0](cluster, {"description": "edited"})
+    cluster.join("new")
+    assert is_free(cluster, kind) != is_saved_again
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_restored", [False, True])
+def test_an_app_that_has_spread_stays_spread_through_a_rollback(make, is_restored):
+    cluster, nightly = make("lone node"), FUNCTION | {"name": "shop-work"} | HOURLY
+    cluster.deploy({}, nightly)
+    cluster.join("pc")
+    cluster.deploy(SPREAD, nightly | SPREAD)
+    if is_restored:
+        restore(cluster)
+    cluster.http("POST /apps/shop/rollback", {"version": 1})
+    cluster.finish_deploy()
+    if is_restored:
+        cluster.join("pc")
+    cluster.look()
+    assert call(cluster).node == "pc"
+    assert start(cluster, "/schedules/shop-work/fire") == {"": "pc"}
+
+
+@pytest.mark.slow
+def test_later_functions_schedules_and_callers_stay_with_their_app(make):
+    cluster = make("lone node")
+    cluster.deploy({})
+    cluster.join("cloud", "pc")
+    cluster.use("pc")
+    nightly = FUNCTION | {"name": "shop-work", "cwd": "/srv"} | HOURLY
+    told = cluster.deploy({}, nightly, new={}, train=LARGE)
+    assert "shop runs on its usual node n1 (run, new, shop-work) and on pc, the only" in told
+    assert [call(cluster, name)[1:] for name in ("new", "train")] == [("n1", 0, []), ("pc", 0, [])]
+    assert start(cluster, "/schedules/shop-work/fire") == {"": "n1"}
+    cluster.told = cluster.save(pipeline(a={"type": "python", "deployed": "shop/new"}))
+    assert cluster.place_told() == "n1"
+    assert start(cluster) == {"a": "n1"}
+    assert not cluster.look()
+
+
+@pytest.mark.slow
+def test_a_queue_from_before_the_join_is_offered_only_to_its_node(make):
+    cluster = make("lone node")
+    cluster.deploy({})
+    job_id = cluster.http("POST /apps/shop/functions/run", {})["id"]
+    state = cluster.node.state
+    waiting = WaitingWork(state, cluster.node.clock.now_ms, claiming=(), lending=())
+    waiting.fill(state)
+    cluster.join("pc")
+    waiting.nodes_changed()
+    assert waiting.wanted(job_id, 0).placement.node == "n1"
+
+
+# -- what you are told
+
+
+@pytest.mark.slow
+def test_one_reminder_lists_the_work_until_it_is_placed(make, jobctl):
+    cluster = make("lone node")
+    cluster.save(MANUAL | SCRIPT)
+    cluster.deploy({}, FUNCTION | {"name": "shop-work"} | HOURLY)
+    cluster.save(MANUAL | SCRIPT | LARGE | {"name": "large"})
+    cluster.join("pc")
+    cluster.look()
+    (item,) = cluster.attention()
+    told = "stays there: shop, work. If n1 is away, drained or cordoned, calls and jobs wait 10m"
+    lines = '`placement={"spread": True}` to `jobd.App`, or `placement: {spread: true}`'
+    for shown in (item, *(jobctl("node", verb, "n1", code=0).err for verb in ("cordon", "drain"))):
+        assert told in shown
+        assert lines in shown
+    assert told in on_terminal(jobctl, "status")
+    assert "stays there" not in jobctl("node", "uncordon", "n1", code=0).both
+    assert "calls wait 10m" in cluster.deploy({})
+    assert "on its usual node n1" in jobctl("app", "get", "shop", code=0).text
+    cluster.save(MANUAL | SCRIPT | SPREAD)
+    cluster.deploy(SPREAD, FUNCTION | {"name": "shop-work"} | HOURLY | SPREAD)
+    cluster.look()
+    assert not cluster.attention()
+    assert is_free(cluster, "job")
+    assert is_free(cluster, "app")
+
+
+@pytest.mark.slow
+def test_the_reminder_ends_after_a_day_and_a_third_node_does_not_renew_it(make):
+    cluster = make("lone node")
+    cluster.save(MANUAL | SCRIPT)
+    cluster.join("pc")
+    cluster.look()
+    cluster.node.clock.time_ms += 24 * HOUR_MS
+    cluster.join("cloud")
+    cluster.look()
+    assert not cluster.attention()
+
+
+@pytest.mark.slow
+def test_status_shows_calls_that_wait_for_their_node(make):
+    cluster = make("lone node")
+    cluster.deploy({})
+    cluster.join("pc")
+    cluster.look()
+    cluster.cordon("n1")
+    cluster.http("POST /apps/shop/functions/run", {})
+    (item,) = (item for item in cluster.attention() if item.startswith("shop is waiting"))
+    assert "runs elsewhere in 10m" in item
+    assert '`placement={"spread": True}`' in item
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("story", ["start", "consumer", "map", "fan-out", "call by name"])
+def test_a_busy_node_makes_only_a_single_job_stuck(make, served, story):
+    class QueuedError(Exception):
+        pass
+
+    def stop():
+        raise QueuedError
+
+    with _topics_for(served, story):
+        cluster = make("lone node", type_="python", saver="library")
+        cluster.between, cluster.before_claim = lambda: cluster.join("pc"), stop
+        with suppress(QueuedError):
+            STORIES[story](cluster, {"warn_after": "1d"})  # so that a call has health too
+            cluster.run()
+        cluster.node.clock.time_ms += HOUR_MS
+        assert any("for its usual node" in text for text in cluster.look()) == (story == "start")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sign", [{}, {"cwd": "/srv/models"}])
+def test_saving_offers_only_nodes_that_fit_and_nothing_if_one_does(make, sign):
+    cluster = make("cloud")
+    told = cluster.save(MANUAL | COMMAND | LARGE | sign)
+    assert "work runs on pc, the only node that fits" in told
+    assert "placement: " not in told
+    profile = cluster.node.state.get(keys.node("pc")).record.profile
+    cluster.join("server")
+    cluster.served.do(lambda: change(cluster.node, keys.node("server"), profile=profile))
+    told = cluster.save(MANUAL | COMMAND | LARGE | sign | {"name": "other"})
+    assert set(re.findall(r"\{node: (\w+)", told)) == {"pc"}
+    assert ("doesn't fit on cloud" in told) == bool(sign)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("saved_on", ["lone node", "cloud"])
+def test_saving_says_if_a_named_volume_differs_from_node_to_node(make, saved_on):
+    cluster = make(saved_on)
+    job = MANUAL | {"type": "container", "image": "alpine", "volumes": ["state:/data"]}
+    cluster.save(job)
+    cluster.join("new")
+    assert ("its volume state differs" in cluster.save(job)) == (saved_on == "cloud")
+
+
+@pytest.mark.slow
+def test_an_app_of_a_cluster_runs_anywhere_and_its_one_line_names_the_sign(make):
+    cluster = make("cloud")
+    assert cluster.deploy({"environment": {"MEDIA": "/srv/media"}}) == (
+        "shop runs on any node, although it names /srv/media. To pin it, add a setting like "
+        '`placement={"node": "cloud"}` to `jobd.App`'
+    )
+    assert is_free(cluster, "app")

@@ -10,11 +10,11 @@ from actors.core.cluster.adoption import is_member
 from actors.core.job.files.checkpoint_wait import Bound, bound_to
 from actors.core.job.starter import runs_around
 from actors.core.job.usual_node.nodes import absence_of, keys_of_node, misfit_of, usual_of
-from actors.core.job.usual_node.ties import tie_of
+from actors.core.job.usual_node.ties import may_be_tied, tie_of
 from actors.core.job.work import Work, is_queued, waits_since_ms
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.job import Job
+from actors.model.job import Job, Task
 from actors.model.spec import JobSpec
 from actors.model.usual_node import UsualNode
 
@@ -32,28 +32,40 @@ class Choice(NamedTuple):
     read: tuple[str, ...]
 
 
-def choose(view: View, job: Job, spec: JobSpec, now_ms: int) -> Choice | None:
-    """Return the choice for a queued job, or None if it has no usual node to consider."""
+def choose(view: View, job: Job, record: Job | Task, spec: JobSpec, now_ms: int) -> Choice | None:
+    """Return the choice for a queued job or task, or None if it has no usual node to consider."""
     subject = tie_of(view, job, spec)
     if not subject:
         return None
     usual = usual_of(view, subject) or UsualNode()
-    nodes = _nodes_for(view, job, usual)
+    nodes: tuple[str, ...] = (usual.node,) if usual.node else ()
     read: list[str] = [keys.usual_node(subject)]
-    if job.run:
+    if subject.startswith(keys.PIPELINES):
+        nodes = _nodes_of_step(view, job, usual)
         read.append(keys.run(job.run))
     for node in nodes:
         read += keys_of_node(node)
-    waits = (_wait_for(view, node, usual, job, spec) for node in nodes)
+    queued_ms = waits_since_ms(record, job) or record.since_ms
+    waits = (_wait_for(view, node, usual, spec, queued_ms) for node in nodes)
     bound = next((wait for wait in waits if wait.holds(now_ms)), None)
     return Choice(subject, usual, nodes, bound, tuple(read))
 
 
+def choice_for(view: View, work: Work, now_ms: int) -> Choice | None:
+    """Like `choose`, for work that has been loaded."""
+    if not may_be_tied(work.job, work.spec):
+        return None
+    return choose(view, work.job, work.record, work.spec, now_ms)
+
+
 def usual_wait(view: View, work: Work, now_ms: int) -> Bound | None:
     """Return a job's wait for its usual node. The wait for a checkpoint takes precedence."""
-    choice = choose(view, work.job, work.spec, now_ms)
-    if choice is None:
-        return None
+    choice = choice_for(view, work, now_ms)
+    return wait_of(view, work, choice, now_ms) if choice else None
+
+
+def wait_of(view: View, work: Work, choice: Choice, now_ms: int) -> Bound | None:
+    """Like `usual_wait`, for a choice that has been made."""
     saved = bound_to(view, work.job_id, work.job, work.task_index, work.record, work.spec)
     return None if saved is not None and saved.holds(now_ms) else choice.bound
 
@@ -62,21 +74,21 @@ def awaited_worker_of(view: View, work: Work, now_ms: int) -> Choice | None:
     """Return a queued job's choice if the job waits for a worker that may be off for a while."""
     if not is_queued(work.job) or work.job.is_held or not usual_wait(view, work, now_ms):
         return None
-    choice = choose(view, work.job, work.spec, now_ms)
+    choice = choice_for(view, work, now_ms)
     assert choice is not None and choice.bound is not None, "the job has a usual wait"
     return choice if _patience_ms(view, choice.bound.node, choice.usual) else None
 
 
-def _nodes_for(view: View, job: Job, usual: UsualNode) -> tuple[str, ...]:
+def _nodes_of_step(view: View, job: Job, usual: UsualNode) -> tuple[str, ...]:
     nodes = [usual.node]
-    if job.run and (run := view.get(keys.run(job.run))):
+    if run := view.get(keys.run(job.run)):
         own, *outer = (around.node for around in runs_around(view, run.record))
         # A sub-pipeline follows its parent only until it has a usual node itself.
         nodes = [own, usual.node] if usual.node else [own, *outer]
     return tuple(dict.fromkeys(filter(None, nodes)))
 
 
-def _wait_for(view: View, node: str, usual: UsualNode, job: Job, spec: JobSpec) -> Bound:
+def _wait_for(view: View, node: str, usual: UsualNode, spec: JobSpec, queued_ms: int) -> Bound:
     if not is_member(view, node) or misfit_of(view, node, spec):
         return Bound(node, 0)
     if not absence_of(view, node):
@@ -86,7 +98,7 @@ def _wait_for(view: View, node: str, usual: UsualNode, job: Job, spec: JobSpec) 
     wait_ms = max(own_ms, _patience_ms(view, node, usual))
     if not wait_ms or node != usual.node or node in usual.absent:
         return Bound(node, 0)
-    since_ms, session = waits_since_ms(job, job) or job.since_ms, view.get(keys.session(node))
+    since_ms, session = queued_ms, view.get(keys.session(node))
     if session is not None and session.record.state != "up":
         since_ms = session.record.since_ms
     return Bound(node, since_ms + wait_ms)

@@ -11,7 +11,8 @@ from msgspec.structs import replace
 from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
 from actors.core.job.usual_node.nodes import absence_of, members_at, sole_node, usual_of
-from actors.core.job.usual_node.ties import definition_of, is_command, tie_of
+from actors.core.job.usual_node.part import is_command
+from actors.core.job.usual_node.ties import as_part, definition_of, tie_of
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
 from actors.core.spec.machine_signs import sign_of
@@ -92,10 +93,10 @@ def _after_success(view: View, usual: UsualNode, node: str) -> UsualNode:
     if node == usual.node:
         return replace(usual, is_settled=True)
     is_failover = usual.node in usual.absent or absence_of(view, usual.node)
-    if is_member(view, usual.node) and (usual.is_settled or is_failover):
+    if is_member(view, usual.node) and (usual.is_settled or usual.fitted or is_failover):
         return usual
     chosen = UsualNode(node=node, name=name_of(view, node), is_settled=True, move=usual.move)
-    return replace(chosen, waits_for_worker=usual.waits_for_worker)
+    return replace(chosen, waits_for_worker=usual.waits_for_worker, holds_all=usual.holds_all)
 
 
 def lone_node_of(view: View, subject: str) -> str:
@@ -128,8 +129,11 @@ def _nodes_of(view: View, job_ids: Iterable[str], *, with_commands: bool) -> Ite
             continue
         job, spec = work.job, work.spec
         # A job's former pin shows its machine, but a pinned step says nothing about other steps.
+        part = as_part(view, job, spec)
         if job.run and not definition_of(view, job, spec):
             continue
+        if job.run and part.is_fan_out and not tie_of(view, job, spec):
+            continue
         is_tied = sign_of(spec) or (job.run and tie_of(view, job, spec))
-        if is_tied or (with_commands and is_command(view, spec)):
+        if is_tied or (with_commands and is_command(view, part)):
             yield job.last[-1].node

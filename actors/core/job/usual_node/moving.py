@@ -30,6 +30,8 @@ def record_claim(view: View, work: Work, choice: Choice, node: str, now_ms: int)
     usual = _after_claim(view, work, choice, node, now_ms)
     if usual != choice.usual:
         ops += (put(keys.usual_node(choice.subject), usual),)
+    elif choice.nodes == (node,) and not work.job.run:
+        return Change()  # no other commit can turn this claim into a move
     return Change(tuple(as_read(view, key) for key in choice.read), ops)
 
 
@@ -56,7 +58,7 @@ def move_warning(view: View, work: Work, choice: Choice, node: str) -> str:
 
 def _run_ops(view: View, work: Work, choice: Choice, node: str) -> tuple[Op, ...]:
     run = view.get(keys.run(work.job.run))
-    if run is None or run.record.node == node:
+    if run is None or run.record.node == node or not choice.subject.startswith(keys.PIPELINES):
         return ()
     available = [other for other in choice.nodes if not absence_of(view, other)]
     if available and available[0] != node:
@@ -64,10 +66,20 @@ def _run_ops(view: View, work: Work, choice: Choice, node: str) -> tuple[Op, ...
     return (put(keys.run(work.job.run), replace(run.record, node=node)),)
 
 
+def _name_of_part(work: Work) -> str:
+    """The items of a map share an alert, and so do the calls of a function."""
+    if work.job.run:
+        return work.job.step.partition("/")[0]
+    call = work.spec.app_call
+    return call.function if call else work.job.name
+
+
 def _after_claim(view: View, work: Work, choice: Choice, node: str, now_ms: int) -> UsualNode:
     """Return the definition's record, which has a new `move` if this claim deserves an alert."""
-    usual, name = choice.usual, work.job.step or work.job.name
+    usual, name = choice.usual, _name_of_part(work)
     warning = move_warning(view, work, choice, node)
+    if not warning and name not in usual.unfit:
+        return usual
     if not warning:
         return replace(usual, unfit=tuple(other for other in usual.unfit if other != name))
     finding = HealthFinding(MOVED, now_ms, warning, work.key)

@@ -1,62 +1,97 @@
-"""Find the definition whose usual node applies to a job."""
+"""Find the definition or the app whose usual node applies to a job."""
 
 from __future__ import annotations
 
+from typing import Final
+
+from actors.core.cluster.adoption import is_member
 from actors.core.job.starter import runs_around, starter_of
-from actors.core.job.usual_node.nodes import misfit_of, usual_of
+from actors.core.job.usual_node.nodes import usual_of
+from actors.core.job.usual_node.part import Part, function_part, stays
+from actors.core.python.app_name import APP
 from actors.core.spec.machine_signs import is_unplaced, sign_of
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import Job
 from actors.model.spec import JobSpec
-from actors.model.usual_node import SAVING_SCHEMA
+from actors.model.usual_node import UsualNode
+
+_NO_RECORD: Final = UsualNode()
+
+
+def may_be_tied(job: Job, spec: JobSpec) -> bool:
+    """Return False for most one-off jobs, without reading anything."""
+    return job.cause is not None or spec.app_call is not None or APP in spec.labels
 
 
 def tie_of(view: View, job: Job, spec: JobSpec) -> str:
-    """Return the key of the definition whose node a job stays on, or "" if it may run anywhere."""
-    subject = definition_of(view, job, spec)
-    if not subject or sign_of(spec):
-        return subject
-    if not is_command(view, spec) or view.count("node") < 2:
+    """Return the key of the definition or app whose node a job stays on, or "" for any node."""
+    if not is_unplaced(spec):
         return ""
-    usual = usual_of(view, subject)
-    if usual is None or not usual.node:
+    if subject := definition_of(view, job, spec):
+        usual = usual_of(view, subject) or _NO_RECORD
+        part = as_part(view, job, spec)
+        if (not _has_no_choice(view, usual) or part.sign) and stays(view, usual, part):
+            return subject
+    if job.cause is not None and job.cause.kind == "broadcast":
         return ""
-    # Its saving has said that such a step runs elsewhere, so that is no move.
-    return "" if job.run and misfit_of(view, usual.node, spec) else subject
+    return tie_to_app(view, spec)
+
+
+def tie_to_app(view: View, spec: JobSpec) -> str:
+    """Return the key of an app on whose node an unplaced call stays, whoever makes it, or ""."""
+    subject = app_key_of(spec)
+    usual = usual_of(view, subject) if subject else None
+    if usual is None or not usual.holds_all or _has_no_choice(view, usual):
+        return ""
+    call = spec.app_call
+    part = function_part(call.function, call.queue, spec) if call else Part(spec)
+    return subject if stays(view, usual, part) else ""
+
+
+def app_key_of(spec: JobSpec) -> str:
+    """Return the key of the app to which a call, a class or a schedule belongs, or ""."""
+    name = spec.app_call.app if spec.app_call else spec.labels.get(APP)
+    return keys.app(name) if name else ""
 
 
 def definition_of(view: View, job: Job, spec: JobSpec) -> str:
-    """Return the key of a job's definition, or "" if the job can have no usual node."""
+    """Return the key of a job's definition, or "" if that can't give the job a usual node."""
     if job.cause is None or not is_unplaced(spec):
         return ""
     if job.run:
-        subject = _pipeline_of(view, job)
-    else:
-        subject = starter_of(view, job.cause) or _namesake(view, spec)
+        run = view.get(keys.run(job.run))
+        return keys.pipeline(run.record.pipeline) if run else ""
+    subject = starter_of(view, job.cause) or _namesake(view, spec)
     if spec.batch is not None and view.get(keys.usual_node(subject)) is None:
         return ""  # a success can't tell whether the consumer of an older release has spread
     return subject
 
 
-def is_command(view: View, spec: JobSpec) -> bool:
-    """Return whether a job stays on its definition's usual node even without a sign."""
-    return spec.type == "command" and spec.batch is None and level_of(view) >= SAVING_SCHEMA
+def as_part(view: View, job: Job, spec: JobSpec) -> Part:
+    """Return a job as a part of its definition."""
+    step = job.step.partition("/")[0]  # without the index of an item
+    return Part(
+        spec,
+        step,
+        is_step=bool(job.run),
+        is_fan_out=spec.fanned_out or _is_in_map(view, job.run, step),
+        is_consumer=spec.batch is not None,
+    )
 
 
-def _pipeline_of(view: View, job: Job) -> str:
-    """Return a step's own pipeline, or "" inside a map, which is a fan-out."""
-    run = view.get(keys.run(job.run))
+def _has_no_choice(view: View, usual: UsualNode) -> bool:
+    """Return whether there is only one node, and the usual node hasn't been removed."""
+    return view.count("node") < 2 and (not usual.node or is_member(view, usual.node))
+
+
+def _is_in_map(view: View, run_id: str, step_name: str) -> bool:
+    run = view.get(keys.run(run_id)) if run_id else None
     if run is None:
-        return ""
-    own_step = job.step.partition("/")[0]  # without the index of an item
+        return False
     outer_steps = [(outer.of_run, outer.of_step) for outer in runs_around(view, run.record)]
-    for run_id, name in ((job.run, own_step), *outer_steps):
-        step = view.get(keys.step(run_id, name))
-        if step is not None and step.record.members >= 0:
-            return ""
-    return keys.pipeline(run.record.pipeline)
+    steps = (view.get(keys.step(*place)) for place in ((run_id, step_name), *outer_steps))
+    return any(step is not None and step.record.members >= 0 for step in steps)
 
 
 def _namesake(view: View, spec: JobSpec) -> str:
@@ -64,7 +99,12 @@ def _namesake(view: View, spec: JobSpec) -> str:
     template = view.get(keys.template(spec.name))
     if template is None or sign_of(template.record) != sign_of(spec):
         return ""
-    if template.record.argv != spec.argv and not sign_of(spec):
+    if _program_of(template.record) != _program_of(spec) and not sign_of(spec):
         return ""
     starters: tuple[str, ...] = keys.schedule(spec.name), keys.trigger(spec.name)
     return next((key for key in starters if view.get(key)), "")
+
+
+def _program_of(spec: JobSpec) -> tuple[object, ...]:
+    named = (spec.backend.get(key) for key in ("image", "module", "function"))
+    return spec.type, spec.argv, *named
