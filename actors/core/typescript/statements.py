@@ -95,6 +95,7 @@ class Statements(Enums):
         """Go past a statement that begins with a name; return whether it is only about types."""
         word = self.text
         kind, following, after_break = self.peek()
+        is_before_name = kind in (Kind.NAME, Kind.STRING) and not after_break
         if kind == Kind.MARK and following == ":":  # a label, or `default`
             self.next()
             self.next()
@@ -109,8 +110,8 @@ class Statements(Enums):
             self.class_()
         elif self._is_enum():
             self.enum()
-        elif word in _DECLARATIONS and kind in (Kind.NAME, Kind.STRING) and not after_break:
-            return following not in _INFIX and self._declaration()
+        elif word in _DECLARATIONS and is_before_name and following not in _INFIX:
+            return self._declaration()
         elif word in _VARIABLES and (kind == Kind.NAME or following in ("{", "[")):
             self._variables()
             self.take(";")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from actors.core.typescript import TypeScriptError, to_javascript
@@ -49,6 +51,88 @@ def squeezed(source: str) -> str:
 )
 def test_types_become_spaces(source: str, javascript: str) -> None:
     assert squeezed(source) == javascript
+
+
+# Each line has its types between « and ». ¶ is a line break.
+PROGRAMS = r"""
+a, b«!»; (a, b«!»); `${a«!»}`; a?.b«!»; a?.[b«!»]; x = a / b«!» / c; a >= b«!»; a > b«!»
+x = class A«<T>» extends B«<T>» {}; x = class extends B {}; x = class «implements I» {}
+x = function* f«<T>»(a«: T») { yield* a«!» }; x = async function (a«: T») { await a«!» }
+x = async a => a«!»; x = async (a«: T») => { a«!» }; x = async(a«!»); x = async; x = a => { a«!» }
+async function f(...a«: T[]») { a«!» } function g(«this: T,» a = b«!») {} async(a«!»)
+function f(«this: T») {} function g(readonly, public«: T») {}
+function* f() { yield¶{ let b«: T» } x = [yield, yield a«!»] }
+x = await; x = typeof¶a«!»; a¶!b; a¶as(b«!»)
+x = { get a()«: T» {}, async *b«<T>»() {}, get(c«: T») {}, set: d«!», async, [e«!»]: 1, ...f«!» }
+({ a = b«!» } = c); const { d, e: f = g«!», [h«!»]: i, "j": k, ...l }«: T» = m
+let [, a, [b], ...c]«: T» = d; var e«!: T»; let f¶!g; let h = 1
+class A { static { a«!» } *b()«: T» { c«!» } [d«!»] = e«!»; constructor(f«: T») { g«!» } }
+class A { static¶a«: T» = 1; async¶b()«: T» {} static async c()«: T» {} static()«: T» {} }
+a: for (const b of c«!») { continue a } for await (d of e«!») f«!»; for (g in h«!»);
+for (let a«: T» = 0; a«!»; a++); for (let in a«!»); for (await using a«: T» of b);
+await using a«: T» = b; using c«: T» = d; await e«!»; using(f«!»); let = g«!»
+switch (a«!») { case b«!»: c«!»; default: d«!» } try { a } catch (e«: T») { e«!» } finally { f«!» }
+function f() { return } function g() { return¶{ let a«: T» } } function h() { throw a«!», b«!» }
+import("a")«!»; import.meta«!».url; type in a«!»; type« as T»; module instanceof A; module¶a«!»
+import a from "a" with { type: "json" }; import b from "b" assert { type: "json" }; a(b«!»)
+import type from "a"¶assert(type«!»); export * from "b"; export * as c from "c"; d«!»
+export default async function f«<T>»() {}¶(a«!»)
+export default class«<T>» {}¶/a/.test(b«!»)
+export «abstract» class A { a«: T» = 1 }
+f«<T>»¶a; f«<T> as U»; a < b > c; f«<<T>(a: T) => T>»(b); f«<A<<T>() => T>>»(b)
+let a«: `a${T}`», b«: (c: `${{ d: 1 }["d"]}`) => void», e«: & T[K] & U», f«: new <T>() => T»
+let a«: { -readonly [K in T]-?: 1 }», b«: import("c", { with: {} },).D», e«: (a) => asserts a is T»
+let a«: T»¶is(b); let c«: T»¶«<U>»d; let e«: asserts»¶f; let g«: infer | T», h«: ({ a }) => T»
+"""
+
+
+@pytest.mark.parametrize("line", PROGRAMS.strip().splitlines())
+def test_only_the_types_go(line: str) -> None:
+    marked = line.replace("¶", "\n")
+    blanked = re.sub("«(.*?)»", lambda found: " " * len(found[1]), marked)
+    assert to_javascript(re.sub("[«»]", "", marked)) == blanked
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "interface A extends B, C {}",
+        "declare global { let a }",
+        "declare namespace A.B { let a }",
+        "declare module 'a'",
+        "namespace A.B { type C = 1 }",
+        "import type A = B.C",
+        "export as namespace A",
+        "export default interface A {}",
+        "function f<T extends (a: A<<U>() => U>) => void>(): void",
+    ],
+)
+def test_a_declaration_leaves_nothing(source: str) -> None:
+    assert squeezed(f"{source}\nb!") == "; b"
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "f(a b)",
+        "x = { a b }",
+        "x = { + }",
+        "x = )",
+        "let { a b } = c",
+        "function f(1) {}",
+        "function f(a? b) {}",
+        "import a from b",
+        "import { a b c } from 'd'",
+        "interface A { (",
+        "interface A { ) }",
+        "interface A { a: `${",
+        "let a: { b: 1 c: 2 }",
+        "namespace A B {}",
+    ],
+)
+def test_a_syntax_error_is_not_passed_on(source: str) -> None:
+    with pytest.raises(TypeScriptError, match="unexpected"):
+        to_javascript(source)
 
 
 def test_classes() -> None:
@@ -134,6 +218,8 @@ def test_what_does_something_does_it() -> None:
         ("x = @dec class {}", 1, 5, "decorators are not supported", "Call the decorator func"),
         ("class A { @dec b }", 1, 11, "decorators are not supported", "Call the decorator func"),
         ("import a = require('b')", 1, 1, "`import x =` is not supported", "Write `import x from"),
+        ("function f(@dec a) {}", 1, 12, "decorators are not supported", "Call the decorator"),
+        ("export import a = b.c", 1, 1, "`import x =` is not supported", "Write `import x from"),
         ("export = a", 1, 1, "`export =` is not supported", "Write `export default`"),
         (
             "class A extends B { constructor(private a) { f(super()) } }",
