@@ -63,7 +63,11 @@ def job(name, state="pending", *, on="", awaits_jobs=(), is_timed=False, **field
     """Describe a job. Each field goes to its spec, to its record, or to both."""
     of_spec = {key: value for key, value in fields.items() if key in JobSpec.__struct_fields__}
     spec = JobSpec(**{"name": name, "type": "command"} | of_spec)
-    of_job = {key: value for key, value in fields.items() if key in Job.__struct_fields__ or key not in of_spec}
+    of_job = {
+        key: value
+        for key, value in fields.items()
+        if key in Job.__struct_fields__ or key not in of_spec
+    }
     since_ms = of_job.get("since_ms", NOW - 1000)
     times = {"since_ms": since_ms, "eligible_ms": since_ms, "submitted_ms": since_ms}
     record = Job(state=state, **{"name": name, "type": spec.type} | times | of_job)
@@ -102,8 +106,18 @@ class Scene:
             permits = {}
             for limit in spec.concurrency:
                 number = self.state.count(keys.permits_of(hash_of(limit)))
-                permits[keys.permit(hash_of(limit), number)] = Permit(limit.key, attempt(name), limit.per_ms)
-            held = Attempt(on, 0, "s", record.since_ms, tuple(permits), (GRANT,) if spec.gpu else (), spec.placement.pool or "")
+                permits[keys.permit(hash_of(limit), number)] = Permit(
+                    limit.key, attempt(name), limit.per_ms
+                )
+            held = Attempt(
+                on,
+                0,
+                "s",
+                record.since_ms,
+                tuple(permits),
+                (GRANT,) if spec.gpu else (),
+                spec.placement.pool or "",
+            )
             records |= permits | {attempt(name): held}
         return store(self.state, records)
 
@@ -116,7 +130,9 @@ class Scene:
     def room(self, on="a", gone=()):
         idle = recorded_room(self.state, on)
         staying = [each for key, each in self.holders(on).items() if key not in gone]
-        held = [Taken(e.spec.resources, (GRANT,) if e.spec.gpu else (), e.spec.type) for e in staying]
+        held = [
+            Taken(e.spec.resources, (GRANT,) if e.spec.gpu else (), e.spec.type) for e in staying
+        ]
         room = room_beside(idle.capacity, [each.card for each in idle.cards], held)
         return with_loans(room, [each.wait for each in staying if each.wait])
 
