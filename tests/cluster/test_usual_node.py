@@ -182,3 +182,4 @@ def test_the_calls_of_an_app_stay_on_its_lone_node_until_its_deploy_spreads_them
             )
             assert "blog runs on any node" in deploy(line)
             assert nodes_of_thumbnails() == {"n1", "pc"}
+            assert "blog runs on any node" in jobctl("app", "rollback", "blog", code=0).err

@@ -6,11 +6,17 @@ import sys
 
 from playwright.sync_api import expect
 
+from actors.core.deploy.progress import advance
+from actors.core.health.usual_nodes import put_usual, refreshed
+from actors.core.health.work_index import SubjectWork
 from actors.core.job.work import put
 from actors.core.store.txn import Txn
 from actors.model import keys
+from actors.model.codec import SCHEMA
 from actors.model.node import NodeRecord
 from tests.environments.ui.tab import Tab
+from tests.unit.rules.places import FUNCTION
+from tests.unit.rules.work import set_level
 
 REPORT = {"name": "report", "type": "command", "cmd": "python3", "args": ["report.py"]}
 
@@ -203,6 +209,25 @@ def test_the_webhook_of_a_step_keeps_its_page(tab):
     tab.sees("/api/v1/webhooks/paid")
     tab.button("Definition").click()
     tab.sees("a step of pipeline order")
+
+
+def test_an_app_of_a_lone_node_says_where_it_stays_after_a_join(memory_tab):
+    tab, served = memory_tab, memory_tab.node
+    node, app = served.node, keys.app("shop")
+    set_level(served, SCHEMA)
+    served.do(node.commit, Txn((), (put(keys.node("n1"), NodeRecord("n1")),)))
+    served.call(
+        "PUT", "/apps/shop/deploy", {"bases": [FUNCTION], "functions": {"run": {}}, "now": True}
+    )
+    while txn := served.do(advance, node.state, "shop", (), node.clock.time_ms, node.new_id):
+        served.do(node.commit, txn)
+    served.do(node.commit, Txn((), (put(keys.node("pc"), NodeRecord("pc")),)))
+    joined = refreshed(node.state, app, node.clock.time_ms, SubjectWork({}, {}, {}))
+    served.do(node.commit, put_usual(node.state, app, joined))
+    tab.log_in("/")
+    tab.sees("The work that you saved while n1 was alone stays there: shop")
+    tab.page.goto(f"{served.url}/app?name=shop")
+    tab.sees("runs on its usual node n1")
 
 
 def test_a_definition_and_a_hook_say_where_they_run(memory_tab):
