@@ -109,7 +109,7 @@ def warn_of_edits(
         for copy, edited in comparison.edits(placed).items():
             paths |= edited
             is_saved = placed[copy].is_saved or "jobs" in spec
-            flag = shlex.join([_flag_for(job, copy), _from_here(placed[copy].path)])
+            flag = shlex.join([_flag_for(job, copy, placed[copy]), _from_here(placed[copy].path)])
             remedy = _remedy(name, flag, occasion, is_saved=is_saved)
     if paths:
         text = f"{name} gets its stored files, but yours differ: {_some(paths)}"
@@ -119,10 +119,10 @@ def warn_of_edits(
             report_once(Notice("edited_files", text, remedy))
 
 
-def _flag_for(job: dict[str, Any], copy: Copy) -> str:
+def _flag_for(job: dict[str, Any], copy: Copy, sending: Sending) -> str:
     if copy.key == "build":
         return "--build"
-    return "--workspace" if "workspace" in job else "--send"
+    return "--workspace" if "workspace" in job and sending.project else "--send"
 
 
 def _remedy(name: str, flag: str, occasion: Occasion, *, is_saved: bool) -> str:
