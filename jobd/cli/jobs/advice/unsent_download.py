@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import re
+from itertools import islice
 from pathlib import Path, PurePath
 from typing import Any
 
-from actors.core.files.patterns import Patterns
+from actors.core.files.patterns import Patterns, names_of
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, shown_id
 from jobd.cli.base.screen_reads import hinted_id
@@ -45,6 +47,10 @@ def _is_part(entry: dict[str, Any]) -> bool:
 
 
 def _paths_in(text: str) -> set[str]:
-    """Return every ending of the paths in a text, because a job may name them from its root."""
-    paths = [word.rstrip(".").split("/") for word in re.findall(r"[\w./+=@-]+", text)]
-    return {"/".join(names[start:]) for names in paths for start in range(len(names))}
+    """Return the longest ending of each path that exists here. A job may name it from its root."""
+    found: set[str] = set()
+    for word in set(re.findall(r"[\w./+=@-]+", text)):
+        names = names_of(word.rstrip("."))
+        endings = ("/".join(names[start:]) for start in range(len(names)))
+        found.update(islice(filter(os.path.lexists, endings), 1))
+    return found
