@@ -31,7 +31,7 @@ from actors.core.job.kept_files.artifacts import (
 from actors.core.job.launch import with_build_files, with_own_volume
 from actors.core.supervisor.launch import Launch, Volume, Work
 from actors.core.supervisor.supervisor_protocol import WorkerFiles
-from actors.errors import Corrupt, JobdError, NotFound, Unavailable
+from actors.errors import Corrupt, JobdError, NotFound, ReadOnly, Unavailable
 from actors.execution.artifact_collector import ArtifactCollector
 from actors.execution.file_errors import final_cause, patiently
 from actors.execution.folder_service.attempts import AttemptFolders
@@ -185,7 +185,12 @@ class WorkingDirectories:
         if uncollected := self.folders.workspaces.uncollected(last_job):
             visit = visit._replace(notices=await self.artifacts.collect_late(uncollected, files))
         spec = self.folders.workspaces.without_copied(attempt, spec, last_job)
-        await self._send(attempt, spec, in_use, files, visit)
+        try:
+            await self._send(attempt, spec, in_use, files, visit)
+        except ReadOnly as error:  # the disk has room to start a job, but not for its files
+            raise ReadOnly(
+                f"{error.message}; {await self.folders.workspaces.advice(spec)}"
+            ) from None
 
     def _complete_directory(
         self, spec: JobSpec, sent: Sequence[FileEntry], worker: Worker, top: Path

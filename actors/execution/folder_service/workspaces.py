@@ -51,7 +51,7 @@ from actors.core.job.kept_files.workspace_artifacts import (
 )
 from actors.core.job.work import Work
 from actors.core.storage.disk_users import DiskItem
-from actors.core.storage.workspace_paths import PathDeletion, PathSize, WorkspaceUsage
+from actors.core.storage.workspace_paths import PathDeletion, PathSize, WorkspaceUsage, how_to_free
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Conflict, JobdError, NotFound
 from actors.execution.folder_service.kept import KeptFolders, Membership
@@ -277,6 +277,12 @@ class WorkspaceFolders:
     async def items(self) -> list[DiskItem]:
         """List the workspaces with their present sizes."""
         return [await self._item(id_) for id_ in await self._threads.run(self.store.ids)]
+
+    async def advice(self, spec: JobSpec) -> str:
+        """Return the sentence that says how to free space in a job's workspace."""
+        assert spec.workspace is not None, "only such a job has one"
+        item = await self._item(spec.workspace.id)
+        return how_to_free(item.usage or WorkspaceUsage(item.name, item.size_bytes))
 
     async def _item(self, id_: str) -> DiskItem:
         survey = partial(self.store.survey, id_)

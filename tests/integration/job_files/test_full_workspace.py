@@ -114,3 +114,13 @@ def test_a_run_that_ends_with_no_byte_free_does_not_block_the_deletion(disk, tmp
         (tmp_path / "go").touch()
         until(lambda: jobctl("workspace", "delete", ".", "ckpt").code == 0)
         assert node.ended(job_id)["state"] == "failed"
+
+
+def test_a_run_whose_files_no_longer_fit_names_the_line(disk, tmp_path):
+    with running(disk / "data") as node:
+        jobctl = laptop(node, tmp_path)
+        run(jobctl, f"mkdir ckpt; for n in 0 1 2 3; do {SAVE}; done")
+        usage = shutil.disk_usage(disk)
+        (disk / "game").write_bytes(bytes(usage.free - usage.total * 55 // 1000))
+        jobctl(*printed_line(run(jobctl, "true", code=None).err), code=0)
+        run(jobctl, "true")
