@@ -159,8 +159,9 @@ def take_request(ctx: click.Context, options: dict[str, Any]) -> Request:
     beside_file = [Path(request.file).parent] if request.file else []
     sent_folder = options["project"] or options["build"]
     places = [sent_folder] if sent_folder else [Path(), *beside_file]
+    parts = (given.partition(":") for given in options["from_jobs"])
     options["from_jobs"] = [
-        look_up(session, each, FROM_JOB, places) for each in options["from_jobs"]
+        look_up(session, job, FROM_JOB, places) + colon + path for job, colon, path in parts
     ]
     if request.resume is None:
         return request

@@ -250,9 +250,10 @@ _OPTIONS: Final = (
         "from_jobs",
         multiple=True,
         type=JOB,
-        metavar="JOB",
-        help="Copy this finished job's artifacts into the working directory, without downloading "
-        "them. They replace sent files with the same paths. Repeatable.",
+        metavar="JOB[:PATH]",
+        help="Copy this finished job's artifacts, or only one path among them, into the working "
+        "directory, without downloading them. They replace sent files with the same paths. "
+        "Repeatable.",
     ),
     click.option(
         "--dataset",

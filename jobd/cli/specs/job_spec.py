@@ -142,8 +142,13 @@ def _retry(retries: int | None) -> dict[str, int] | None:
 
 
 def _files(options: dict[str, Any]) -> list[Any]:
-    of_jobs = [{"job": job} for job in options["from_jobs"]]
+    of_jobs = map(_of_job, options["from_jobs"])
     return [*options["send"], *of_jobs, *map(_dataset, options["datasets"])]
+
+
+def _of_job(text: str) -> dict[str, str]:
+    job, colon, path = text.partition(":")
+    return {"job": job, "artifact": path} if colon else {"job": job}
 
 
 def _limit(text: str) -> dict[str, Any]:
