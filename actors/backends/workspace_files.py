@@ -204,7 +204,13 @@ class WorkspaceUpdate:
             yield moved_notice(before.path, self._visit.path)
         if self._aside is not None:
             yield replaced_notice(self._replaced, f"{REPLACED}/{self._aside.name}")
-        if newly_missing := set(self._missing).difference(before.missing):
+        newly_missing = set(self._missing).difference(before.missing)
+        # You count on a path that you name, so its complete absence is worth repeating.
+        named = self._visit.changes.sends.keys() & self._new.keys()
+        absent = (path for path in named if not stamp_at(self._top, path))
+        lost = tuple(f"{path}/" for path in absent)
+        newly_missing.update(path for path in self._missing if f"{path}/".startswith(lost))
+        if newly_missing:
             yield missing_notice(sorted(newly_missing))
         if before.job_id != job_id and (unreceived := list(self._unreceived())):
             yield unreceived_notice(unreceived)

@@ -172,7 +172,7 @@ def _former_mark(local: LocalWorkspace, sender: Sender) -> Mark | None:
         if sender.confirm(f"{_lost_mark_fact(found)}. {question}"):
             local.return_to(found["id"])
             # They may have gone by accident, together with the mark.
-            if gone := local.forget_sent(IgnoredPaths(local, ()).deletions(())):
+            if gone := local.forget_sent(IgnoredPaths(local).deletions()):
                 report(_kept_files_notice(local, gone))
             return local.mark()
     return None

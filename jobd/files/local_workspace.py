@@ -78,11 +78,26 @@ class Choice(msgspec.Struct, frozen=True, array_like=True):
     file: AskedFile
 
 
-class SentContents(msgspec.Struct):
-    """The contents of the sent `files`, and a digest of each path that was `named` for a run."""
+class OutsidePath(msgspec.Struct, frozen=True, array_like=True):
+    """A file or folder that a run has got from elsewhere, with the digest of its contents."""
 
-    files: dict[str, str] = {}
-    named: dict[str, str] = {}
+    path: bytes
+    digest: str
+
+
+class SentContents(msgspec.Struct):
+    """What the runs have sent, by paths in the workspace."""
+
+    files: dict[str, str] = {}  # their contents
+    named: dict[str, str] = {}  # a digest of each path that was sent by its name
+    ignored: set[str] = set()  # the parts of those that were ignored at the time
+    outside: dict[str, OutsidePath] = {}
+
+    def copy(self) -> SentContents:
+        """Return a copy that later changes don't affect."""
+        return SentContents(
+            dict(self.files), dict(self.named), set(self.ignored), dict(self.outside)
+        )
 
 
 def contents_of(entry: FileEntry) -> str:
@@ -194,8 +209,10 @@ class LocalWorkspace:
 
     def save_contents(self) -> None:
         """Store the contents."""
+        files, named, ignored, outside = msgspec.structs.astuple(self.contents)
+        ignored = set(_newest(dict.fromkeys(ignored)))
         self._store(
-            "contents", SentContents(_newest(self.contents.files), _newest(self.contents.named))
+            "contents", SentContents(_newest(files), _newest(named), ignored, _newest(outside))
         )
 
     @cached_property

@@ -18,6 +18,7 @@ from actors.model.workspace_files import AskedFile, HeldFile, There
 from jobd.files.chosen_downloads import Ask, add_choice, update_choice
 from jobd.files.ignored_paths import Changes, IgnoredPaths, innermost
 from jobd.files.local_workspace import LocalWorkspace, contents_of
+from jobd.files.outside_paths import outside_changes
 from jobd.files.received import Received
 
 _SENT_BY_NAME: Final = 5  # beyond that, a line names the folders of edited downloads
@@ -52,14 +53,16 @@ class Review:
         self._local, self._run, self._cluster = local, run, cluster
         self._choose_foreign_downloads()
         changes = list(ignored.changes(self._is_own_and_unsent))
+        changes += outside_changes(local.contents.outside, self._is_brought)
         gone = [path for path in run.gone if path in local.contents.files]
         named = self._named_downloads()
         choices = [path for path in local.choices if not run.is_replaced(path)]
-        self._held = self._ask(choices, [*(root for root, _ in changes), *gone, *named])
+        self._held = self._ask(choices, [*(each.root for each in changes), *gone, *named])
 
         self.deleted = [path for path in gone if self._there(path) != "written"]
         self.undeleted = [path for path in gone if self._there(path) == "written"]
         self.discarded = [path for path in run.downloads if self._there(path) == "written"]
+        self.lagging = [path for path in named if self._there(path) == "written"]
         self.unchecked: list[Download] = []  # the node decides about these when the run starts
         downloads = {path: self._lost(path) for path in named if self._there(path) == "missing"}
         downloads |= {download.file.path: download for download in self._withheld(choices)}
@@ -71,13 +74,15 @@ class Review:
     def _received(self) -> Received:
         return Received(self._local.folder)
 
+    def _is_brought(self, path: str) -> bool:
+        return path in self._run.files or self._run.is_replaced(path)
+
     def _is_own_and_unsent(self, path: str) -> bool:
         """Return whether a path is no download, and the run brings nothing to it."""
-        run = self._run
-        if path in run.files or run.states.get(path, "edited") != "edited":
+        if self._is_brought(path) or self._run.states.get(path, "edited") != "edited":
             return False
         is_download = path in self._received and self._received.job_of(path) is not None
-        return not (is_download or path in self._local.choices or run.is_replaced(path))
+        return not (is_download or path in self._local.choices)
 
     def _choose_foreign_downloads(self) -> None:
         """A download can't note its choices while the folder lacks its mark."""
@@ -94,7 +99,7 @@ class Review:
             return []
         unchanged = (path for path, state in run.states.items() if state == "unchanged")
         named = (path for path in unchanged if innermost(path, run.named))
-        return [path for path in named if path not in run.files and not run.is_replaced(path)]
+        return [path for path in named if not self._is_brought(path)]
 
     def _ask(self, choices: Sequence[str], others: Sequence[str]) -> Mapping[str, HeldFile]:
         questions = {path: self._local.choices[path].file for path in choices}
@@ -133,7 +138,8 @@ class Review:
         """Forget a path that has been deleted in the workspace, so it is like any ignored path."""
         if not (self._there(changes.root) == "missing" and self._cluster.is_idle):
             return True
-        for by_path in (self._local.contents.files, self._local.contents.named):
+        contents = self._local.contents
+        for by_path in (contents.files, contents.named, contents.outside):
             for path in [path for path in by_path if innermost(path, (changes.root,))]:
                 del by_path[path]
         return False
@@ -144,7 +150,7 @@ class Review:
         edited = (path for path, state in self._run.states.items() if state == "edited")
         for path in filter(self._is_own_and_unsent, edited):
             receipt, version = local.receipts[path], local.version_of(path)
-            is_new = path not in local.contents.files and ignored.has_left_out(path)
+            is_new = path not in local.contents.files and ignored.is_left_out(path)
             if is_new and version is not None and version != receipt.reported:
                 local.receipts[path] = replace(receipt, reported=version)
                 new.append(path)
@@ -158,5 +164,5 @@ class Review:
         entry = self._run.entry_for(changes.root)
         if not changes.paths:
             detail = "ignored, and last sent by an earlier version of JobD"
-            return Unreceived("any changes to", [changes.root], entry, detail)
-        return Unreceived("your changes to", changes.paths, entry, "ignored")
+            return Unreceived("any changes to", [changes.root], [entry], detail)
+        return Unreceived("your changes to", changes.paths, [entry], changes.cause)

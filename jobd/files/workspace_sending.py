@@ -10,6 +10,8 @@ import os
 import shlex
 import tempfile
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import Any, NamedTuple
 
@@ -26,6 +28,7 @@ from jobd.files.ignored_paths import IgnoredPaths, innermost
 from jobd.files.local_paths import entries_with
 from jobd.files.local_workspace import LocalWorkspace, contents_of
 from jobd.files.outputs import EarlierJobs, incoming_artifacts
+from jobd.files.outside_paths import as_sent
 from jobd.files.sent_sets import Sent
 from jobd.files.sizes import some_of
 from jobd.files.sources import Source, located, with_sets
@@ -58,11 +61,12 @@ def with_workspace_sets(
     unsent = [path for path, state in states.items() if state != "edited"]
     if local.sent:  # a new workspace starts with the downloads, like a fresh folder
         earlier = earlier._replace(workspace=local.folder)
+    named, outside = _named(job, start, local.folder)
+    sent_outside = as_sent(outside)
     sent: dict[str, Any] = with_sets(
         job, start, lambda source: send(_without(source, local.folder, unsent)), earlier
     )
-    ignored = IgnoredPaths(local, _named(job, start, local.folder))
-    run = _run(sent, local, states, ignored, earlier, start)
+    run, ignored = _run(sent, local, states, named, earlier, start)
     changes = _changes(local, run, ignored)
     if cluster is None:
         return Delivery(_with_changes(sent, changes, send))
@@ -70,6 +74,8 @@ def with_workspace_sets(
     relies_on = {path: it for path, it in changes.relies_on.items() if path in local.contents.named}
     changes = replace(changes, relies_on=relies_on, unchecked=tuple(review.unchecked))
     _note_sent(local, run, changes)
+    local.contents.ignored = ignored.ever_sent()
+    local.contents.outside |= sent_outside
     _report_deleted_downloads(local, states)
     _save_changed(local, before)
     _mention_changes(review, run)
@@ -91,42 +97,52 @@ def _without(source: Source, top: Path, downloads: Collection[str]) -> Source:
     return source._replace(outputs=source.outputs._replace(in_workspace=inside))
 
 
-def _named(job: dict[str, Any], start: Path, top: Path) -> set[str]:
-    """Return the paths of the folder that a job sends by name, to the same paths."""
-    places = ((path, place) for path, place in located(job, start.absolute()) if place)
-    return {
-        place
-        for path, place in places
-        if not place.startswith("/") and os.path.realpath(top / place) == str(path)
-    }
+def _named(job: dict[str, Any], start: Path, top: Path) -> tuple[set[str], dict[str, Path]]:
+    """Return the folder's paths that a job sends by name, and its other sources by their places."""
+    named, outside = set(), {}
+    for path, place in located(job, start.absolute()):
+        if not place or place.startswith("/"):
+            continue
+        if os.path.realpath(top / place) == str(path):
+            named.add(place)
+        else:
+            outside[place] = path
+    return named, outside
 
 
 def _run(
     job: dict[str, Any],
     local: LocalWorkspace,
     states: Mapping[str, str],
-    ignored: IgnoredPaths,
+    named: Collection[str],
     earlier: EarlierJobs,
     start: Path,
-) -> Run:
+) -> tuple[Run, IgnoredPaths]:
     sent = Sent(job, local.folder)
     files = sent.originals.entries
     downloads = earlier_downloads(local.folder, ["."], among=files)
     downloads |= {p: local.receipts[p].job_id for p in files if states.get(p) == "unchanged"}
-    gone = ignored.deletions(files)
+    ignored = IgnoredPaths(local, named, files)
     datasets = (entry.get("target") or entry["dataset"] for entry in entries_with("dataset", job))
     replaced = Patterns([*incoming_artifacts(job, earlier), *datasets])
 
     def is_replaced(path: str) -> bool:
         return replaced.covers(path) or (path not in files and path in sent.everything.entries)
 
-    def entry_for(path: str) -> Entry:
-        if os.path.realpath(start) == str(local.folder):
-            return path
-        source = str(local.folder / path)
-        return {"source": source, "target": path} if "/" in path else source
+    entry_for = partial(_entry_for, local, start)
+    run = Run(files, named, ignored.deletions(), downloads, states, is_replaced, entry_for)
+    return run, ignored
 
-    return Run(files, ignored.named, gone, downloads, states, is_replaced, entry_for)
+
+def _entry_for(local: LocalWorkspace, start: Path, place: str) -> Entry:
+    """Return the entry of `files` that sends your files for a place in the workspace."""
+    outside = local.contents.outside.get(place)
+    path = Path(os.fsdecode(outside.path)) if outside else local.folder / place
+    source = str(path)
+    with suppress(ValueError):  # it is on another drive
+        source = Path(os.path.relpath(path, os.path.realpath(start))).as_posix()
+    has_own_name = source.startswith("../") and path.name == place
+    return source if source == place or has_own_name else {"source": source, "target": place}
 
 
 def _changes(local: LocalWorkspace, run: Run, ignored: IgnoredPaths) -> LocalChanges:
@@ -140,7 +156,7 @@ def _changes(local: LocalWorkspace, run: Run, ignored: IgnoredPaths) -> LocalCha
         relies_on={
             path: digest
             for path, digest in earlier
-            if ignored.has_left_out(path) and not run.is_replaced(path)
+            if path in ignored.roots and not run.is_replaced(path)
         },
     )
 
@@ -163,11 +179,12 @@ def _note_sent(local: LocalWorkspace, run: Run, changes: LocalChanges) -> None:
     for path in [path for path in named if path in run.files and innermost(path, run.named)]:
         del named[path]  # a folder around it has taken its place
     named |= changes.sends
+    for path in local.contents.outside.keys() & run.files.keys():
+        del local.contents.outside[path]
 
 
 def _state(local: LocalWorkspace) -> tuple[object, ...]:
-    contents = local.contents
-    return dict(local.receipts), dict(local.choices), (dict(contents.files), dict(contents.named))
+    return dict(local.receipts), dict(local.choices), local.contents.copy()
 
 
 def _save_changed(local: LocalWorkspace, before: tuple[object, ...]) -> None:
@@ -182,7 +199,7 @@ def _mention_changes(review: Review, run: Run) -> None:
         count = f"{len(deleted):,} files" if len(deleted) > 1 else "1 file"
         mention(f"the run deletes {count} in the workspace: {some_of(deleted)}")
     named = [path for path in review.discarded if innermost(path, run.named)]
-    if kept := [*review.undeleted, *named]:
+    if kept := [*review.undeleted, *named, *review.lagging]:
         mention(f"the workspace keeps its own version of {some_of(kept)}, which a job has written")
 
 

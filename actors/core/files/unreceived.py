@@ -19,18 +19,18 @@ from actors.model.workspace_files import AskedFile, HeldFile
 Entry = str | dict[str, str]  # of a spec's `files`
 Line = Callable[..., str]  # returns the user's command line with further flags
 _OWN_JOB: Final = "my-files"
-_SENT_BY_NAME: Final = 10  # beyond that, a line names the top folders
+_NAMED_IN_LINE: Final = 10  # downloads; beyond that, a line stores their top folders
 
 
 class Unreceived(NamedTuple):
-    """Some of your files, and the entry that would bring them.
+    """Some of your files, and the entries that would bring them and nothing else.
 
-    Without an entry, they are downloads whose job can't supply them.
+    Without entries, they are downloads that a job has to store first.
     """
 
     kind: str  # as in "your download of"
     paths: Collection[str]
-    entry: Entry | None
+    entries: Sequence[Entry]
     detail: str = ""
 
 
@@ -72,24 +72,24 @@ def fate_of_choice(
 
 def by_job(downloads: Iterable[Download]) -> list[Unreceived]:
     """Describe the downloads that a run doesn't get."""
-    paths: dict[tuple[str, bool], list[str]] = {}
+    groups: dict[str, list[Download]] = {}
     for download in downloads:
-        paths.setdefault((download.job_id, download.is_artifact), []).append(download.file.path)
-    return [
-        Unreceived(
-            "your download of",
-            paths[job_id, is_artifact],
-            {"job": job_id} if is_artifact else None,
-            f"from job {job_id}" if job_id else "",
-        )
-        for job_id, is_artifact in sorted(paths)
-    ]
+        groups.setdefault(download.job_id, []).append(download)
+    return [_of_job(job_id, groups[job_id]) for job_id in sorted(groups)]
+
+
+def _of_job(job_id: str, downloads: Sequence[Download]) -> Unreceived:
+    """The job's other artifacts stay away, because they would replace other files of yours."""
+    paths = sorted(download.file.path for download in downloads)
+    are_copied = len(paths) <= _NAMED_IN_LINE and all(each.is_artifact for each in downloads)
+    entries = [{"job": job_id, "artifact": path} for path in paths] if are_copied else []
+    return Unreceived("your download of", paths, entries, f"from job {job_id}" if job_id else "")
 
 
 def lost_sending(path: str) -> Unreceived:
     """Describe an ignored path that the workspace doesn't have as you last sent it."""
     detail = "the run that sent it never started, or another run has sent an older version"
-    return Unreceived("your latest", [path], path, detail)
+    return Unreceived("your latest version of", [path], [path], detail)
 
 
 def unreceived_notice(
@@ -97,9 +97,9 @@ def unreceived_notice(
 ) -> Notice:
     """Return the one notice about all files that a run doesn't get."""
     named = ", or ".join(map(_described, groups))
-    entries = [group.entry for group in groups if group.entry is not None]
+    entries = [entry for group in groups for entry in group.entries]
     first_step = ""
-    if stranded := [path for group in groups if group.entry is None for path in group.paths]:
+    if stranded := [path for group in groups if not group.entries for path in group.paths]:
         first_step = f"store them with `{_storing_line(stranded)}`, and then "
         entries.append({"job": _OWN_JOB})
     remedy = f"to use yours, {first_step}{_adding(entries, line, has_flags=has_flags)}"
@@ -112,11 +112,12 @@ def _described(group: Unreceived) -> str:
 
 
 def _storing_line(paths: Collection[str]) -> str:
-    if len(paths) > _SENT_BY_NAME:
+    if len(paths) > _NAMED_IN_LINE:
         paths = {path.partition("/")[0] for path in paths}
     flags = (word for path in sorted(paths) for word in ("--send", path, "--get", path))
-    quiet = ("--set", "ignore=[unwritten_artifacts]")
-    return shlex.join(["jobctl", "run", "--name", _OWN_JOB, *flags, *quiet, "--", "true"])
+    # Artifacts that a job hasn't written would get a warning.
+    touch = ("find", *(f"./{path}" for path in sorted(paths)), "-exec", "touch", "-h", "{}", "+")
+    return shlex.join(["jobctl", "run", "--name", _OWN_JOB, *flags, "--", *touch])
 
 
 def _adding(entries: Sequence[Entry], line: Line | None, *, has_flags: bool) -> str:
@@ -133,7 +134,7 @@ def _flags_for(entries: Iterable[Entry]) -> list[str] | None:
         if isinstance(entry, str):
             pairs[entry] = "--send"
         elif "job" in entry:
-            pairs[entry["job"]] = "--from-job"
+            pairs[":".join(entry.values())] = "--from-job"
         else:
             return None
     return [word for value, flag in pairs.items() for word in (flag, value)]

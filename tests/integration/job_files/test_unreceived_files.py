@@ -28,7 +28,7 @@ def follow(project, ran):
     """Run the lines that the notice prints, and return the output of the last."""
     for line in re.findall(r"`jobctl (run .*?)`", notice_in(ran)):
         last = project.jobctl(*shlex.split(line), code=0)
-    assert CODE not in last.err
+    assert CODE not in last.err and "unwritten" not in last.err
     return last.text
 
 
@@ -48,6 +48,32 @@ def test_the_download_of_an_older_job_is_named_until_a_run_uses_it(project, igno
     assert follow(project, ran) == "good\n"
     ran = project.run("cat model/w")
     assert ran.text == "good\n" and "warning" not in ran.err
+
+
+def test_the_line_brings_only_the_named_files_of_each_job(project):
+    project.write(out__config="old")
+    for name in ("first", "second", "third"):
+        project.run(f"echo {name} | tee out/best out/last", "--name", name, "--get", "out")
+    project.jobctl("job", "download", "first", "out/best", code=0)
+    project.jobctl("job", "download", "second", "out/last", code=0)
+    project.write(out__config="new")
+    assert follow(project, project.run("cat out/*")) == "first\nnewsecond\n"
+
+
+def test_a_resume_names_the_flag_that_sends_your_edited_data(project):
+    project.write(**{".jobdignore": "data"}, data__labels="old")
+    job_id = project.submit("grep new data/labels", "--send", "data")
+    project.node.ended(job_id)
+    project.write(data__labels="new")
+    said = project.jobctl("run", "--resume", job_id, code=1).err
+    assert re.search(r"--resume \S+ --send data`", said), said
+
+
+def test_a_failure_gets_no_hint_about_a_download_at_another_path(project):
+    project.write(**{".jobdignore": "model\npick"})
+    project.run(TRAIN.format(1), "--get", "model", "--name", "picked")
+    project.jobctl("job", "download", "picked", "--to", "pick", code=0)
+    assert "--from-job" not in project.run("cat pick/model/w", code=1).err
 
 
 def test_a_download_that_merely_lags_gets_no_notice(project, node):

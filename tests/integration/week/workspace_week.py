@@ -240,7 +240,7 @@ class WorkspaceWeek:
             self._due_codes.add("workspace_lacks_files")
             self.run()
             return
-        outputs = below(self._project.outputs, older.attempts[-1].end)
+        outputs = below(["model/last"], older.attempts[-1].end)
         self._own.a_run_writes(outputs)
         self._written |= outputs.keys()
         write(self._shell.folder, outputs)

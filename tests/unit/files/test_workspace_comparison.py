@@ -86,7 +86,7 @@ def line(*flags):
     }
 )
 def test_the_remedy(entries, options, remedy):
-    groups = [Unreceived("your", ["a"], entry) for entry in entries]
+    groups = [Unreceived("your", ["a"], [entry]) for entry in entries]
     assert unreceived_notice(groups, **options).remedy == f"to use yours, {remedy}"
 
 
@@ -94,7 +94,7 @@ def test_the_remedy(entries, options, remedy):
     ("count", "sent"), [(10, "--send d/0 --get d/0"), (11, "--send d --get d ")]
 )
 def test_downloads_without_artifacts_are_stored_first(count, sent):
-    groups = [Unreceived("your", [f"d/{n}" for n in range(count)], None, "from job j")]
+    groups = [Unreceived("your", [f"d/{n}" for n in range(count)], [], "from job j")]
     notice = unreceived_notice(groups)
     assert sent in notice.remedy and notice.remedy.endswith("add `--from-job my-files`")
     assert notice.text.endswith("more (from job j)")

@@ -79,6 +79,16 @@ def pair(tmp_path, monkeypatch):
             "data/a=1",
             "",
         ),
+        "so does an ignore file that has gone with it": (
+            "you data/.jobdignore=a data/a=1; run data/a; you data=; run",
+            "data/a=1",
+            "",
+        ),
+        "data that is no longer ignored gets your deletions": (
+            f"{SENT_DATA}; you .jobdignore= data/a=; run; you data=; run",
+            "",
+            "",
+        ),
         "a download never undoes a later run": (
             "run; job out/w=1; get r1; run; job out/w=2; run out/w",
             "out/w=2",
@@ -138,22 +148,22 @@ def test_the_files_of_a_run(story, files, set_aside, pair):
     {
         "a download that lags": ("run; job out/w=1; get r1; run; job out/w=2; run", "", ""),
         "even if you send it": ("run; job out/w=1; get r1; run; job out/w=2; run out", "", ""),
-        "an older job's download": (f"{TWO_MODELS}; get r1; run", "out/w", "--from-job r1"),
-        "in each run": (f"{TWO_MODELS}; get r1; run; run", "out/w", "--from-job r1"),
+        "an older job's download": (f"{TWO_MODELS}; get r1; run", "out/w", "--from-job r1:out/w"),
+        "in each run": (f"{TWO_MODELS}; get r1; run; run", "out/w", "--from-job r1:out/w"),
         "also if it is ignored": (
             f"{IGNORED_OUT}; {TWO_MODELS}; get r1; run",
             "out/w",
-            "--from-job r1",
+            "--from-job r1:out/w",
         ),
         "also if you had it already": (
             "run; job out/w=1; get r1; run; job out/w=2; get r1; run",
             "out/w",
-            "--from-job r1",
+            "--from-job r1:out/w",
         ),
         "also a link": (
             "run; job out/l->a; run; job out/l->b; get r1; run",
             "out/l",
-            "--from-job r1",
+            "--from-job r1:out/l",
         ),
         "but no equal link": ("run; job out/l->a; run; job out/l->a; get r1; run", "", ""),
         "nor a file that was written anew": (
@@ -161,13 +171,17 @@ def test_the_files_of_a_run(story, files, set_aside, pair):
             "",
             "",
         ),
-        "also if the node is away": (f"{TWO_MODELS}; away; get r1; run", "out/w", "--from-job r1"),
+        "also if the node is away": (
+            f"{TWO_MODELS}; away; get r1; run",
+            "out/w",
+            "--from-job r1:out/w",
+        ),
         "the run that copies it": (f"{TWO_MODELS}; get r1; run r1", "", ""),
         "and the run after that": (f"{TWO_MODELS}; get r1; run r1; run", "", ""),
         "unless that run never started": (
             f"{TWO_MODELS}; get r1; lost r1; run",
             "out/w",
-            "--from-job r1",
+            "--from-job r1:out/w",
         ),
         "a later rewrite ends it": (f"{TWO_MODELS}; get r1; run; job out/w=3; run", "", ""),
         "so does your edit": (f"{TWO_MODELS}; get r1; you out/w=mine; run", "", ""),
@@ -175,7 +189,7 @@ def test_the_files_of_a_run(story, files, set_aside, pair):
         "an old checkpoint that is gone": (
             "run; job out/w=1; run; job out/w=; get r1; run",
             "out/w",
-            "--from-job r1",
+            "--from-job r1:out/w",
         ),
         "is named once": ("run; job out/w=1; run; job out/w=; get r1; run; run", "", ""),
         "a foreign download": (
@@ -188,9 +202,42 @@ def test_the_files_of_a_run(story, files, set_aside, pair):
         "that you send": (
             "run; job out/w=1; get r1; run; job out=; run out",
             "out/w",
-            "--from-job r1",
+            "--from-job r1:out/w",
         ),
         "arrives by its own name": ("run; job out/w=1; get r1; run; job out=; run out/w", "", ""),
+        "a pattern ignores the data's files": (
+            "you .jobdignore=*.csv d/a.csv=1 d/code=1; run d; you d/a.csv=2 d/b.csv=1 d/code=; run",
+            "d/a.csv, d/b.csv",
+            "--send d",
+        ),
+        "and their run never started": (
+            "you .jobdignore=d/* d/a=1; run d; you d/a=2; lost d; run",
+            "d",
+            "--send d",
+        ),
+        "all ignored files in it are gone": (
+            "you .jobdignore=raw d/raw/a=1 d/b=1; run d; you d/raw=; run",
+            "",
+            "",
+        ),
+        "a named folder had nothing ignored": (
+            "you .jobdignore=*.log d/a=1; run d; you d/a.log=1; run",
+            "",
+            "",
+        ),
+        "a folder from elsewhere": ("you ../lib/a=1; run ../lib; run", "", ""),
+        "that you have changed": (
+            "you ../lib/a=1; run ../lib; you ../lib/a=2; run; run",
+            "lib",
+            "--send ../lib",
+        ),
+        "and sent again": ("you ../lib/a=1; run ../lib; you ../lib/a=2; run ../lib; run", "", ""),
+        "or deleted": ("you ../lib/a=1; run ../lib; you ../lib=; run", "", ""),
+        "or that the workspace has dropped": (
+            "you ../f=1; run ../f; job f=; you ../f=2; run",
+            "",
+            "",
+        ),
         "unchanged data": (f"{SENT_DATA}; run", "", ""),
         "touched data": (f"{SENT_DATA}; you data/a=1; run", "", ""),
         "data that a job has changed": (f"{SENT_DATA}; job data/a=j data/c=j; run", "", ""),
@@ -259,8 +306,13 @@ def test_the_files_of_a_run(story, files, set_aside, pair):
 )
 def test_the_notice_about_your_files(story, named, flags, pair):
     notices = [it for it in pair.play(story).notices if it.code == "workspace_lacks_files"]
-    found = [re.search(r"(?:of|to|latest) (.*) \(.*add `(.*)`", it.message) for it in notices]
+    found = [re.search(r"(?:of|to) (.*?) \(.*add `(.*)`", it.message) for it in notices]
     assert [match.groups() for match in found] == ([(named, flags)] if named else [])
+
+
+def test_a_named_path_that_the_workspace_has_lost_is_named_each_time(pair):
+    pair.play(f"{SENT_DATA}; job data=; run data; run data")
+    assert [notice.code for notice in pair.notices] == ["workspace_files_missing"]
 
 
 def test_data_of_0_8_0_may_have_changed_until_it_is_sent_again(pair):
@@ -393,7 +445,7 @@ def test_a_folder_that_returns_knows_its_files_and_deletes_none(pair):
     pair.play(f"you scratch=1; {SENT_DATA}; job out/w=1; get r1; you scratch= out= data/a=2")
     LocalWorkspace(pair.mine).forget()
     (local := LocalWorkspace(pair.mine)).return_to(ID)
-    assert local.forget_sent(IgnoredPaths(local, ()).deletions(())) == ["scratch"]
+    assert local.forget_sent(IgnoredPaths(local).deletions()) == ["scratch"]
     assert [notice.code for notice in pair.play("run").notices] == ["workspace_lacks_files"]
     assert "scratch=1" in files_of(pair.theirs)
 
