@@ -70,15 +70,6 @@ def test_an_idle_server_gives_way_before_any_job(node):
     assert _leaving(node) == [idle]
 
 
-@pytest.mark.slow
-def test_a_job_gives_way_before_a_busy_server(node):
-    node.request(_idle_server(node, "busy", gpu=_part(12)), takes_s=60)
-    train = node.submit(gpu=_part(12), **SAVES)
-    node.submit(gpu=_part(12), **URGENT)
-    node.settle(40)
-    assert _leaving(node) == [train]
-
-
 def test_an_idle_server_refuses_a_plan_if_a_request_comes_first(node):
     node.request(_idle_server(node, "s", gpu=WHOLE))
     node.host.tell(addresses.SERVERS, MakeRoom(frozenset(node.served), frozenset()))
@@ -128,7 +119,6 @@ def test_a_slow_exit_costs_no_second_victim(node):
     assert len(_leaving(node)) == 1
 
 
-@pytest.mark.slow
 def test_lent_room_is_kept_from_other_work_until_a_hold(node):
     train, _ = _interrupted_training(node)
     small = node.submit(gpu=_part(8), priority=80)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from itertools import product
 
-import pytest
 from jsonschema import Draft202012Validator
 
 from actors.core.spec.plain_check import PlainCheck
@@ -14,7 +13,6 @@ _SCALARS = [None, True, 1, 1.5, "a"]
 _VALUES = [*_SCALARS, [], {}, *(v for s in _SCALARS for v in ([1, s], {"a": s}, {"a": 1, "b": s}))]
 
 
-@pytest.mark.slow
 def test_it_agrees_on_plain_schemas():
     for inner in (True, False, {}, *({"type": name} for name in _TYPES)):
         schemas = [inner, {"items": inner}, {"anyOf": [inner, {"type": "null"}]}]
