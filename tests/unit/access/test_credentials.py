@@ -313,6 +313,11 @@ def test_a_sign_in_expires_with_its_rule(token, provider, expires_ms):
     assert txn is None or txn.checks == ((KEY, 1),)
 
 
+def test_several_sign_ins_expire_together():
+    state = stored({"token/a": SIGN_IN, "token/b": SIGN_IN})
+    assert list(written(state, sign_ins.end_unruled(state, NOW))) == ["token/a", "token/b"]
+
+
 @cases(
     {
         "a valid sign-in": ({KEY: SIGN_IN}, True),

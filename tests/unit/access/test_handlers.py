@@ -154,6 +154,7 @@ def test_an_invalid_request(operation, body, name, words):
 @cases(
     {
         "a person's lasts a working day": (PEOPLE | SECRET, "12h"),
+        "however its client authenticates": (PEOPLE | SECRET | {"client_auth": "post"}, "12h"),
         "a workflow's lasts an hour": (CI, "1h"),
         "a chosen time": (CI | {"ttl": "5m"}, "5m"),
     }

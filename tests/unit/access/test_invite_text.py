@@ -22,6 +22,7 @@ from actors.core.security.invite_text import (
 )
 from actors.errors import InvalidInput
 from jobd.discovery.invite_source import read_invite
+from tests.unit.tables import Fails, cases, outcome
 
 ID = "01m857mdmpap91ggh103j61zv8"
 PERSON = PersonInvite(ID, b"s" * 32, 1_800_000_000_000, b"f" * 32, ("jobs.example.org:8443",))
@@ -83,9 +84,24 @@ def test_the_end_of_an_invite_is_not_repeated_in_the_error():
     assert LINES[1] not in raised.value.message
 
 
-def test_two_invites_in_one_text_are_rejected():
-    with pytest.raises(InvalidInput, match="contains 2 invites"):
-        parse_person_invite(f"{TEXT}\n{NODE.text()}")
+def changed_at(place: int, letter: str) -> str:
+    at = len(PREFIX) + place
+    assert TEXT[at] != letter
+    return TEXT[:at] + letter + TEXT[at + 1 :]
+
+
+@cases(
+    {
+        "no invite": ("hello", "not an invite"),
+        "two invites": (f"{TEXT}\n{NODE.text()}", "contains 2 invites"),
+        "a foreign character in its length": (changed_at(1, "1"), "damaged"),
+        "a foreign character in its value": (changed_at(20, "1"), "damaged"),
+        "a changed letter": (changed_at(20, "7"), "damaged"),
+        "from a later version": (framed(b"\x91\x09"), "can't read the invite"),
+    }
+)
+def test_why_a_text_is_rejected(text, words):
+    assert outcome(parse_person_invite, text) == Fails(InvalidInput, words)
 
 
 @pytest.mark.slow
