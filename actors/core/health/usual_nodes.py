@@ -42,7 +42,8 @@ def record_saved(
         return None
     usual = _inherited(before, after, subject, namesakes)
     # The classes and schedules of an app go with the app, so a rollback decides nothing for them.
-    model = record_of_app(after, subject) or lone_record(after)
+    is_new = not any(before.get(key) for key in namesakes)
+    model = record_of_app(after, subject) or _lone_record(after, is_new=is_new)
     if model and model.holds_all and _may_stay(after, subject):
         usual = held_like(after, subject, usual, model)
     if usual is None or not usual.holds_all:
@@ -59,7 +60,7 @@ def record_deployed(before: View, after: View, subject: str, *, is_rollback: boo
     usual = usual_of(before, subject) if before.get(subject) else UsualNode()
     if usual is None:
         usual = _first_of_app(before, subject) or UsualNode()
-    if not is_rollback and (lone := lone_record(after)):
+    if not is_rollback and (lone := _lone_record(after, is_new=not before.get(subject))):
         usual = held_like(after, subject, usual, lone)
     return put_usual(before, subject, _with_functions(after, subject, replace(usual, unfit=())))
 
@@ -99,6 +100,11 @@ def put_usual(view: View, subject: str, usual: UsualNode | None) -> Txn | None:
     return Txn((as_read(view, key),), ((key, encode(usual) if usual else None),))
 
 
+def _lone_record(view: View, *, is_new: bool) -> UsualNode | None:
+    """After a restore, a cluster has one node for a while. An edit then ties no spread work."""
+    return lone_record(view) if is_new or not has_had_several_nodes(view) else None
+
+
 def _may_stay(view: View, subject: str) -> bool:
     return any(part.may_stay for part in parts_of(view, subject))
 
@@ -131,18 +137,20 @@ def _inherited(
             # If nothing ever stayed, its paths come from its inputs, and may still do so.
             has_stayed = usual.is_retired or bool(covered_parts(before, key, usual))
             stays = bool(covered_parts(after, subject, usual))
-            usual = replace(usual, waits_for_worker=_still_waits(after, subject, usual))
+            usual = _with_waits(after, subject, usual)
             return replace(usual, unfit=(), is_retired=has_stayed and not stays)
     return None
 
 
-def _still_waits(view: View, subject: str, usual: UsualNode) -> bool:
-    """Return whether the jobs of an edited definition wait for an absent worker."""
+def _with_waits(view: View, subject: str, usual: UsualNode) -> UsualNode:
+    """Return the record with the waits for an absent node that an edited definition's jobs have."""
     if covered_parts(view, subject, usual):
-        # If it had been retired, it is like a new definition.
-        return level_of(view) >= SAVING_SCHEMA if usual.is_retired else usual.waits_for_worker
-    # `spread` frees the jobs that already wait. They move with the usual warning and alert.
-    return usual.waits_for_worker and not _asks_to_spread(view, subject)
+        if usual.is_retired:  # so it is like a new definition
+            return replace(usual, waits_for_worker=level_of(view) >= SAVING_SCHEMA)
+        return usual
+    if _asks_to_spread(view, subject):  # its waiting jobs move with the usual warning and alert
+        return replace(usual, waits_for_worker=False, was_alone=False)
+    return usual
 
 
 def _asks_to_spread(view: View, subject: str) -> bool:
