@@ -39,13 +39,20 @@ def reminder(view: View, node: str, subjects: list[str], joined_ms: int) -> Item
 
 def staying_text(view: View, node: str, subjects: list[str]) -> str:
     """Say which work stays on a node, how long it waits for that node, and how to spread it."""
-    name, names = name_of(view, node), sorted(map(keys.last, subjects))
+    name, names = name_of(view, node), sorted(_named(view, subject) for subject in subjects)
     more = f" and {len(names) - _NAMED:,} more" if names[_NAMED:] else ""
     listed = f"{', '.join(names[:_NAMED])}{more}"
     has_apps = any(subject.startswith(keys.APPS) for subject in subjects)
     wait = wait_sentence(name, "calls and jobs" if has_apps else "jobs")
     advice = spread_advice((keys.kind(key), syntax_of(view, key)) for key in subjects)
     return f"the work that you saved while {name} was alone stays there: {listed}. {wait}. {advice}"
+
+
+def _named(view: View, subject: str) -> str:
+    """An earlier release may have kept only the commands of a pipeline."""
+    places = places_of(view, subject)
+    is_partial = any(place.part.may_stay and not place.home and place.nodes[1:] for place in places)
+    return keys.last(subject) + (" (in part)" if is_partial else "")
 
 
 def wait_sentence(node_name: str, work: str) -> str:

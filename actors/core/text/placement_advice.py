@@ -26,6 +26,13 @@ _PLACE_BY_KIND: Final = {
     "hook": " to its job",
 }
 _PLACE_BY_SYNTAX: Final = {"decorator": " to its decorator", "javascript": " to its options"}
+_AMONG_OTHERS: Final = {
+    "": " to a job",
+    _PLACE_BY_KIND["pipeline"]: " to a pipeline's `defaults`",
+    _PLACE_BY_KIND["hook"]: " to a hook's job",
+    _PLACE_BY_SYNTAX["decorator"]: " to a function's decorator",
+    _PLACE_BY_SYNTAX["javascript"]: " to a registration's options",
+}
 _YAML_WORDS: Final = ("true", "false", "null", "yes", "no", "on", "off")
 
 
@@ -52,9 +59,15 @@ def spread_advice(written: Iterable[tuple[str, Syntax]]) -> str:
     places: dict[str, set[str]] = {}
     for kind, syntax in written:
         places.setdefault(_SETTINGS[syntax][1], set()).add(_place_of(kind, syntax))
-    # One setting may serve several kinds, each of which has it in another place.
-    settings = (f"`{line}`{min(own) if len(own) == 1 else ''}" for line, own in places.items())
+    is_mixed = sum(map(len, places.values())) > 1
+    settings = (f"`{line}`{_listed(own) if is_mixed else min(own)}" for line, own in places.items())
     return f"To allow any node, add {', or '.join(settings)}"
+
+
+def _listed(places: Iterable[str]) -> str:
+    """Name the kind of work in each place, because "its" would be ambiguous."""
+    *others, last = sorted(_AMONG_OTHERS.get(place, place) for place in places)
+    return f"{','.join(others)} or{last}" if others else last
 
 
 def _place_of(kind: str, syntax: Syntax) -> str:

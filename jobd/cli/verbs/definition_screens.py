@@ -170,7 +170,7 @@ def _read(client: Client, reference: str) -> dict[str, Any] | None:
 def _header(
     client: Client, definition: dict[str, Any], own_facts: Facts, problems: Sequence[str]
 ) -> list[str]:
-    health = definition["health"] or {}
+    health, place = definition["health"] or {}, definition.get("runs_on") or {}
     causes = _causes(client, definition)
     distinct = dict.fromkeys([*causes, health.get("moved") or "", *problems])
     next_at = definition["next_at"]
@@ -179,7 +179,7 @@ def _header(
         "Runs": Whole(definition["runs"]),
         "Input": value_text(definition["input"]),
         "Started by": definition["started_by"],
-        "Usual node": health.get("usual_node"),
+        "Usual node": health.get("usual_node") or place.get("usual_node"),
         "Next run": joined(relative(next_at), when(next_at), by=", on "),
         "Results": " ".join(mark(result["state"]) for result in reversed(definition["results"])),
         "Defined by": _owner(definition),

@@ -15,6 +15,7 @@ from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 
+import click
 import msgspec
 import pytest
 
@@ -25,6 +26,7 @@ from actors.core.server.starting import next_step
 from actors.core.server.status import server_named
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn
+from actors.core.text.placement_advice import spread_advice
 from actors.model import keys
 from actors.model.codec import SCHEMA, decode
 from actors.model.usual_node import UsualNode
@@ -767,6 +769,7 @@ def test_the_commands_of_0_8_0_keep_their_usual_node_and_its_other_steps_stay_fr
     assert [cluster.place_told(step) for step in "ab"] == ["n1", ANY]
     cluster.told = ""  # so each job runs away from n1 if it may
     assert start(cluster) == {"a": "n1", "b": "pc"}
+    assert "stays there: work (in part)." in cluster.attention()[0]
 
 
 def test_a_usual_node_of_0_8_0_opens():
@@ -783,10 +786,10 @@ def test_the_work_of_a_cluster_stays_free_through_a_restore(make, kind, is_saved
     cluster = make("cloud")
     KINDS[kind][0](cluster, {})
     restore(cluster)
-    if is_saved_again:  # on a lone node
+    if is_saved_again:  # while the other nodes have yet to be adopted
         KINDS[kind][0](cluster, {"description": "edited"})
     cluster.join("new")
-    assert is_free(cluster, kind) != is_saved_again
+    assert is_free(cluster, kind)
 
 
 @pytest.mark.slow
@@ -840,6 +843,36 @@ def test_a_queue_from_before_the_join_is_offered_only_to_its_node(make):
 # -- what you are told
 
 
+def test_the_advice_for_several_kinds_says_where_each_takes_the_setting():
+    kinds = [("trigger", "yaml"), ("pipeline", "yaml"), ("hook", "yaml"), ("app", "decorator")]
+    assert spread_advice(kinds) == (
+        "To allow any node, add `placement: {spread: true}` to a hook's job, to a job or to a "
+        'pipeline\'s `defaults`, or `placement={"spread": True}` to `jobd.App`'
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", ["job", "pipeline"])
+def test_spread_ends_the_wait_for_a_cordoned_lone_node(make, kind):
+    cluster, path = make("lone node"), "/triggers/work/fire"
+    if kind == "pipeline":
+        path = "/pipelines/work/trigger"
+
+    def save(job):
+        cluster.save(pipeline(a=job) if kind == "pipeline" else MANUAL | job)
+        cluster.look()
+
+    save(SCRIPT)
+    cluster.join("pc")
+    cluster.look()
+    cluster.cordon("n1")
+    cluster.http(f"POST {path}", {})
+    ((job_id, _),) = cluster.served.do(open_tasks, cluster.node)
+    assert not cluster.served.do(cluster.claimants, job_id)
+    save(SCRIPT | SPREAD)
+    assert cluster.served.do(cluster.claimants, job_id)
+
+
 @pytest.mark.slow
 def test_one_reminder_lists_the_work_until_it_is_placed(make, jobctl):
     cluster = make("lone node")
@@ -847,6 +880,7 @@ def test_one_reminder_lists_the_work_until_it_is_placed(make, jobctl):
     cluster.deploy({}, FUNCTION | {"name": "shop-work"} | HOURLY)
     cluster.save(MANUAL | SCRIPT | LARGE | {"name": "large"})
     cluster.join("pc")
+    assert "Usual node n1" in click.unstyle(on_terminal(jobctl, "get", "work"))  # before any run
     cluster.look()
     (item,) = cluster.attention()
     told = "stays there: shop, work. If n1 is away, drained or cordoned, calls and jobs wait 10m"
