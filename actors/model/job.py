@@ -174,6 +174,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     submitter: str = ""  # the key of the attempt that has submitted it, unless it is detached
     replaces: str = ""  # the call that an earlier attempt of its parent had made in its place
     started_over: StartedOver | None = None  # the first, of any task
+    stays_with: str = ""  # the key of its ancestor's definition or app, if a lone node holds that
 
     @property
     def original(self) -> str:

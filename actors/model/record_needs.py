@@ -231,6 +231,8 @@ def _of_hook(hook: HookRecord) -> int:
 
 
 def _of_job(job: Job) -> int:
+    if job.stays_with:
+        return HOLDING_SCHEMA
     if job.started_over:
         return STARTED_OVER_SCHEMA
     if job.submitter:
@@ -361,7 +363,7 @@ def _of_task(task: Task) -> int:
 
 
 def _of_usual_node(usual: UsualNode) -> int:
-    if usual.holds_all or usual.fitted or usual.has_run or usual.was_cordoned:
+    if usual.holds_all or usual.fitted or usual.has_run or usual.was_cordoned or usual.children:
         return HOLDING_SCHEMA
     return SAVING_SCHEMA if usual.waits_for_worker or usual.doubt else USUAL_SCHEMA
 

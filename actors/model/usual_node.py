@@ -33,6 +33,7 @@ class UsualNode(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     fitted: tuple[int, ...] = ()  # the marks of the parts that have ever fitted `node`
     has_run: bool = False  # before a second node joined
     was_cordoned: bool = False  # when `node` was last seen alone
+    children: tuple[int, ...] = ()  # the marks of the child jobs that have succeeded on `node`
 
 
 class Saver(msgspec.Struct, frozen=True, array_like=True):

@@ -1,5 +1,6 @@
 """With real nodes: backups stay on their machine when another joins, and other work spreads."""
 
+import json
 import os
 import re
 
@@ -32,6 +33,33 @@ def encode() -> int:
 @app.job(resources={"memory": MOST})
 def film() -> int:
     return encode.submit().result()
+"""
+REPORT = """\
+import os, time, jobd
+app = jobd.App("report")
+
+@app.job
+def page(n: int) -> str:
+    time.sleep(0.2)
+    return os.environ["JOBD_NODE"]
+
+@app.job(resources={"memory": MOST})
+def chart() -> int:
+    return 1
+
+def pages() -> list[str]:
+    return list(page.map(range(8)))
+
+def charts() -> int:
+    return chart.submit().result()
+"""
+# More parents than slots, so their children need lent slots.
+CRAWL = """\
+export async function run() {
+  const child = { name: "page", type: "js", code: "export const run = () => 1" }
+  const ids = await Promise.all([1, 2, 3].map(() => jobd.jobs.submit(child)))
+  return (await Promise.all(ids.map((id) => jobd.jobs.wait(id)))).map((job) => job.node)
+}
 """
 
 
@@ -183,3 +211,38 @@ def test_the_calls_of_an_app_stay_on_its_lone_node_until_its_deploy_spreads_them
             assert "blog runs on any node" in deploy(line)
             assert nodes_of_thumbnails() == {"n1", "pc"}
             assert "blog runs on any node" in jobctl("app", "rollback", "blog", code=0).err
+
+
+def test_the_children_of_saved_jobs_stay_on_their_lone_node_until_those_jobs_spread(tmp_path):
+    with running([tmp_path / "n1"], "--slots=2") as cluster:
+        node, project = cluster.nodes[0], tmp_path / "report"
+        project.mkdir()
+        jobctl = Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, project)
+        (n1,) = node.call("GET", "/nodes")["items"]
+        most = f"{n1['memory_bytes_total'] * 3 // 5 >> 20}MiB"
+        (project / "report.py").write_text(REPORT.replace("MOST", f'"{most}"'))
+
+        def save(name, **keys):
+            (project / "job.json").write_text(
+                json.dumps({"name": name, "trigger": "manual"} | keys)
+            )
+            jobctl("apply", "-f", "job.json", code=0)
+
+        def start(name):
+            return node.call("POST", f"/triggers/{name}/fire", {})["id"]
+
+        def nodes_of_children(*parents):
+            for job in map(node.ended, parents):
+                assert job["state"] == "succeeded", job["detail"]
+            return {each for id_ in parents for each in node.call("GET", f"/jobs/{id_}/output")}
+
+        report = {"type": "python", "module": "report.py", "files": ["report.py"]}
+        save("pages", **report, function="pages")
+        save("charts", **report, function="charts", resources={"memory": most})
+        save("crawl", type="js", code=CRAWL)
+        with cluster.worker("pc", "--slots=2"):
+            assert nodes_of_children(start("pages")) == {"n1"}
+            assert nodes_of_children(*(start("crawl") for _ in range(12))) == {n1["id"]}
+            assert "can never start" in node.ended(start("charts"))["detail"]
+            save("pages", **report, function="pages", placement={"spread": True})
+            assert nodes_of_children(start("pages")) == {"n1", "pc"}

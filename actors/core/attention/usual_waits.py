@@ -27,7 +27,7 @@ def wait_item(view: View, work: Work, now_ms: int) -> Item | None:
     advice = "To end this wait and allow any node, add `placement: {spread: true}`"
     if choice.subject.startswith(keys.APPS):
         advice = spread_advice([("app", syntax_of(view, choice.subject))])
-    elif work.job.run:
+    elif choice.subject.startswith(keys.PIPELINES):
         advice += " to all its steps"
     detail = (
         f"{_skipped(view, choice.subject, since_ms)}its usual node "

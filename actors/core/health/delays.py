@@ -115,10 +115,10 @@ def _long_usual_wait(view: View, key: str, job: Job, now_ms: int) -> HealthFindi
 
 
 def _is_one_of_many(view: View, work: Work) -> bool:
-    """Return whether a job is a call, an item or a batch, for which a long queue is normal."""
+    """Return whether a job is a call, a child, an item or a batch, whose long queue is normal."""
     part = as_part(view, work.job, work.spec)
     is_call = tie_of(view, work.job, work.spec).startswith(keys.APPS)
-    return is_call or part.is_fan_out or part.is_consumer
+    return is_call or bool(work.job.stays_with) or part.is_fan_out or part.is_consumer
 
 
 def _overdue(key: str, from_ms: int, limit_ms: int, now_ms: int) -> HealthFinding | None:

@@ -36,6 +36,7 @@ from actors.core.job.run_changes import changed_files, changes_of_repeat
 from actors.core.job.run_date import inherited_date
 from actors.core.job.shared_code import share_code
 from actors.core.job.states import first
+from actors.core.job.usual_node.ties import inherited_tie
 from actors.core.job.work import Work, event, pipeline_of, put
 from actors.core.records import buckets
 from actors.core.records.content import Change, combined
@@ -125,9 +126,11 @@ def accept(
 
 
 def _related(view: View, job: Job, spec: JobSpec, claim: Claim | None) -> Job:
-    """Return a new job with its parent and its date, if it takes those from other work."""
+    """Return a new job with its parent, its usual node and its date, if other work gives those."""
     if claim is not None:
         job = tied(view, job, spec, claim)
+    if subject := inherited_tie(view, job, spec):
+        job = msgspec.structs.replace(job, stays_with=subject)
     if job.date or not (date := inherited_date(view, job)):
         return job
     return msgspec.structs.replace(job, date=date)

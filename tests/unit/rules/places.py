@@ -253,6 +253,23 @@ class Cluster(starts.Site):
         state = self.node.state
         return [task for task in open_tasks(self.node) if is_queued(load(state, *task).record)]
 
+    def submit_from(self, attempt, spec):
+        """Submit a job as a running attempt does, and return its id."""
+        job_id, task, n = keys.attempt_parts(attempt)
+        headers = {"JobD-Job": job_id, "JobD-Task": str(task), "JobD-Attempt": str(n)}
+        return self.http("POST /jobs", spec, headers=headers)["id"]
+
+    def with_descendants(self, *specs):
+        """Let the next job submit the first of these jobs before it ends, that one the next, ..."""
+        left = list(specs)
+
+        def end(attempt):
+            if left:
+                self.submit_from(attempt, left.pop(0))
+            return Ending("succeeded", "exit", 0)
+
+        self.end = end
+
     def while_waiting(self):
         self.node.clock.time_ms += 5 * MINUTE_MS
 

@@ -22,6 +22,7 @@ import pytest
 from actors.core import schedule
 from actors.core.job import Ending
 from actors.core.scheduling.waiting import WaitingWork
+from actors.core.security.job_token import job_token
 from actors.core.server.starting import next_step
 from actors.core.server.status import server_named
 from actors.core.spec.job_types import JOB_TYPES
@@ -29,6 +30,7 @@ from actors.core.store.txn import Txn
 from actors.core.text.placement_advice import spread_advice
 from actors.model import keys
 from actors.model.codec import SCHEMA, decode
+from actors.model.job import Job
 from actors.model.usual_node import UsualNode
 from tests.support.crossing import covering, crossed
 from tests.support.jobctl import InProcess
@@ -198,7 +200,21 @@ def _mapped_over_pipeline(cluster, more):
     cluster.http("POST /pipelines/work/trigger", {})
 
 
+def _with_children(play_parent):
+    def play(cluster, more):
+        child = cluster.uploaded(cluster.spec(more))
+        cluster.with_descendants(child | {"name": "child"}, child | {"name": "grandchild"})
+        play_parent(cluster, {})
+        cluster.run()
+        assert len(cluster.claims) >= 3
+
+    return play
+
+
+PARENTS = ("start", "schedule", "event", "webhook", "hook", "consumer", "step", "map")
+CHILDREN = {f"child of {start}": _with_children(starts.STARTS[start].play) for start in PARENTS}
 STORIES_OF_APPS = {
+    "child of a call": _with_children(_called_by_name),
     "call by name": _called_by_name,
     "call with code": _called_with_code,
     "app's schedule": _scheduled_by_app,
@@ -207,6 +223,7 @@ STORIES = {
     **{start: starts.STARTS[start].play for start in DIMENSIONS["start"]},
     "fan-out": _saved_fan_out,
     "map of pipelines": _mapped_over_pipeline,
+    **CHILDREN,
     **STORIES_OF_APPS,
 }
 WITH_SEVERAL_JOBS = ("map", "fan-out", "map of pipelines", "call by name", "call with code")
@@ -222,7 +239,10 @@ class Twin(NamedTuple):
     def is_possible(self):
         if self.story in STORIES_OF_APPS and self.type != "python":
             return False
-        return self.joins != "after one job" or self.story in WITH_SEVERAL_JOBS
+        if self.story in CHILDREN and self.story != "child of start" and self.type != "js":
+            return False  # a parent's way of starting is independent of its child's type
+        has_several_jobs = self.story in WITH_SEVERAL_JOBS or self.story.startswith("child")
+        return self.joins != "after one job" or has_several_jobs
 
 
 def twins():
@@ -280,7 +300,8 @@ def test_a_second_node_changes_nothing_but_one_reminder(
 
 
 def _topics_for(served, start):
-    return topics_of(served, Path("../topics").absolute()) if start == "consumer" else nullcontext()
+    has_topic = start.endswith("consumer")
+    return topics_of(served, Path("../topics").absolute()) if has_topic else nullcontext()
 
 
 # -- what the saving says
@@ -838,6 +859,145 @@ def test_a_queue_from_before_the_join_is_offered_only_to_its_node(make):
     cluster.join("pc")
     waiting.nodes_changed()
     assert waiting.wanted(job_id, 0).placement.node == "n1"
+
+
+# -- the children of that work
+
+CHILD = FUNCTION | {"name": "child", "function": "part"}
+
+
+def family(cluster, *descendants, kind="job"):
+    """Start saved work, and return the claims of its last descendant and the alerts of moves."""
+    cluster.with_descendants(*descendants)
+    start(cluster, KINDS[kind][1])
+    return cluster.claims[-1][1:], len([text for text in cluster.look() if MOVED in text])
+
+
+STAYED, FREE = (("n1", 0, []), 0), (("pc", 0, []), 0)
+
+
+@pytest.fixture
+def joined(make):
+    """Return a cluster whose saved job is from its lone node."""
+    cluster = make("lone node")
+    cluster.save(MANUAL | SCRIPT)
+    cluster.join("pc")
+    cluster.look()
+    return cluster
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_line_that_spreads_work_spreads_its_children(make, kind):
+    cluster = make("lone node")
+    KINDS[kind][0](cluster, {})
+    cluster.join("pc")
+    undeployed = CHILD | {"labels": {"jobd.app": "undeployed"}}
+    family(cluster, undeployed, kind=kind)
+    assert {ran.node for ran in cluster.claims} == {"n1"}
+    KINDS[kind][0](cluster, SPREAD)
+    cluster.http(f"POST {KINDS[kind][1]}", {})
+    attempt = cluster.served.do(cluster.node.start, *cluster.served.do(open_tasks, cluster.node)[0])
+    assert cluster.claimants(cluster.submit_from(attempt, undeployed)) == ["n1", "pc"]
+
+
+@pytest.mark.slow
+def test_a_child_s_own_placement_holds_for_its_children(joined):
+    assert family(joined, CHILD | {"placement": {"node": "pc"}}) == FREE
+    joined.with_descendants(CHILD | {"placement": {"node": "n1"}}, CHILD)
+    seen = []
+    joined.before_claim = lambda: seen.append(joined.claimants(*joined._queued()[-1]))
+    start(joined, KINDS["job"][1])
+    assert seen[-1] == ["n1", "pc"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_fitted", [False, True])
+def test_a_child_that_does_not_fit_alerts_only_if_it_has_fitted(make, has_fitted):
+    cluster = make("lone node")
+    cluster.save(MANUAL | SCRIPT)
+    family(cluster, CHILD if has_fitted else CHILD | {"function": "other"})
+    cluster.join("pc")
+    warnings = ["left_usual_node"] * has_fitted
+    assert family(cluster, CHILD | LARGE) == (("pc", 0, warnings), has_fitted)
+    assert family(cluster, CHILD | LARGE) == (("pc", 0, warnings), 0)
+    assert family(cluster, CHILD | LARGE, CHILD | {"function": "small"}) == STAYED
+
+
+@pytest.mark.slow
+def test_a_child_waits_ten_minutes_for_its_node_but_a_busy_node_is_no_problem(joined):
+    joined.http("POST /triggers/work/fire", {})
+    parent = joined.served.do(joined.node.start, *joined.served.do(open_tasks, joined.node)[0])
+    joined.submit_from(parent, CHILD | {"warn_after": "1d"})
+    joined.served.do(joined.node.end, parent, Ending("succeeded", "exit", 0))
+    joined.node.clock.time_ms += HOUR_MS
+    assert not joined.look()
+    joined.run()
+    joined.before_claim = lambda: joined.claims and joined.cordon("n1")
+    assert family(joined, CHILD) == (("pc", 10 * MINUTE_MS, ["left_usual_node"]), 1)
+
+
+@pytest.mark.slow
+def test_the_retry_of_a_child_stays_when_its_parent_is_gone(joined):
+    family(joined, CHILD)
+    parent, child = joined.ran
+    gone = (keys.job(parent), None), (keys.spec(parent), None)
+    joined.served.do(joined.node.commit, Txn((), gone))
+    assert joined.claimants(joined.http(f"POST /jobs/{child}/retry", {})["id"]) == ["n1"]
+
+
+@pytest.mark.slow
+def test_the_child_of_a_durable_function_stays(make):
+    cluster = make("lone node")
+    cluster.save(FUNCTION | MANUAL | {"durable": True})
+    cluster.join("pc")
+    cluster.http("POST /triggers/work/fire", {})
+    ((parent, _),) = cluster.served.do(open_tasks, cluster.node)
+    token = job_token(cluster.node.state, cluster.served.do(cluster.node.start, parent))
+    body = {"attempt": 1, "number": 1, "digest": "1", "action": CHILD}
+    cluster.http(f"POST /jobs/{parent}/calls", body, token=token)
+    assert cluster.claimants(cluster.node.state.get(keys.call(parent, 1)).record.job) == ["n1"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "parent", ["one-off", "broadcast", "saved in a cluster", "command of 0.8.0"]
+)
+def test_the_children_of_other_work_run_on_any_node(make, parent):
+    cluster = make("n1" if parent == "saved in a cluster" else "lone node")
+    set_level(cluster.served, 11 if "0.8.0" in parent else SCHEMA)
+    cluster.save(MANUAL | BACKUP)
+    cluster.deploy({})
+    if not cluster.node.workers:
+        cluster.join("pc")
+    set_level(cluster.served, SCHEMA)
+    cluster.look()
+    if parent == "broadcast":
+        cluster.http("POST /broadcast?wait=1ms", FUNCTION | {"labels": {"jobd.app": "shop"}})
+    elif parent == "one-off":
+        cluster.http("POST /jobs", COMMAND | {"name": "work"})
+    else:
+        cluster.http("POST /triggers/work/fire", {})
+    attempt = cluster.served.do(cluster.node.start, *cluster.served.do(open_tasks, cluster.node)[0])
+    assert cluster.claimants(cluster.submit_from(attempt, CHILD)) == ["n1", *cluster.node.workers]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("request_", ["/triggers/other/fire", "/apps/shop/functions/run"])
+def test_saved_work_that_a_job_starts_runs_where_its_own_saving_said(joined, request_):
+    joined.save(MANUAL | COMMAND | {"name": "other"})
+    joined.deploy({})
+    joined.http("POST /triggers/work/fire", {})
+    ((parent, _),) = joined.served.do(open_tasks, joined.node)
+    joined.http(f"POST {request_}", {}, headers={"JobD-Job": parent})
+    (started,) = (id_ for id_, _ in joined.served.do(open_tasks, joined.node) if id_ != parent)
+    assert joined.claimants(started) == ["n1", "pc"]
+
+
+def test_a_job_of_0_8_0_opens_without_a_usual_node():
+    job = Job(state="pending", since_ms=1, name="child", type="js", submitted_ms=1)
+    fields = msgspec.to_builtins(job)[: Job.__struct_fields__.index("replaces") + 1]
+    assert decode("job", bytes([11]) + msgspec.msgpack.encode(fields)) == job
 
 
 # -- what you are told

@@ -40,7 +40,7 @@ def choose(view: View, job: Job, record: Job | Task, spec: JobSpec, now_ms: int)
     usual = usual_of(view, subject) or UsualNode()
     nodes: tuple[str, ...] = (usual.node,) if usual.node else ()
     read: list[str] = [keys.usual_node(subject)]
-    if subject.startswith(keys.PIPELINES):
+    if job.run and subject.startswith(keys.PIPELINES):
         nodes = _nodes_of_step(view, job, usual)
         read.append(keys.run(job.run))
     for node in nodes:

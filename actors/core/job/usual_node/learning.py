@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
 from actors.core.job.usual_node.nodes import absence_of, members_at, sole_node, usual_of
-from actors.core.job.usual_node.part import is_command
+from actors.core.job.usual_node.part import child_part, is_command
 from actors.core.job.usual_node.ties import as_part, definition_of, tie_of
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
@@ -25,10 +25,13 @@ from actors.model.run import Run, Step
 from actors.model.usual_node import USUAL_SCHEMA, UsualNode
 
 _STEPS_READ: Final = 32  # of each recent run
+_CHILDREN: Final = 64  # each costs a write, and a job may give all its children different names
 
 
 def record_job_success(view: View, work: Work, node: str) -> Change:
     """Return the change that goes with a job's success. A step counts only with its whole run."""
+    if work.job.stays_with:
+        return _record_child(view, work, node)
     subject = "" if work.job.run else tie_of(view, work.job, work.spec)
     return record_success(view, subject, node) if subject else Change()
 
@@ -85,6 +88,17 @@ def beside_reused_steps(view: View, run: Run, reused: Iterable[Step]) -> Run:
     if earlier is not None and earlier.record.node in nodes:
         return replace(run, node=earlier.record.node)
     return replace(run, node=nodes[-1])
+
+
+def _record_child(view: View, work: Work, node: str) -> Change:
+    """Remember that a child fits the usual node, so that it alerts when it stops fitting."""
+    usual, mark = usual_of(view, work.job.stays_with), child_part(work.spec).mark
+    if usual is None or usual.node != node:
+        return Change()
+    if mark in usual.children or len(usual.children) >= _CHILDREN:
+        return Change()
+    key, children = keys.usual_node(work.job.stays_with), (*usual.children, mark)
+    return Change((as_read(view, key),), (put(key, replace(usual, children=children)),))
 
 
 def _after_success(view: View, usual: UsualNode, node: str) -> UsualNode:

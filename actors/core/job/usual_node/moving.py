@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from actors.core.cluster.node_names import name_of
 from actors.core.job.usual_node.choice import Choice
 from actors.core.job.usual_node.nodes import absence_of, misfit_of
+from actors.core.job.usual_node.part import child_part
 from actors.core.job.work import Work, put
 from actors.core.records.content import Change
 from actors.core.spec.machine_signs import sign_of
@@ -70,6 +71,8 @@ def _name_of_part(work: Work) -> str:
     """The items of a map share an alert, and so do the calls of a function."""
     if work.job.run:
         return work.job.step.partition("/")[0]
+    if work.job.stays_with:
+        return child_part(work.spec).name
     call = work.spec.app_call
     return call.function if call else work.job.name
 

@@ -12,6 +12,7 @@ from msgspec.structs import asdict
 
 from actors.core.cluster.adoption import is_member
 from actors.core.job.usual_node.nodes import misfit_of
+from actors.core.python.function_name import function_of
 from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.spec.job import readable_part
 from actors.core.spec.machine_signs import sign_in, sign_of
@@ -25,9 +26,10 @@ from actors.model.usual_node import SAVING_SCHEMA, UsualNode
 
 @dataclass
 class Part:
-    """A definition's job, a step, or a function of an app. A definition's job has no `name`.
+    """A definition's job, a step, a function of an app, or a job that one of these submits.
 
-    Only a part without a placement `may_stay`. The items of a map count as a fan-out.
+    A definition's job has no `name`. Only a part without a placement `may_stay`. The items of a map
+    count as a fan-out.
     """
 
     work: JobSpec | StepSpec
@@ -90,7 +92,7 @@ def stays(view: View, usual: UsualNode, part: Part) -> bool:
     """
     if not is_covered(view, usual, part):
         return False
-    if usual.node and part.mark in usual.fitted:
+    if usual.node and (part.mark in usual.fitted or part.mark in usual.children):
         return True
     if usual.holds_all:
         return (is_member(view, usual.node) and part.fits(view, usual.node)) or bool(part.sign)
@@ -120,3 +122,8 @@ def is_command(view: View, part: Part) -> bool:
 def function_part(function: str, queue: str, spec: JobSpec, *, may_stay: bool = True) -> Part:
     """Return a function of an app as a part. Each of its queues may need other resources."""
     return Part(spec, f"{function} on {queue}" if queue else function, may_stay)
+
+
+def child_part(spec: JobSpec) -> Part:
+    """Return a child job as a part. Only a run shows which children a definition has."""
+    return Part(spec, f"child {function_of(spec) or spec.name}")

@@ -7,7 +7,8 @@ from typing import Final
 from actors.core.cluster.adoption import is_member
 from actors.core.job.starter import runs_around, starter_of
 from actors.core.job.usual_node.nodes import usual_of
-from actors.core.job.usual_node.part import Part, function_part, stays
+from actors.core.job.usual_node.part import Part, child_part, function_part, stays
+from actors.core.job.work import load_job
 from actors.core.python.app_name import APP
 from actors.core.spec.machine_signs import is_unplaced, sign_of
 from actors.core.store.view import View
@@ -28,14 +29,14 @@ def tie_of(view: View, job: Job, spec: JobSpec) -> str:
     """Return the key of the definition or app whose node a job stays on, or "" for any node."""
     if not is_unplaced(spec):
         return ""
+    if job.stays_with:
+        return tie_to_app(view, spec) or _tie_of_child(view, job.stays_with, spec)
     if subject := definition_of(view, job, spec):
         usual = usual_of(view, subject) or _NO_RECORD
         part = as_part(view, job, spec)
         if (not _has_no_choice(view, usual) or part.sign) and stays(view, usual, part):
             return subject
-    if job.cause is not None and job.cause.kind == "broadcast":
-        return ""
-    return tie_to_app(view, spec)
+    return "" if _is_of_broadcast(job) else tie_to_app(view, spec)
 
 
 def tie_to_app(view: View, spec: JobSpec) -> str:
@@ -44,9 +45,21 @@ def tie_to_app(view: View, spec: JobSpec) -> str:
     usual = usual_of(view, subject) if subject else None
     if usual is None or not usual.holds_all or _has_no_choice(view, usual):
         return ""
-    call = spec.app_call
-    part = function_part(call.function, call.queue, spec) if call else Part(spec)
-    return subject if stays(view, usual, part) else ""
+    return subject if stays(view, usual, _as_call(spec)) else ""
+
+
+def inherited_tie(view: View, job: Job, spec: JobSpec) -> str:
+    """Return a new job's `stays_with`. It is stored, because a job may outlast its ancestors."""
+    if job.cause is None or spec.app_call is not None or not is_unplaced(spec):
+        return ""
+    if job.retry_of and (original := view.get(keys.job(job.retry_of))):
+        return original.record.stays_with
+    if job.cause.kind != "job" or not view.count("usual"):
+        return ""
+    parent = load_job(view, job.cause.id)
+    subject = _holder_of(view, parent.job, parent.spec) if parent else ""
+    # Saved work that a job starts runs where its own saving has said.
+    return subject if subject and _namesake(view, spec) in ("", subject) else ""
 
 
 def app_key_of(spec: JobSpec) -> str:
@@ -70,6 +83,8 @@ def definition_of(view: View, job: Job, spec: JobSpec) -> str:
 
 def as_part(view: View, job: Job, spec: JobSpec) -> Part:
     """Return a job as a part of its definition."""
+    if job.stays_with:
+        return child_part(spec)
     step = job.step.partition("/")[0]  # without the index of an item
     return Part(
         spec,
@@ -78,6 +93,40 @@ def as_part(view: View, job: Job, spec: JobSpec) -> Part:
         is_fan_out=spec.fanned_out or _is_in_map(view, job.run, step),
         is_consumer=spec.batch is not None,
     )
+
+
+def _as_call(spec: JobSpec) -> Part:
+    call = spec.app_call
+    return function_part(call.function, call.queue, spec) if call else Part(spec)
+
+
+def _tie_of_child(view: View, subject: str, spec: JobSpec) -> str:
+    usual = usual_of(view, subject)
+    if usual is None or not usual.holds_all or _has_no_choice(view, usual):
+        return ""
+    return subject if stays(view, usual, child_part(spec)) else ""
+
+
+def _holder_of(view: View, job: Job, spec: JobSpec) -> str:
+    """Return the definition or app with which a job stays on a node that is or was alone, or ""."""
+    if not is_unplaced(spec) or _is_of_broadcast(job):
+        return ""
+    if job.stays_with:
+        return job.stays_with
+    subject = definition_of(view, job, spec)
+    if subject and _holds(view, subject, as_part(view, job, spec)):
+        return subject
+    app = app_key_of(spec)
+    return app if app and _holds(view, app, _as_call(spec)) else ""
+
+
+def _holds(view: View, subject: str, part: Part) -> bool:
+    usual = usual_of(view, subject)
+    return usual is not None and usual.holds_all and stays(view, usual, part)
+
+
+def _is_of_broadcast(job: Job) -> bool:
+    return job.cause is not None and job.cause.kind == "broadcast"
 
 
 def _has_no_choice(view: View, usual: UsualNode) -> bool:
