@@ -200,6 +200,22 @@ def _mapped_over_pipeline(cluster, more):
     cluster.http("POST /pipelines/work/trigger", {})
 
 
+def _served(cluster, more):
+    """A server that has stopped starts again for the next request."""
+    if cluster.case.type == "python":
+        Path("main.py").write_text("class run: ...\n")
+    cluster.submit(more, trigger={"serve": {} if cluster.case.type == "python" else {"port": 8000}})
+    request = {"awaited": "", "caller": "", "new_id": cluster.node.new_id}
+    for _ in range(2):
+        assert cluster.decide(
+            lambda state, now_ms: next_step(
+                state, server_named(state, "work"), now_ms=now_ms, **request
+            )
+        )
+        cluster.run()
+        cluster.node.clock.time_ms += 10 * MINUTE_MS  # the backoff of a start that wasn't ready
+
+
 def _with_children(play_parent):
     def play(cluster, more):
         child = cluster.uploaded(cluster.spec(more))
@@ -222,6 +238,7 @@ STORIES_OF_APPS = {
 STORIES = {
     **{start: starts.STARTS[start].play for start in DIMENSIONS["start"]},
     "fan-out": _saved_fan_out,
+    "server": _served,
     "map of pipelines": _mapped_over_pipeline,
     **CHILDREN,
     **STORIES_OF_APPS,
@@ -241,6 +258,8 @@ class Twin(NamedTuple):
             return False
         if self.story in CHILDREN and self.story != "child of start" and self.type != "js":
             return False  # a parent's way of starting is independent of its child's type
+        if self.story == "server":
+            return JOB_TYPES[starts.TYPES[self.type][1]["type"]].listens
         has_several_jobs = self.story in WITH_SEVERAL_JOBS or self.story.startswith("child")
         return self.joins != "after one job" or has_several_jobs
 
@@ -274,7 +293,8 @@ def _seen_in(twin, cluster, *, joins):
     cluster.run()
     assert cluster.claims
     assert bool(cluster.node.workers) == joins
-    warnings = re.findall(r"warning: .*", "\n".join(cluster.said))
+    # On a busy machine, the in-memory node logs its slow steps beside the client's warnings.
+    warnings = re.findall(r"warning: (?!.*blocked the event loop).*", "\n".join(cluster.said))
     return {"jobs": cluster.claims, "alerts": cluster.look(), "warnings": warnings}
 
 
@@ -593,21 +613,6 @@ def test_a_sub_pipeline_runs_where_its_own_saving_said(make):
     assert "where the pipeline child runs (step b)" in cluster.told
     assert start(cluster) == {"a": "cloud", "inner": "pc"}
     assert not any(ran.notices for ran in cluster.claims)
-
-
-@pytest.mark.slow
-def test_a_saved_server_stays_on_its_lone_node(make):
-    cluster = make("lone node")
-    cluster.save({"name": "work", "trigger": {"serve": {"port": 8000}}} | COMMAND)
-    cluster.join("cloud", "pc")
-    request = {"awaited": "", "caller": "", "new_id": cluster.node.new_id}
-    cluster.decide(
-        lambda state, now_ms: next_step(
-            state, server_named(state, "work"), now_ms=now_ms, **request
-        )
-    )
-    ((job_id, _),) = cluster.served.do(open_tasks, cluster.node)
-    assert cluster.claimants(job_id) == ["n1"]
 
 
 @pytest.mark.slow
