@@ -16,6 +16,9 @@ from actors.core.job.files.moves import awaited_by
 from actors.core.job.files.workspace import awaited_run
 from actors.core.job.permits import in_use
 from actors.core.job.poll import is_unmet_check
+from actors.core.job.usual_node.choice import choose
+from actors.core.job.usual_node.nodes import present_absence_of, sole_node
+from actors.core.job.usual_node.ties import may_be_tied
 from actors.core.store.view import View
 from actors.core.text.stored_notices import without_warnings
 from actors.model import keys
@@ -62,7 +65,7 @@ def sentence_of(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
         return _scheduled(job, spec)
     if other := awaited_run(view, job_id, job):
         return workspace_wait(view, other)
-    return _interrupted(view, job) or f"queued{_for_what(view, spec)}"
+    return _interrupted(view, job) or f"queued{_for_what(view, job, spec)}"
 
 
 def workspace_wait(view: View, other: str) -> str:
@@ -100,7 +103,7 @@ def _running(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
     if job.displaced_by:
         return f"stopping for {named(view, job.displaced_by)}"
     if job.tasks > 1 and not view.count(keys.attempts_of(job_id)):
-        return f"tasks waiting{_for_what(view, spec)}"
+        return f"tasks waiting{_for_what(view, job, spec)}"
     if spec.checkpoint and (move := awaited_by(view, keys.attempt(job_id, 0, job.n))):
         source = "a copy" if move.copy else f"node {name_of(view, move.source)}"
         return f"fetching its saved state from {source}"
@@ -133,12 +136,24 @@ def _how_far(job: Job) -> str:
     return f" at {percent}%" if percent else ""
 
 
-def _for_what(view: View, spec: JobSpec) -> str:
+def _for_what(view: View, job: Job, spec: JobSpec) -> str:
     for limit in spec.concurrency:
         if in_use(view, limit) >= limit.max:
             return f" behind the {'rate limit' if limit.per_ms else 'key'} {limit.key}"
     if spec.placement.pool is not None:
         return f" for pool {spec.placement.pool}"
+    if absent := _absent_usual_node(view, job, spec):
+        return absent
     if spec.gpu is not None:
         return " (needs a GPU)"  # it may be waiting for a slot instead
     return f" for node {name_of(view, spec.placement.node)}" if spec.placement.node else ""
+
+
+def _absent_usual_node(view: View, job: Job, spec: JobSpec) -> str:
+    """A sentence has no clock, so these words must stay true once the wait is over."""
+    if not may_be_tied(job, spec) or sole_node(view):
+        return ""
+    choice = choose(view, job, job, spec, job.since_ms)
+    node = choice.bound.node if choice and choice.bound else ""
+    absence = present_absence_of(view, node) if node else ""
+    return f" while its usual node {name_of(view, node)} {absence}" if absence else ""

@@ -1091,6 +1091,21 @@ def test_status_shows_calls_that_wait_for_their_node(make):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize(("leave", "state"), [("cordon", "drained or cordoned"), ("sleep", "away")])
+def test_ps_names_the_absent_node_for_which_work_waits(make, jobctl, kind, leave, state):
+    cluster = make("lone node")
+    KINDS[kind][0](cluster, {})
+    cluster.http(f"POST {KINDS[kind][1]}", {})
+    cluster.served.do(open_tasks, cluster.node)
+    cluster.join("pc")
+    assert "usual node n1 is" not in jobctl("ps", code=0).text
+    getattr(cluster, leave)("n1")
+    assert "usual node n1" in on_terminal(jobctl, "ps")
+    assert f"usual node n1 is {state}" in jobctl("ps", code=0).text
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("story", ["start", "consumer", "map", "fan-out", "call by name"])
 def test_a_busy_node_makes_only_a_single_job_stuck(make, served, story):
     class QueuedError(Exception):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -18,6 +18,14 @@ from actors.model.spec import JobSpec
 from actors.model.usual_node import UsualNode
 
 _DISK_PROBLEMS: Final = (DISK_FULL, READ_ONLY)
+
+
+class _Absence(NamedTuple):
+    past: str
+    present: str
+
+
+_PRESENT: Final = _Absence("", "")
 
 
 def usual_of(view: View, subject: str) -> UsualNode | None:
@@ -59,18 +67,27 @@ def sole_node(view: View) -> str:
 
 
 def absence_of(view: View, node: str) -> str:
-    """Return why a node takes no work, such as `was away`, or "" if it does."""
+    """Return why a node has taken no work, such as `was away`, or "" if it takes work."""
+    return _absence(view, node).past
+
+
+def present_absence_of(view: View, node: str) -> str:
+    """Return the same in the present tense, such as `is away`."""
+    return _absence(view, node).present
+
+
+def _absence(view: View, node: str) -> _Absence:
     if not is_member(view, node):
-        return "had been removed"
+        return _Absence("had been removed", "has been removed")
     session, entry = view.get(keys.session(node)), view.get(keys.node(node))
     if session is None or session.record.state != "up":
-        return "was away"
+        return _Absence("was away", "is away")
     if entry is not None and entry.record.cordoned:
-        return "was drained or cordoned"
+        return _Absence("was drained or cordoned", "is drained or cordoned")
     disks = filter(None, (view.get(key) for key in _disk_keys(node)))
     if any(disk.record.problem for disk in disks):
-        return "couldn't write to its disk"
-    return ""
+        return _Absence("couldn't write to its disk", "can't write to its disk")
+    return _PRESENT
 
 
 def keys_of_node(node: str) -> tuple[str, ...]:
