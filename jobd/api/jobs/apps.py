@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Any, Final
 
+from actors.core.attention.runs_on import runs_on
 from actors.core.deploy.contents import contents_of
 from actors.core.job.deployed import code_of, find_app
 from actors.core.security.expired_tokens import has_ended
@@ -53,6 +54,7 @@ def _view(call: Call[Any, Any], name: str, entry: Entry[App]) -> AppView:
         health=health_view(view, keys.app(name)),
         versions=[version_view(each, app.undone) for each in app.versions],
         deploy=deploy_view(view, name, call.gateway.rooms()),
+        runs_on=runs_on(view, keys.app(name)),
     )
 
 

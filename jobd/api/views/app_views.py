@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
+from actors.model.unpinned import RunsOn
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.deploy_views import DeployView, VersionView
 from jobd.api.views.health_views import WorkHealth
@@ -29,6 +30,7 @@ class AppView(msgspec.Struct, frozen=True, kw_only=True):
     health: WorkHealth | None = None
     versions: list[VersionView] = []
     deploy: DeployView | None = None
+    runs_on: RunsOn | None = None
 
 
 class AppPage(Page[AppView], frozen=True):

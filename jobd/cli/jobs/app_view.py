@@ -159,7 +159,7 @@ def show(session: Session, name: str, *, form: str) -> None:
     facts = {"name": name, "version": _version(app), "health": _health(app)}
     if deploy.get("problem") or _deploy(app):
         facts |= {"problem": deploy["problem"], "check": deploy["job"]}
-    for runs_on in deploy.get("runs_on", ()):
+    if runs_on := app.get("runs_on"):
         facts["place"] = runs_on["text"]
     print_lines(_heading(facts) if is_screen(form) else field_lines("table", facts))
     calls = [

@@ -6,7 +6,6 @@ import sys
 
 from playwright.sync_api import expect
 
-from actors.core.deploy.progress import advance
 from actors.core.health.usual_nodes import put_usual, refreshed
 from actors.core.health.work_index import SubjectWork
 from actors.core.job.work import put
@@ -216,11 +215,7 @@ def test_an_app_of_a_lone_node_says_where_it_stays_after_a_join(memory_tab):
     node, app = served.node, keys.app("shop")
     set_level(served, SCHEMA)
     served.do(node.commit, Txn((), (put(keys.node("n1"), NodeRecord("n1")),)))
-    served.call(
-        "PUT", "/apps/shop/deploy", {"bases": [FUNCTION], "functions": {"run": {}}, "now": True}
-    )
-    while txn := served.do(advance, node.state, "shop", (), node.clock.time_ms, node.new_id):
-        served.do(node.commit, txn)
+    served.call("PUT", "/apps/shop", {"bases": [FUNCTION], "functions": {"run": {}}})
     served.do(node.commit, Txn((), (put(keys.node("pc"), NodeRecord("pc")),)))
     joined = refreshed(node.state, app, node.clock.time_ms, SubjectWork({}, {}, {}))
     served.do(node.commit, put_usual(node.state, app, joined))

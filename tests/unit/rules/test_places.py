@@ -1106,6 +1106,16 @@ def test_ps_names_the_absent_node_for_which_work_waits(make, jobctl, kind, leave
 
 
 @pytest.mark.slow
+def test_an_app_that_was_stored_without_a_deploy_shows_its_place(make, jobctl):
+    cluster = make("lone node")
+    cluster.http("PUT /apps/shop", {"bases": [FUNCTION], "functions": {"run": {}}})
+    assert "runs on" not in jobctl("app", "get", "shop", code=0).text
+    cluster.join("pc")
+    assert call(cluster).node == "n1"
+    assert "shop runs on its usual node n1" in jobctl("app", "get", "shop", code=0).text
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("story", ["start", "consumer", "map", "fan-out", "call by name"])
 def test_a_busy_node_makes_only_a_single_job_stuck(make, served, story):
     class QueuedError(Exception):

@@ -249,11 +249,7 @@ export default function App() {
               {app.deploy?.job && <Link href={pageOf("job", app.deploy.job)}>Show the check</Link>}
             </div>
           )}
-          {app.deploy?.runs_on?.map(({ message }) => (
-            <p key={message} className="mute">
-              {prose(message)}
-            </p>
-          ))}
+          {app.runs_on && <p className="mute">{prose(app.runs_on.message)}</p>}
           {status && <Functions name={name} status={status} />}
           <Calls name={name} />
           {status && <Definitions {...status} />}
