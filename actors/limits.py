@@ -561,6 +561,8 @@ HEALTH_AWAY_S: Final = 24 * 3600
 # Work that waits for its usual node is unhealthy after this time. If it was saved while that node
 # was alone, it also waits this long for the node to return.
 USUAL_NODE_WAIT_S: Final = 600
+# Queued jobs that a scheduler places again in one step, as after a join. The others follow.
+PLACED_AGAIN: Final = 128
 # A voter is unhealthy once it has been away for this time, and for its `wait_when_away`.
 HEALTH_VOTER_AWAY_S: Final = 120
 # A schedule stays healthy after an outage if its next run is due within this time.

@@ -176,7 +176,7 @@ class Scheduler(Claimer):
         """Carry out the planner's plans, and claim the next work for each free slot."""
         if self.next_is(Answered) and not with_queue:
             return  # a commit answers many claims at once, and the last response decides for all
-        if (bound_ms := self._waiting.unbind()) is not None:
+        if (bound_ms := self._waiting.revisit()) is not None:
             yield After(bound_ms / 1000, _Turn(), key="bound")
         self._order_calls()
         if self._order.deferred or self._order.turns:

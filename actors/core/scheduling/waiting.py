@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from actors import limits
 from actors.core.cluster.node_state import is_alone
 from actors.core.job.files.checkpoint_wait import bound_to, pinned, placed_there
 from actors.core.job.files.file_sets import Holders, holders_for
@@ -36,6 +37,7 @@ from actors.core.scheduling.blocked import Blocked, Contenders, Line
 from actors.core.scheduling.dependents import Dependents
 from actors.core.scheduling.lending import is_child
 from actors.core.scheduling.pending import Pending
+from actors.core.scheduling.revisits import Revisits
 from actors.core.scheduling.unfetchable import Unfetchable
 from actors.core.scheduling.watchers import Watchers
 from actors.core.spec.machine_signs import is_unplaced
@@ -85,7 +87,7 @@ class WaitingWork:
         self._claiming = claiming
         self._lending = lending
         self._unfetchable = Unfetchable()
-        self._bound: dict[Key[Job | Task], int] = {}  # until when each waits for one node
+        self._revisits = Revisits()
         self._staying: dict[Key[Job | Task], str] = {}  # its node, until a watched key changes
         self._watchers = Watchers()
         self._is_alone = is_alone(view)
@@ -103,6 +105,7 @@ class WaitingWork:
 
     def fill(self, state: State) -> None:
         """Add all queued work, reading each job only once. Nothing may be waiting yet."""
+        unbound: list[Key[Job | Task]] = []
         for key, job in open_jobs(state):
             if job.tasks > 1:
                 for task, _ in state.scan(keys.tasks_of(keys.last(key))):
@@ -110,7 +113,14 @@ class WaitingWork:
             elif job.displaced_by:
                 self.update(key)
             elif is_queued(job) and not job.is_held and key not in self._claiming:
-                self._add(key, job, job, peek_spec(state, key))
+                spec = peek_spec(state, key)
+                is_long = len(self.backlog) + len(self.blocked) >= limits.PLACED_AGAIN
+                binds_later = is_long and spec.checkpoint is None and may_be_tied(job, spec)
+                self._add(key, job, job, spec, binds_later=binds_later)
+                if binds_later:
+                    unbound.append(key)
+        if unbound:
+            self._revisits.after_change(keys.JOBS, unbound)
 
     def job_changed(self, key: Key[Job]) -> None:
         """Update a job, or the pending tasks of a fan-out, which a user may have steered."""
@@ -128,7 +138,7 @@ class WaitingWork:
         job_id, index = work_of(key)
         self.blocked.discard(job_id, index)
         self.withdraw(job_id, index)
-        self._bound.pop(key, None)
+        self._revisits.discard_time(key)
         self._staying.pop(key, None)
         if key in self._watchers.watched:
             self._watchers.remove(key)
@@ -149,7 +159,15 @@ class WaitingWork:
         if job.record.tasks == 1 or keys.kind(key) == "task":
             self._add(key, entry.record, job.record, spec_of(self._view, job_id))
 
-    def _add(self, key: Key[Job | Task], record: Job | Task, job: Job, spec: JobSpec) -> None:
+    def _add(
+        self,
+        key: Key[Job | Task],
+        record: Job | Task,
+        job: Job,
+        spec: JobSpec,
+        *,
+        binds_later: bool = False,
+    ) -> None:
         if job.workspace:
             self._watchers.add(key, [keys.workspace(job.workspace)])
             if other := awaited_run(self._view, keys.last(key), job):
@@ -163,7 +181,7 @@ class WaitingWork:
         if record.state == "waiting":
             place_ms = self._now_ms()
         waits = Pending(*work_of(key), priority, place_ms, tie)
-        if spec.checkpoint is not None or may_be_tied(job, spec):
+        if not binds_later and (spec.checkpoint is not None or may_be_tied(job, spec)):
             spec = self._bind(key, record, job, spec)
         if job.is_awaited:
             self.awaited[key], spec = waits, without_slot(spec)
@@ -189,7 +207,7 @@ class WaitingWork:
         for bound in (saved, choice.bound if choice else None):
             if bound is not None and bound.holds(now_ms):
                 if bound.until_ms is not None:
-                    self._bound[key] = bound.until_ms
+                    self._revisits.at(key, bound.until_ms)
                 elif spec.checkpoint is None and spec.server is None:
                     self._staying[key] = bound.node
                 return pinned(spec, bound.node)
@@ -197,33 +215,40 @@ class WaitingWork:
 
     def watched_changed(self, key: str) -> None:
         """Update the work whose node or turn depends on a key."""
-        for work in self._watchers.of(key):
+        watchers = self._watchers.of(key)
+        if len(watchers) > limits.PLACED_AGAIN:
+            self._revisits.after_change(key, watchers)
+            return
+        for work in watchers:
             self.update(work)
 
     def nodes_changed(self) -> None:
         """Bind the queue to its usual node when a second node joins. A lone node binds nothing."""
         was_alone, self._is_alone = self._is_alone, is_alone(self._view)
         if was_alone and not self._is_alone and self._view.count("usual"):
-            for job_id, index in list(self.backlog):
-                if self._view.get(keys.spec(job_id)):  # the view may be ahead of the queue
-                    self.update(record_of(self._view, job_id, index))
+            self._revisits.after_change(keys.NODES, self._records([*self.backlog, *self.blocked]))
+
+    def _records(self, work: list[tuple[str, int]]) -> Iterator[Key[Job | Task]]:
+        for job_id, index in work:
+            is_stored = self._view.get(keys.spec(job_id))  # the view may be ahead of the queue
+            yield record_of(self._view, job_id, index) if is_stored else keys.job(job_id)
 
     def holders_changed(self) -> None:
         """Update the work whose files can be fetched."""
         for job_id, index in self._unfetchable.fetchable(self._view):
             self.update(record_of(self._view, job_id, index))
 
-    def unbind(self) -> int | None:
-        """Let work that has waited long enough for one node start anywhere.
+    def revisit(self) -> int | None:
+        """Place some work again whose node may have changed, or whose wait for a node is over.
 
-        Return the milliseconds until the next such wait is over, or None.
+        Return the milliseconds until more such work is due, or None.
         """
-        if not self._bound:
-            return None
         now_ms = self._now_ms()
-        for key in [key for key, until_ms in self._bound.items() if until_ms <= now_ms]:
+        for _ in range(limits.PLACED_AGAIN):
+            if (key := self._revisits.take(now_ms)) is None:
+                break
             self.update(key)
-        return min(self._bound.values()) - now_ms if self._bound else None
+        return self._revisits.left_ms(now_ms)
 
     # -- choosing
 

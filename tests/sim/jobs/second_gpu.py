@@ -66,7 +66,7 @@ class Training(Given):
                 need(record.requeues == limits.REQUEUES, "goes on", record.detail)
                 return
             self._tell_queue()
-            self.queue.unbind()
+            self.queue.revisit()
             self._schedule()
             self._check()
 

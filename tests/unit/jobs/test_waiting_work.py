@@ -1,7 +1,11 @@
 """Where queued work waits, where it fits, and what `job why` names as its obstacle."""
 
+from itertools import pairwise
+
+import pytest
 from msgspec.structs import replace
 
+from actors import limits
 from actors.core import placement
 from actors.core.job.permits import hash_of
 from actors.core.placement import Candidate, HeldBack, PoolRoom, Slots
@@ -17,6 +21,7 @@ from actors.model.job_files import FileSource
 from actors.model.pool import PoolLease
 from actors.model.spec import Placement, Poll, Retry
 from actors.model.trigger import ServerJob, ServeSource
+from actors.model.usual_node import UsualNode
 from actors.model.workspace import Workspace
 from tests.unit.jobs.scene import (
     GPU,
@@ -75,7 +80,7 @@ def places(waiting):
         "reserving": [work.job_id for work, _ in waiting.reserving("a")],
         "displaced": [each.work.job_id for each in waiting.displaced()],
         "booked": "x" * waiting.has_booked_room,
-        "bound": "x" * (waiting.unbind() is not None),
+        "bound": "x" * (waiting.revisit() is not None),
     }
     return " ".join(name for name, ids in lists.items() if "x" in ids)
 
@@ -138,9 +143,65 @@ def test_a_job_enters_the_backlog_when_its_turn_comes(parts, change, key):
 def test_a_job_waits_for_its_checkpoint_only_for_a_while():
     scene = Scene(node("b"), job("x", **SAVED_ON_B), job("y", **SAVED_ON_B, since_ms=NOW))
     waiting, left_ms = queue(scene), SAVES["checkpoint"].wait_ms - 1000
-    assert (waiting.unbind(), waiting.wanted("x", 0).placement.node) == (left_ms, "b")
+    assert (waiting.revisit(), waiting.wanted("x", 0).placement.node) == (left_ms, "b")
     scene.now_ms += left_ms
-    assert (waiting.unbind(), waiting.wanted("x", 0).placement.node) == (1000, None)
+    assert (waiting.revisit(), waiting.wanted("x", 0).placement.node) == (1000, None)
+
+
+CALL = {**function("f"), "labels": {"jobd.app": "shop"}}
+KEPT = {"usual/app/shop": UsualNode(node="a", name="a", was_alone=True, holds_all=True)}
+LONG_QUEUE = 3 * limits.PLACED_AGAIN
+
+
+def steps_until_placed(waiting, node_name, change):
+    """Return how many calls each step moves to the queue of a node, or to that of any node."""
+
+    def placed():
+        shapes = waiting.backlog.shapes()
+        return sum(count for spec, count in shapes if spec.placement.node == node_name)
+
+    change()
+    counts = [0, placed()]
+    while waiting.revisit() == 0:
+        counts.append(placed())
+    return [after - before for before, after in pairwise([*counts, placed()])]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("event", ["a start", "a join", "the app spreads", "the wait ends"])
+def test_a_long_queue_is_placed_again_in_short_steps(event):
+    scene = Scene(KEPT, *(job(f"c{n}", **CALL) for n in range(LONG_QUEUE)))
+    if event != "a join":
+        scene.add(node("b") | node("a", cordoned=event == "the wait ends"))
+    waiting = queue(scene)
+    while event != "a start" and waiting.revisit() == 0:
+        pass
+
+    def change():
+        if event == "a join":
+            scene.add(node("b"))
+            waiting.nodes_changed()
+        elif event == "the app spreads":
+            scene.add({"usual/app/shop": UsualNode()})
+            waiting.watched_changed("usual/app/shop")
+        elif event == "the wait ends":
+            scene.now_ms += limits.USUAL_NODE_WAIT_S * 1000
+
+    steps = steps_until_placed(waiting, "a" if event in ("a start", "a join") else None, change)
+    assert (sum(steps), max(steps)) == (LONG_QUEUE, limits.PLACED_AGAIN)
+
+
+def test_a_call_that_was_behind_a_key_at_the_join_leaves_a_removed_node():
+    scene = Scene(KEPT, running("w", **KEY), job("x", **CALL, **KEY))
+    waiting, hashed = queue(scene), hash_of(KEY["concurrency"][0])
+    scene.add(node("b"))
+    waiting.nodes_changed()
+    waiting.revisit()
+    scene.add({keys.permit(hashed, 0): None})
+    waiting.permit_changed(hashed, is_freed=True)
+    scene.add({keys.node("a"): None})
+    waiting.watched_changed(keys.node("a"))
+    assert [spec.placement.node for spec, _ in waiting.backlog.shapes()] == [None]
 
 
 def test_a_freed_permit_goes_to_the_first_of_each_line():

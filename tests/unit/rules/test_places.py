@@ -863,6 +863,7 @@ def test_a_queue_from_before_the_join_is_offered_only_to_its_node(make):
     waiting.fill(state)
     cluster.join("pc")
     waiting.nodes_changed()
+    waiting.revisit()
     assert waiting.wanted(job_id, 0).placement.node == "n1"
 
 
