@@ -33,7 +33,6 @@ OUT_OF_REACH = {
     "real clients log in as soon as they have connected": "KAFKA_LOGIN_S",
     "CLIENTS, ASKS_PER_PEER or PEER_TIMEOUT_S applies first": "CONNECTIONS OUTBOX_ENVELOPES",
     "the `jobd` object of a script queues its calls": "ATTEMPT_CALLS",
-    "a batch of CONSUMER_BATCH_BYTES fits even as Base64": "CONSUMER_INPUT_BYTES",
     "it is far above what real programs need": """
         WASM_RUNTIME_BYTES WASM_TABLE_ELEMENTS KAFKA_REQUEST_ITEMS""",
     "it only shortens a report, and loses no work": """
