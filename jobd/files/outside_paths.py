@@ -19,7 +19,7 @@ from jobd.files.sources import Source, select
 
 
 def as_sent(paths: Mapping[str, Path]) -> dict[str, OutsidePath]:
-    """Describe some paths by their places in the job, before they are sent."""
+    """Describe some paths by their places in the job. Sending them has cached their digests."""
     return {place: OutsidePath(os.fsencode(path), _digest(path)) for place, path in paths.items()}
 
 

@@ -61,11 +61,10 @@ def with_workspace_sets(
     unsent = [path for path, state in states.items() if state != "edited"]
     if local.sent:  # a new workspace starts with the downloads, like a fresh folder
         earlier = earlier._replace(workspace=local.folder)
-    named, outside = _named(job, start, local.folder)
-    sent_outside = as_sent(outside)
     sent: dict[str, Any] = with_sets(
         job, start, lambda source: send(_without(source, local.folder, unsent)), earlier
     )
+    named, outside = _named(job, start, local.folder)
     run, ignored = _run(sent, local, states, named, earlier, start)
     changes = _changes(local, run, ignored)
     if cluster is None:
@@ -73,9 +72,7 @@ def with_workspace_sets(
     review = Review(local, run, ignored, cluster)
     relies_on = {path: it for path, it in changes.relies_on.items() if path in local.contents.named}
     changes = replace(changes, relies_on=relies_on, unchecked=tuple(review.unchecked))
-    _note_sent(local, run, changes)
-    local.contents.ignored = ignored.ever_sent()
-    local.contents.outside |= sent_outside
+    _note_sent(local, run, changes, ignored, outside)
     _report_deleted_downloads(local, states)
     _save_changed(local, before)
     _mention_changes(review, run)
@@ -170,7 +167,13 @@ def _digests(run: Run) -> dict[str, str]:
     return {path: digest_of(msgspec.msgpack.encode(its))[:32] for path, its in entries.items()}
 
 
-def _note_sent(local: LocalWorkspace, run: Run, changes: LocalChanges) -> None:
+def _note_sent(
+    local: LocalWorkspace,
+    run: Run,
+    changes: LocalChanges,
+    ignored: IgnoredPaths,
+    outside: Mapping[str, Path],
+) -> None:
     local.note_sent(run.files)
     files, named = local.contents.files, local.contents.named
     for path in run.gone:
@@ -181,6 +184,8 @@ def _note_sent(local: LocalWorkspace, run: Run, changes: LocalChanges) -> None:
     named |= changes.sends
     for path in local.contents.outside.keys() & run.files.keys():
         del local.contents.outside[path]
+    local.contents.outside |= as_sent(outside)
+    local.contents.ignored = ignored.ever_sent()
 
 
 def _state(local: LocalWorkspace) -> tuple[object, ...]:
