@@ -256,7 +256,7 @@ def test_with_which_work_a_new_child_stays(parent, child, records, subject):
 def asleep(*, worker=True, has_no_vote=False, wait_ms=60 * MINUTE):
     """Return the node `a`, which went away a minute ago."""
     profile = NodeProfile(
-        2, Resources(4000), ("command",), wait_ms=wait_ms, has_no_vote=has_no_vote
+        2, Resources(4000), ("command", "python"), wait_ms=wait_ms, has_no_vote=has_no_vote
     )
     since = {keys.session("a"): Session("lost", 1, NOW - MINUTE, "a")}
     return node("a", profile=profile, worker=worker) | since
