@@ -5,7 +5,14 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.alert.news import may_have_news, news_for, skipped_news
+from actors.core.alert.announce import announce
+from actors.core.alert.news import (
+    failures_for,
+    may_have_news,
+    news_for,
+    owes_recovery,
+    skipped_news,
+)
 from actors.core.attention.failures import PastFailures
 from actors.core.attention.standing import (
     empty_success,
@@ -18,7 +25,9 @@ from actors.core.health.delays import delay_of
 from actors.core.health.losses import LOSSES
 from actors.core.health.skipped_days import backfill_advice, skipped_days
 from actors.core.health.work_index import SubjectWork
+from actors.core.store.txn import Txn
 from actors.model import keys
+from actors.model.app import AppCall
 from actors.model.cause import Cause
 from actors.model.event import Event
 from actors.model.health import (
@@ -34,39 +43,86 @@ from actors.model.health import (
 from actors.model.hook import Alert, Delivery, HookRecord, Sending
 from actors.model.ids import make_id
 from actors.model.job_files import ArtifactRecord, Artifacts, Upload
+from actors.model.level import Level
+from actors.model.node import NodeProfile
 from actors.model.recurrence import Recurrence
-from actors.model.run import Step
-from actors.model.schedule import Fire
+from actors.model.resources import Resources
+from actors.model.run import Run, Step
+from actors.model.schedule import Fire, Schedule
 from actors.model.session import Session
 from actors.model.spec import Placement, Trigger
+from actors.model.target import Target
+from actors.model.topic import Batch
 from actors.model.trigger import EventSource, TriggerRecord, WebhookSource
-from tests.unit.jobs.scene import GPU, KEY, NOW, job, node, running
-from tests.unit.jobs.test_usual_node_cases import (
-    ALONE,
-    APP,
-    BATCH,
-    CALL,
-    FINDING,
-    FIRED,
-    HELD,
-    HELD_CHILD,
-    MINUTE,
-    NO_GPU,
-    PATIENT,
-    PYTHON,
-    SCHEDULE,
-    SIGN,
-    STEP,
-    TRIGGER,
-    X,
-    asleep,
-    cluster,
-    level,
-    run,
-    schedule,
-    usual,
-)
-from tests.unit.tables import Says, cases
+from actors.model.usual_node import UsualNode
+from tests.unit.jobs.scene import GPU, KEY, NOW, Scene, function, job, node, running
+from tests.unit.tables import Says, cases, store, written
+
+MINUTE = 60_000
+SCHEDULE = keys.schedule("backup")
+TRIGGER = keys.trigger("backup")
+APP = keys.app("shop")
+ON_A = UsualNode(node="a", name="a", is_settled=True)
+HELD = replace(ON_A, was_alone=True, holds_all=True, waits_for_worker=True)
+SIGN = {"cwd": "/srv/www"}
+PYTHON = function("f")
+FIRED = {"cause": Cause("schedule", "backup@2027-01-15T03:00:00Z")}
+STEP = {"cause": Cause("run", "r"), "run": "r", "step": "load"}
+CHILD = {"cause": Cause("job", "parent")}
+HELD_CHILD = CHILD | {"stays_with": SCHEDULE}
+CALL = PYTHON | {"app_call": AppCall("shop", "mail")}
+BATCH = {
+    "cause": Cause("stream", "orders/0/0-0", via=(TRIGGER,)),
+    "batch": Batch("orders", "backup", "p.0", 0, 1, 1),
+}
+NO_GPU = node("a", cards=())
+ALONE = dict.fromkeys(node("b"))
+FINDING = HealthFinding("moved", NOW - MINUTE, "it has moved", keys.job("earlier"))
+
+
+def level(schema):
+    return {keys.LEVEL: Level(schema)}
+
+
+def usual(record=ON_A, of=SCHEDULE, **changes):
+    return {keys.usual_node(of): replace(record, **changes)}
+
+
+def schedule(target=None, **fields):
+    target = target or Target("job", "backup")
+    daily = Recurrence(cron=("0 3 * * *",))
+    record = Schedule(recurrence=daily, target=target, created_ms=0, principal="me", cursor_ms=0)
+    return {SCHEDULE: record, keys.template("backup"): job("backup", **fields).spec}
+
+
+def run(name="r", state="running", **fields):
+    own = {"pipeline": "etl", "definition": "", "pipeline_revision": 0, "created_ms": 0}
+    return {keys.run(name): Run(state=state, **{"since_ms": NOW} | own | fields)}
+
+
+def cluster(*parts):
+    """Return a scene with two nodes. A part can also be a list of operations."""
+    scene = Scene(node("b"))
+    for part in parts:
+        if isinstance(part, list):
+            scene.state.apply(Txn((), tuple(part)))
+        else:
+            scene.add(part)
+    return scene
+
+
+def asleep(*, worker=True, has_no_vote=False, wait_ms=60 * MINUTE):
+    """Return the node `a`, which went away a minute ago."""
+    profile = NodeProfile(
+        2, Resources(4000), ("command", "python"), wait_ms=wait_ms, has_no_vote=has_no_vote
+    )
+    since = {keys.session("a"): Session("lost", 1, NOW - MINUTE, "a")}
+    return node("a", profile=profile, worker=worker) | since
+
+
+PATIENT = usual(waits_for_worker=True)
+X = keys.job("x")
+
 
 HOUR = 60 * MINUTE
 DAY = 24 * HOUR
@@ -149,6 +205,7 @@ UPLOADS = {"artifacts": Artifacts(("out",), uploads=(Upload("out", "s3://b"),))}
 FAILED_RUN = run(state="failed", since_ms=NOW - 2000)
 OF_BACKUP, OF_RUN = [("backup", "failed", 1)], [("etl", "failed", 1)]
 OF_EVENT = [("backup", "failed for event 7-0", 1)]
+OF_SHOP = PYTHON | {"labels": {"jobd.app": "shop"}}
 ITEM = PYTHON | {"labels": {"map": make_id(NOW, 1)}}
 
 
@@ -156,6 +213,8 @@ ITEM = PYTHON | {"labels": {"map": make_id(NOW, 1)}}
     "a failure": ([FAILURE], ONE),
     "an old failure": ([failed(at_ms=NOW - DAY)], []),
     "namesakes share an item": ([FAILURE, called(failed("z"))], [("work", "failed", 2)]),
+    "other names don't": ([FAILURE, failed("z")], [*ONE, ("z", "failed", 1)]),
+    "an app's functions do": ([failed(**OF_SHOP), failed("z", **OF_SHOP)], [("shop", "failed", 2)]),
     "a step": ([failed(**STEP)], []),
     "a child": ([failed(parent="p")], []),
     "an item of a map": ([failed(**ITEM)], []),
@@ -594,6 +653,23 @@ NEVER = NOW + DAY
     "an empty upload": (
         SCHEDULE, [daily(), succeeded(**FIRED, **UPLOADS), without_files("y")], ("failed", 1, 0)
     ),
+    "a cancel repairs nothing": (
+        SCHEDULE, [daily(), FAILS, job("y", "cancelled", **FIRED)], ("failed", 1, 0)
+    ),
+    "a backfill repairs a backfill": (
+        SCHEDULE, [daily(), failed(**BACKFILL), succeeded(**BACKFILL)], (None, 0, 1)
+    ),
+    "a batch that gets further jobs": (
+        SCHEDULE, [daily(), failed(batch=replace(BATCH["batch"], end=2))], FINE
+    ),
+    "a listed failure counts once": (SCHEDULE, [daily(), recorded(), FAILS], FINE),
+    "a queued run takes a miss's place": (SCHEDULE, [daily(missed(15), queued=(day(15),))], FINE),
+    "a skip counts once": (
+        SCHEDULE, [daily(fired(14), skip()), since(HOUR), health(unstarted_ms=day(15))], FINE
+    ),
+    "a skip after its node slept": (
+        SCHEDULE, [daily(fired(14), skip()), since(HOUR), session("up", 6 * HOUR)], FINE
+    ),
     "a missed run": (SCHEDULE, [daily(missed(15), next_ms=NEVER)], ("missed", 1, 0)),
     "the last run ever": (SCHEDULE, [daily(missed(15))], ("missed", 1, 0)),
     "it counts once": (SCHEDULE, [daily(missed(15)), health(unstarted_ms=day(15))], FINE),
@@ -675,3 +751,130 @@ LATER = replace(FINDING, at_ms=NOW)
 def test_a_move_is_recorded_once(subject, parts, expected):
     found = assessed(subject, parts)
     assert (found and (found.move, found.told_of_move)) == expected
+
+
+@cases({
+    "stored since level 11": (11, (day(14), day(15))),
+    "older nodes would drop them": (10, None),
+})  # fmt: skip
+def test_a_schedules_health_has_its_skipped_days(schema, times):
+    found = assessed(SCHEDULE, [daily(missed(14, "error"), missed(15)), level(schema)])
+    assert (found.skipped and found.skipped.times) == times
+    assert found.unstarted_ms == day(15)
+
+
+def test_a_counted_result_is_remembered():
+    found = assessed(SCHEDULE, [daily(), FAILS])
+    assert [each.work for each in found.recent] == [X]
+    assert found.counted == cluster(daily(), FAILS).state.get(X).revision
+
+
+FIRST, SECOND = SeparateFailure(BROKE, "event 7-0", 1), SeparateFailure(BROKE, "", 2)
+
+
+@cases({
+    "enough in a row": (2, 2, [FIRST, SECOND]),
+    "too few": (3, 2, []),
+    "only the untold": (1, 1, [SECOND]),
+    "all were told": (1, 0, []),
+})  # fmt: skip
+def test_which_separate_failures_are_news(after, untold, expected):
+    record = HealthRecord(separate=(FIRST, SECOND))
+    assert list(failures_for(alert(after=after), record, untold)) == expected
+
+
+@cases({
+    "a schedule's run by hand": (SCHEDULE, [FIRST, SECOND], True),
+    "work with its own input": (SCHEDULE, [FIRST], False),
+    "a trigger with a schedule's name": (TRIGGER, [SECOND], False),
+})  # fmt: skip
+def test_which_separate_failures_get_a_recovery(subject, failures, expected):
+    assert owes_recovery(cluster(daily()).state, subject, failures) is expected
+
+
+CHAT = "backup/CHAT"
+TO_CHAT = hook(alert=Alert(to=("CHAT",)))
+MOVED = HealthRecord(move=FINDING)
+ONCE_BY_HAND = replace(BY_HAND, separate_count=1)
+FAILED_EVENT = HealthRecord(separate=(SeparateFailure(BROKE, "event 7-0", 1),), separate_count=1)
+
+
+def queued(state, record, now_ms=NOW):
+    """Announce a schedule's health, and return the new deliveries by their keys."""
+    records = written(state, announce(state, {SCHEDULE: record}, now_ms))
+    return {key: each for key, each in records.items() if isinstance(each, Delivery)}
+
+
+def news_in(deliveries):
+    return [notice["news"] for each in deliveries.values() for notice in each.event.data["notices"]]
+
+
+@cases({
+    "nothing": (TO_CHAT, {}, WELL, []),
+    "a break": (TO_CHAT, {}, BROKEN, ["broken"]),
+    "a hook that is no alert": (hook(), {}, BROKEN, []),
+    "a recovery": (TO_CHAT, {}, HealthRecord(announced={CHAT: told()}), ["recovered"]),
+    "a deleted namesake had heard of it": (
+        replace(TO_CHAT, created_ms=NOW), {}, replace(BROKEN, announced={CHAT: told()}), ["broken"]
+    ),
+    "the alert heard of it at its creation": (
+        replace(TO_CHAT, created_ms=NOW - HOUR), {}, replace(BROKEN, announced={CHAT: told()}), []
+    ),
+    "a move": (replace(TO_CHAT, updated_ms=FINDING.at_ms), {}, MOVED, ["moved"]),
+    "a move before the alert": (replace(TO_CHAT, updated_ms=NOW), {}, MOVED, []),
+    "a skipped day": (TO_CHAT, {}, HealthRecord(skipped=SKIPPED), ["skipped"]),
+    "older days go with a recovery": (
+        replace(TO_CHAT, created_ms=NOW - MINUTE), {},
+        HealthRecord(skipped=SKIPPED, announced={CHAT: told(ago_ms=1)}), ["recovered", "skipped"],
+    ),
+    "but not with a break": (
+        replace(TO_CHAT, created_ms=NOW - MINUTE), {}, replace(BROKEN, skipped=SKIPPED), ["broken"]
+    ),
+    "a separate failure": (TO_CHAT, {}, FAILED_EVENT, ["failed"]),
+    "one that was counted before": (TO_CHAT, health(record=FAILED_EVENT), FAILED_EVENT, []),
+    "a deleted namesake had counted it": (
+        TO_CHAT, health(record=FAILED_EVENT, created_ms=5), FAILED_EVENT, ["failed"]
+    ),
+    "too few in a row": (hook(alert=Alert(to=("CHAT",), after=2)), {}, FAILED_EVENT, []),
+})  # fmt: skip
+def test_each_piece_of_news_is_queued_once(alert, stored, record, news):
+    state = cluster(daily(), {HOOK: alert}, stored).state
+    assert news_in(queued(state, record)) == news
+    for _ in range(2):  # the first repeat must not forget who has heard
+        assert queued(state, state.get(keys.health(SCHEDULE)).record) == {}
+
+
+@cases({
+    "a run by hand": (ONCE_BY_HAND, ["recovered"]),
+    "an event stands for itself": (FAILED_EVENT, []),
+})  # fmt: skip
+def test_which_separate_failure_is_followed_by_a_recovery(record, news):
+    state = cluster(daily(), {HOOK: TO_CHAT}).state
+    queued(state, record)
+    recovered = replace(state.get(keys.health(SCHEDULE)).record, problem=None, failures=0)
+    assert news_in(queued(state, recovered)) == news
+
+
+@cases({
+    "the first message gathers for a moment": ([], BROKEN, 2000),
+    "the second has a pause": ([0], BROKEN, 5000),
+    "which grows": ([1000, 0], BROKEN, 20_000),
+    "up to five minutes": ([5, 4, 3, 2, 1, 0], BROKEN, 5 * MINUTE),
+    "an old message doesn't count": ([20 * MINUTE, 0], BROKEN, 5000),
+    "news joins a message that is due later": ([-9000], BROKEN, 9000),
+    "a first separate failure": ([0], FAILED_EVENT, 5000),
+    "further ones wait for the next pause": ([0], replace(FAILED_EVENT, separate_count=2), 20_000),
+    "but not after a quiet time": ([], replace(FAILED_EVENT, separate_count=2), 2000),
+    "nor together with a break": (
+        [0], replace(FAILED_EVENT, separate_count=2, problem=FINDING), 5000
+    ),
+})  # fmt: skip
+def test_messages_slow_down_while_they_keep_coming(sent_ago_ms, record, wait_ms):
+    (model,) = queued(cluster(daily(), {HOOK: TO_CHAT}).state, BROKEN).values()
+    state = cluster(
+        daily(), {HOOK: TO_CHAT}, health(separate_count=record.separate_count // 2)
+    ).state
+    for k, ago_ms in enumerate(sent_ago_ms):
+        sent = replace(model, state="delivered", last_ms=NOW - ago_ms)
+        store(state, {keys.delivery("backup", 0, k): sent})
+    assert [each.due_ms - NOW for each in queued(state, record).values()] == [wait_ms]

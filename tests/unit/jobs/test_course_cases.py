@@ -3,13 +3,7 @@
 from msgspec.structs import replace
 
 from actors.core.job import due, due_at, steering
-from actors.core.job.launch import (
-    FiledOutput,
-    ending,
-    in_pool,
-    late_ending,
-    output_to_file,
-)
+from actors.core.job.launch import FiledOutput, ending, in_pool, late_ending, output_to_file
 from actors.core.job.notices import artifact_notices, job_notices
 from actors.core.job.sentence import sentence_of
 from actors.core.supervisor.launch import Launch
@@ -17,6 +11,7 @@ from actors.core.supervisor.supervisor_protocol import SHUTDOWN, ExitRecord
 from actors.errors import Conflict
 from actors.model import keys
 from actors.model.call import CallRecord
+from actors.model.cause import Cause
 from actors.model.job import Attempt, Summary, Task
 from actors.model.job_files import ArtifactRecord
 from actors.model.leftovers import Leftovers
@@ -24,18 +19,27 @@ from actors.model.notice import Notice
 from actors.model.secret import Secret
 from actors.model.spec import Concurrency, Placement, Retry
 from actors.model.trigger import ServerJob, ServeSource
-from tests.unit.jobs.scene import KEY, NOW, SAVES, attempt, interrupted, job, running
-from tests.unit.jobs.test_usual_node_cases import (
-    ALONE,
-    AWAY,
-    CORDONED,
-    FIRED,
-    HELD,
-    SIGN,
-    cluster,
-    usual,
-)
+from actors.model.usual_node import UsualNode
+from tests.unit.jobs.scene import KEY, NOW, SAVES, Scene, attempt, interrupted, job, node, running
 from tests.unit.tables import Fails, Says, cases, outcome, written
+
+SCHEDULE = keys.schedule("backup")
+ON_A = UsualNode(node="a", name="a", is_settled=True)
+HELD = replace(ON_A, was_alone=True, holds_all=True, waits_for_worker=True)
+SIGN = {"cwd": "/srv/www"}
+FIRED = {"cause": Cause("schedule", "backup@2027-01-15T03:00:00Z")}
+CORDONED = node("a", cordoned=True)
+AWAY = node("a", "lost")
+ALONE = dict.fromkeys(node("b"))
+
+
+def usual(record=ON_A, of=SCHEDULE, **changes):
+    return {keys.usual_node(of): replace(record, **changes)}
+
+
+def cluster(*parts):
+    return Scene(node("b"), *parts)
+
 
 J = keys.job("j")
 QUEUED_MS = NOW - 1000
