@@ -148,6 +148,7 @@ def test_the_files_of_a_run(story, files, set_aside, pair):
     {
         "a download that lags": ("run; job out/w=1; get r1; run; job out/w=2; run", "", ""),
         "even if you send it": ("run; job out/w=1; get r1; run; job out/w=2; run out", "", ""),
+        "or a queued run rewrites it": ("run; job out/w=1; run; get r1; job out/w=2; run", "", ""),
         "an older job's download": (f"{TWO_MODELS}; get r1; run", "out/w", "--from-job r1:out/w"),
         "in each run": (f"{TWO_MODELS}; get r1; run; run", "out/w", "--from-job r1:out/w"),
         "also if it is ignored": (
