@@ -5,6 +5,7 @@ After a repair, `app retry` leaves no failure behind, and repeats none twice.
 """
 
 import importlib
+import sys
 
 import pytest
 
@@ -54,6 +55,7 @@ def test_an_app_ends_and_a_retry_completes_it(home, seed, tmp_path, monkeypatch)
     repaired = source_of(app, functions, ledger, is_repaired=True)
     (tmp_path / f"{app}.py").write_text(repaired)
     monkeypatch.syspath_prepend(tmp_path)
+    sys.modules.pop(app, None)  # the case with other nodes has another ledger
     with testing.inline():
         expected = [importlib.import_module(app).f0.submit(path).result() for path in INPUTS]
     all_calls = take(ledger)

@@ -151,6 +151,7 @@ def test_sql_sees_the_tables(past: Past) -> None:
         "types": ["VARCHAR", "INTEGER"],
         "rows": [["bad", 2]],
         "truncated": False,
+        "behind": False,
     }
     by_name = run(
         "select sum(tasks)::INT as n from jobs where name = $name", parameters={"name": "fan"}
