@@ -61,6 +61,8 @@ def test_a_full_worker_names_the_line_after_which_the_waiting_run_starts(
     )
     assert "exit code 7" in crashed.err
     until(lambda: "disk_full" in str(voter.call("GET", "/nodes")))
+    take_the_last_byte(worker.data.parent)  # or cleaning could lift it just above its floor
+    until(lambda: "has 0 B free" in str(voter.call("GET", "/nodes")))
     waiting = run(jobctl, "ls ckpt >seen", "-d").text.strip()
     line = printed_line(jobctl("job", "why", waiting, code=0).text)
     assert len(line) > 4 and printed_line(jobctl("node", "disk", "pc", code=0).both)[:5] == line[:5]
