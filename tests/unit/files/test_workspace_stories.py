@@ -437,6 +437,12 @@ def test_the_line_for_a_deleted_download(steps, paths, pair):
     assert not pair.play("run").notices
 
 
+def test_the_job_of_another_workspace_deletes_none_of_your_downloads(pair):
+    pair.play("run; job out/a=1 out/b=1; get r1; run; job out/a=")
+    LocalWorkspace(pair.mine).adopt("1" * 26)
+    assert files_of(pair.play("get r2").mine) == "out/a=1 out/b=1"
+
+
 def test_a_download_transfers_nothing_twice(pair):
     pair.play("run; job out/a=1 out/b=1; get r1; run; job out/b=22; get r2")
     assert (pair.done.files, pair.done.received_bytes) == (2, 2) and not pair.notices
