@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
-
-KEEPS_ITS_WORK: Final = "keeps its work"  # the problem of the one item after a second node joins
 
 
 class Unpinned(msgspec.Struct, frozen=True, omit_defaults=True):

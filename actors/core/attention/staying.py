@@ -12,9 +12,8 @@ from actors.core.places.lone_node import record_of_app
 from actors.core.places.where import places_of
 from actors.core.store.view import View
 from actors.core.text.amounts import span
-from actors.core.text.placement_advice import spread_advice
+from actors.core.text.placement_advice import KEEPS_ITS_WORK, spread_advice
 from actors.model import keys
-from actors.model.unpinned import KEEPS_ITS_WORK
 from actors.model.usual_node import UsualNode
 
 _NAMED: Final = 20

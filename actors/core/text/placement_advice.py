@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 
 Syntax = Literal["yaml", "flags", "mapping", "decorator", "javascript"]
 
+KEEPS_ITS_WORK: Final = "keeps its work"  # the problem of the one item after a second node joins
+
 _SETTINGS: Final[dict[Syntax, tuple[str, str]]] = {  # the pin, and the setting for any node
     "yaml": ("placement: {node: NAME}", "placement: {spread: true}"),
     "flags": ("--node NAME", "--set placement.spread=true"),

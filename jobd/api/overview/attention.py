@@ -26,12 +26,12 @@ from actors.core.history.history_port import ListJobs
 from actors.core.job.usual_node.nodes import absence_of
 from actors.core.job.work import load_job
 from actors.core.store.view import walk
+from actors.core.text.placement_advice import KEEPS_ITS_WORK
 from actors.errors import Unavailable
 from actors.model import keys
 from actors.model.ids import make_id
 from actors.model.job import Job
 from actors.model.run import RUN_SUCCEEDED
-from actors.model.unpinned import KEEPS_ITS_WORK
 from jobd.api.base.pacing import paced
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.gateway.gateway import Gateway

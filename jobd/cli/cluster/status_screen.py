@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
+from actors.core.text.placement_advice import KEEPS_ITS_WORK
 from actors.model.notice import Notice
-from actors.model.unpinned import KEEPS_ITS_WORK
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.details import facts, next_step, prose, sections, warnings
 from jobd.cli.base.drawing.layout import Layout
