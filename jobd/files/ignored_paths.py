@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Container, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
@@ -13,7 +13,7 @@ from actors.folders.packing import is_folder, pack, walk
 from jobd.files.digest_cache import DigestFile
 from jobd.files.ignore import IgnoreRules
 from jobd.files.local_workspace import UNKNOWN, LocalWorkspace, contents_of
-from jobd.files.selection import select_folder
+from jobd.files.selection import innermost, select_folder
 
 
 class Changes(NamedTuple):
@@ -22,13 +22,6 @@ class Changes(NamedTuple):
     root: str
     paths: Collection[str]
     cause: str = "ignored"
-
-
-def innermost(path: str, tops: Container[str]) -> str:
-    """Return a path, or else its nearest folder, that is among `tops`, or ""."""
-    while path and path not in tops:
-        path = path.rpartition("/")[0]
-    return path
 
 
 class IgnoredPaths:

@@ -7,7 +7,7 @@ import os
 import re
 from collections import Counter
 from collections.abc import Container
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors import limits
@@ -45,13 +45,16 @@ class Selection(NamedTuple):
         """Stop reporting paths as left out that are `sent` separately."""
         left_out = {}
         for reason, paths in self.left_out.items():
-            if missing := [path for path in paths if not _is_within(path, sent)]:
+            if missing := [path for path in paths if not innermost(path, sent)]:
                 left_out[reason] = missing
         return self._replace(left_out=left_out)
 
 
-def _is_within(path: str, tops: Container[str]) -> bool:
-    return any(str(top) in tops for top in (PurePosixPath(path), *PurePosixPath(path).parents))
+def innermost(path: str, tops: Container[str]) -> str:
+    """Return a path, or else its nearest folder, that is among `tops`, or ""."""
+    while path and path not in tops:
+        path = path.rpartition("/")[0]
+    return path
 
 
 def select_folder(folder: Path, *, is_addition: bool = False) -> Selection:

@@ -16,10 +16,11 @@ from actors.core.files.unreceived import Entry, Unreceived, by_job, fate_of_choi
 from actors.core.files.workspace_update import Download
 from actors.model.workspace_files import AskedFile, HeldFile, There
 from jobd.files.chosen_downloads import Ask, add_choice, update_choice
-from jobd.files.ignored_paths import Changes, IgnoredPaths, innermost
+from jobd.files.ignored_paths import Changes, IgnoredPaths
 from jobd.files.local_workspace import LocalWorkspace, contents_of
 from jobd.files.outside_paths import outside_changes
 from jobd.files.received import Received
+from jobd.files.selection import innermost
 
 _SENT_BY_NAME: Final = 5  # beyond that, a line names the folders of edited downloads
 
