@@ -45,7 +45,7 @@ def test_every_way_to_end_is_explained() -> None:
     # What the job supervisor calls so has another name in the store.
     renamed = {"killed": "cancelled", "lost": "node_lost"}
     reasons = {renamed.get(reason, reason) for reason in get_args(ExitReason)}
-    assert reasons <= first_column(DOCS / "guides" / "errors.md", "reason")
+    assert reasons <= first_column(DOCS / "reference" / "failure-reasons.md", "reason")
 
 
 def test_every_rule_that_code_cites_is_defined() -> None:
