@@ -14,6 +14,7 @@ and becomes free. `attempt_files.py` adds the steps for a job with `files` or `a
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import partial
 from typing import Any, ClassVar, Final, Literal
 
 import msgspec
@@ -142,7 +143,8 @@ class ExecutorSlot(LoopActor):
     """One per slot of the node.
 
     While the node `is_worker`, a voter gets copies of its logs and outputs. `awaited` returns the
-    jobs for which an attempt has waited since a monotonic time.
+    jobs for which an attempt has waited since a monotonic time. `share_bytes` is the node's
+    share for files.
     """
 
     is_urgent = True
@@ -162,6 +164,7 @@ class ExecutorSlot(LoopActor):
         local_stops: Callable[[], LocalStops] = LocalStops,
         route: FinishRoute | None = None,
         awaited: Callable[[str, float], Awaited] = lambda *_: Awaited(),
+        share_bytes: int = 0,
     ) -> None:
         super().__init__()
         self._launches = LaunchBuilder(view, name, open_secret, job_types, cards, directories)
@@ -175,6 +178,7 @@ class ExecutorSlot(LoopActor):
         self._local_stops = local_stops
         self._route = route or FinishRoute(view, Peers(node))
         self._awaited_since = awaited
+        self._in_pool = partial(in_pool, share_bytes=share_bytes)
         self._index = index
         self._node = node
         self._phase: SlotPhase = "free"
@@ -423,7 +427,7 @@ class ExecutorSlot(LoopActor):
             self.report_failure(self.attempt, error)
             what = Launch(argv=("",), refusal=_NOT_PREPARED)
         if self._spec.placement.pool is not None:
-            what = in_pool(what, self._view, self.attempt, self.clock.now_ms(), adopts=adopts)
+            what = self._in_pool(what, self._view, self.attempt, self.clock.now_ms(), adopts=adopts)
         if self._held is None and not adopts:  # else it may be running, with earlier values
             assert self._secrets is not None, "Begin brought the spec"
             self._secrets.launched(what)

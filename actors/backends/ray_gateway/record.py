@@ -45,7 +45,7 @@ class Record:
         self.log = KeptLog(log_bytes)
         self.output = Blob()
         self.artifacts = Blob()
-        self.folder = Blob()  # the working directory, if a pattern of the artifacts has no match
+        self.folder = Blob()  # the files that its job has written in its working directory
         self.states = [Blob()]  # the latest whole copy of its saved state, and the changes since
         self.copies = 0
         self.has_last_copy = False  # which its job has left when it ended

@@ -90,6 +90,7 @@ class _Additions(TypedDict, total=False):
     state: State | None
     packages: Packages | None
     folder: str  # the key that names its directory, if that is not the attempt's own
+    folder_terms: tuple[int, int] | None  # a `FolderTerms`
 
 
 class Launch(_Additions):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import AsyncGenerator, Callable
 from typing import Final, Literal, NamedTuple
 
@@ -25,6 +26,7 @@ PARTIAL: Final = ".part"  # follows the name of a file that is still arriving
 
 # The folders that a job may write without anyone missing them afterwards.
 REPLACEABLE: Final = ("**/__pycache__", "**/.venv", "**/venv", "**/node_modules")
+_BYTECODE_OR_METADATA: Final = re.compile(r"/__pycache__/|\.pyc$|\.(egg|dist)-info/|/_version\.py$")
 
 # new: the attempt has never run. restarted: it was made ready before the machine last started.
 Stage = Literal["new", "ready", "restarted"]
@@ -34,6 +36,11 @@ Check = Callable[[], None]
 
 # Yields the body at a URL, within the URL policy. Raises InvalidInput, which says what went wrong.
 Download = Callable[[str], AsyncGenerator[bytes, None]]
+
+
+def is_bytecode_or_metadata(path: str) -> bool:
+    """Return whether Python writes a file merely by building or importing a project."""
+    return _BYTECODE_OR_METADATA.search(f"/{path}") is not None
 
 
 class CopyReport(NamedTuple):

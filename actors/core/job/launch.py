@@ -13,6 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.files.pool_folder import FolderTerms
 from actors.core.job.deployed import misfit
 from actors.core.job.end_causes import released_cause
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
@@ -27,7 +28,7 @@ from actors.core.job.stop_reasons import (
     cancel_text,
     split_eviction,
 )
-from actors.core.job.work import load, waits_since_ms
+from actors.core.job.work import is_costly_run, load, waits_since_ms
 from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS, TIMEOUT_IS_FINAL, WARNING
 from actors.core.python.failures import split_reason
 from actors.core.python.variables import LOCAL_PROJECTS, PROJECT, PROJECT_ORIGIN
@@ -206,7 +207,9 @@ def with_build_files(launched: Launch, directory: str, chunks: str) -> Launch:
     return replace(launched, container=replace(container, build=build))
 
 
-def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: bool) -> Launch:
+def in_pool(
+    launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: bool, share_bytes: int = 0
+) -> Launch:
     """Return a launch for a pool, in which it may wait for the rest of its `schedule_timeout`."""
     job_id, task_index, n = keys.attempt_parts(attempt)
     work = load(view, job_id, task_index)
@@ -220,6 +223,7 @@ def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: 
     datasets = [
         PoolDataset(use.dataset, use.set, use.folder, use.copy) for use in work.spec.datasets
     ]
+    costly_after_ms = 0 if is_costly_run(work.spec, 0) else int(limits.COSTLY_WORK_S * 1000)
     pool = replace(
         launched.pool or InPool(),
         gpus=gpu.count if gpu is not None else 0,
@@ -231,6 +235,7 @@ def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: 
         continues=n > 1 or bool(work.job.resumes),
         secret_paths=tuple(secret_paths),
         datasets=tuple(datasets),
+        folder_terms=None if work.spec.is_resumable else FolderTerms(costly_after_ms, share_bytes),
     )
     return replace(launched, pool=pool)
 

@@ -10,6 +10,7 @@ from typing import Any, Final, Literal, NamedTuple
 
 import msgspec
 
+from actors.core.files.pool_folder import FolderTerms
 from actors.core.supervisor.container_rules import Injection
 from actors.model.gpu import GpuGrant
 
@@ -195,6 +196,7 @@ class InPool(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     datasets: tuple[PoolDataset, ...] = ()
     copy_every_ms: int = 0  # how often its checkpoint returns to the holder; 0: only at its end
     continues: bool = False  # an earlier attempt may have saved something
+    folder_terms: FolderTerms | None = None  # None if its folder returns as saved state
 
 
 class Isolation(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -131,6 +131,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     output_ignores_json: bool = False  # the lines before its output are JSON too
     notices: tuple[Notice, ...] = ()
     stopping_ms: int = 0  # how long it took to end after a kill or a limit
+    has_folder_terms: bool = False  # its pool has applied `InPool.folder_terms`
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):

@@ -300,8 +300,8 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
         remedy = "JavaScript jobs and commands with a `cwd` leave no folder."
         if spec.placement.pool is not None:
             remedy = (
-                "A job in a pool leaves its folder only if it is resumable (--resumable), or "
-                "after an unmatched pattern."
+                "A pool returns the files that a job wrote only after costly work or an unmatched "
+                "pattern, and a success with artifacts keeps only those. --resumable keeps all."
             )
     elif find_job(view, job_id).record.state not in TERMINAL:
         remedy = (

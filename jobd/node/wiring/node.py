@@ -159,6 +159,7 @@ class Node(NodeParts):
             served=self.served,
             probe_server=server_probe(actors, self.host, state),
             awaited=self.gateway.job_waits.awaited,
+            share_bytes=self.chunks.usage().budget_bytes,
         )
         start_agent(
             actors,

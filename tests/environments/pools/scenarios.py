@@ -114,7 +114,10 @@ class Jobs:
             for keys in ({"checkpoint": {"folder": True}}, {"checkpoint": {}}, {})
         ]
         assert kept_files(node, succeeded(node, resumable))["model.pt"] == b"weights\n"
-        for job, is_warned in ((resumable, False), (plain, True), (cheap, False)):
+        if node.engine.has_two_streams:  # a Pod's folder doesn't return yet
+            assert kept_files(node, succeeded(node, plain)) == {"model.pt": b"weights\n"}
+        is_left = not node.engine.has_two_streams
+        for job, is_warned in ((resumable, False), (plain, is_left), (cheap, False)):
             codes = [each["code"] for each in node.job(succeeded(node, job))["notices"]]
             assert ("files_left_in_pool" in codes) == is_warned
 

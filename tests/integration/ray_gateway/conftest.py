@@ -72,6 +72,7 @@ class Holder:
     def __init__(self, gateway: Gateway, epoch: int, found: Found) -> None:
         self.epoch, self.is_connected, self.problems, self.keys = epoch, False, [], None
         self.waits, self.logs, self.ends = {}, defaultdict(bytes), {}
+        self.warnings = {}
         self._directory = gateway.directory
         settings = PoolSettings(ray=RaySettings(address="http://127.0.0.1"))
         frame = Configure(cluster="cluster", pool="big", settings=settings, epoch=epoch)
@@ -119,6 +120,9 @@ class Holder:
 
     def wrote(self, key, position, stream, data):
         self.logs[key] += data
+
+    def left_behind(self, key, text):
+        self.warnings[key] = text
 
     def ended(self, key, end):
         self.ends[key] = end

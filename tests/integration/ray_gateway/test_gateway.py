@@ -22,7 +22,7 @@ from actors.backends.job_supervisor.pools.ray.locator import new_identity
 from actors.backends.ray_gateway import CERTIFICATE, wire
 from actors.backends.ray_gateway.wire import Channel, pinning
 from actors.core.files.listing import FileEntry
-from actors.core.files.work_port import ARCHIVE, ENTRIES
+from actors.core.files.work_port import ARCHIVE, ENTRIES, LEFT_FOLDER
 from actors.core.python import groups
 from actors.core.python.variables import CONVERT
 from actors.core.supervisor.launch import InPool, Launch, Python, SecretValues, Work
@@ -130,6 +130,41 @@ def test_a_failed_transfer_is_reported_with_its_cause(holder, tmp_path, monkeypa
 def test_a_deep_tree_is_packed_and_deleted(gateway, holder, tmp_path):
     assert leaving(holder, tmp_path, f"mkdir -p out{'/d' * 1100}") == ""
     until(lambda: not list(gateway.directory.glob("jobd-*")))
+
+
+WRITES = (
+    "mkdir -p .venv ckpt; echo >.venv/lib; echo >a.pyc; echo >>edited; echo saved >ckpt/last; "
+    "ln -s ckpt/last best; echo >>key; "
+)
+WRITTEN = ["best", "ckpt/last", "edited"]
+
+
+@pytest.mark.parametrize(
+    ("ending", "fields", "terms", "returned"),
+    [
+        ("exit 0", {}, (0, 0), WRITTEN),
+        ("exit 0", {}, (600_000, 0), None),
+        ("touch out", {"artifacts": ("out",)}, (0, 0), None),
+        ("touch out; exit 1", {"artifacts": ("out",)}, (0, 0), [*WRITTEN, "out"]),
+        ("kill $PPID; sleep 600", {"artifacts": ("out",)}, (0, 0), WRITTEN),
+        ("exit 0", {"artifacts": ("out",)}, None, WRITTEN),
+        ("exit 0", {}, (0, 5), "the holder's share for files is 5 B"),
+    ],
+)
+def test_costly_work_returns_what_it_wrote(holder, tmp_path, ending, fields, terms, returned):
+    sent = [FileEntry(f"jobd/work/{name}", "file") for name in ("code", "edited")]
+    (tmp_path / ENTRIES).write_bytes(msgspec.msgpack.encode(sent))
+    work = Work(directory=str(tmp_path), chunks="", has_volume=True, first_folder="", **fields)
+    pool = InPool(secret_paths=("key",), folder_terms=terms)
+    secrets = SecretValues(in_files=("swordfish",))
+    key = holder.attach(shell(WRITES + ending, work=work, pool=pool, secrets=secrets))
+    assert holder.end_of(key).has_folder_terms == bool(terms)
+    if isinstance(returned, list):
+        with tarfile.open(holder.spool(key) / LEFT_FOLDER) as archive:
+            assert (archive.getnames(), holder.warnings) == (returned, {})
+    else:
+        assert not (holder.spool(key) / LEFT_FOLDER).exists()
+        assert returned in holder.warnings[key] if returned else not holder.warnings
 
 
 def run_python_job(holder):

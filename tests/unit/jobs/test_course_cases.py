@@ -17,7 +17,7 @@ from actors.model.job_files import ArtifactRecord
 from actors.model.leftovers import Leftovers
 from actors.model.notice import Notice
 from actors.model.secret import Secret
-from actors.model.spec import Concurrency, Placement, Retry
+from actors.model.spec import Checkpoint, Concurrency, Placement, Retry
 from actors.model.trigger import ServerJob, ServeSource
 from actors.model.usual_node import UsualNode
 from tests.unit.jobs.scene import KEY, NOW, SAVES, Scene, attempt, interrupted, job, node, running
@@ -405,6 +405,13 @@ USES_SECRET = running("j", secrets={"PASSWORD": "db"})
         [running("j", schedule_timeout_ms=1000)], False, {"start_within_ms": 1}
     ),
     "a resumed job": ([running("j", resumes="x")], False, {"continues": True}),
+    "plain work gets costly": ([running("j")], False, {"folder_terms": (60_000, 0)}),
+    "work with a checkpoint is costly": (
+        [running("j", checkpoint=Checkpoint())], False, {"folder_terms": (0, 0)}
+    ),
+    "a resumable folder is saved state": (
+        [running("j", checkpoint=Checkpoint(folder=True))], False, {"folder_terms": None}
+    ),
     "the same secret": ([USES_SECRET, secret(QUEUED_MS)], True, {"has_other_secrets": False}),
     "a replaced secret": ([USES_SECRET, secret(NOW)], True, {"has_other_secrets": True}),
     "a deleted secret": ([USES_SECRET], True, {"has_other_secrets": True}),

@@ -200,6 +200,10 @@ def in_pool(how="success", ms=1000, **fields):
     return ended(how, ms, **{"placement": IN_POOL, "files": SENT, "gpu": GPU} | fields)
 
 
+def with_folder_terms(spec_, exit_, ending):
+    return spec_, replace(exit_, has_folder_terms=True), ending
+
+
 @table(
     {
         "a training with sent code": (in_pool(), True),
@@ -215,6 +219,7 @@ def in_pool(how="success", ms=1000, **fields):
         "a resumable folder comes back": (in_pool(checkpoint=RESUMABLE), False),
         "the files stay in its cwd": (in_pool(cwd="/mnt"), False),
         "it merely ran for long": (in_pool(ms=HOUR, gpu=None), False),
+        "the pool has seen to its folder": (with_folder_terms(*in_pool()), False),
     }
 )
 def test_who_is_warned_of_files_left_in_a_pool(attempt, is_warned):

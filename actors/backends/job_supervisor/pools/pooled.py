@@ -159,6 +159,7 @@ class Pooled:
             image=end.image,
             artifacts_error=end.artifacts_error,
             warning=end.warning,
+            has_folder_terms=end.has_folder_terms,
             lacks_state=self.has_started and not Path(attempt.directory, HAS_LAST_STATE).exists(),
             left_in=str(folder) if folder.exists() else "",
         )

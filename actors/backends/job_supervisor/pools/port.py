@@ -49,6 +49,9 @@ class End(NamedTuple):
 
     A `lost` attempt has the obstacle `not_started` only if its job has never run and never will.
     Even a job that isn't idempotent then gets another attempt.
+
+    With `has_folder_terms`, the pool has followed `actors/core/files/pool_folder.py`: the written
+    files are in `LEFT_FOLDER` of the attempt's directory, or `left_behind` has said why not.
     """
 
     reason: ExitReason
@@ -62,6 +65,7 @@ class End(NamedTuple):
     image: str = ""
     artifacts_error: str = ""
     warning: str = ""
+    has_folder_terms: bool = False
 
     def without_state(self, launch: Launch, cause: object) -> End:
         """Add that the last save is missing. A resumable job's artifacts are part of it."""

@@ -170,6 +170,7 @@ class Attempt:
             self._report_end(self._cause or _not_started(error))
             return
         self._channel.post("started")
+        started_at = time.monotonic()
         for warning in moved:
             await self._wrote(STDERR, marked_line(warning))
         helpers = [asyncio.create_task(self._enforce_limits())]
@@ -179,7 +180,7 @@ class Attempt:
             await process.wait(self._wrote)
         finally:
             await cancel(*helpers)
-        end = self._end_of(process)
+        end, ran_ms = self._end_of(process), int((time.monotonic() - started_at) * 1000)
         end["state_error"] = await self._send_state()
         if not self._cause and (damage := await self._home.dataset_damage()):
             end |= {"reason": "spawn", "obstacle": "files", "detail": damage}
@@ -187,12 +188,9 @@ class Attempt:
         end |= {
             "artifacts_error": await self._send_artifacts(end),
             "warning": moved[0].message if moved else "",
+            "folder_error": await self._send_folder(ran_ms, process.code),
+            "has_folder_terms": self._home.terms is not None,
         }
-        try:
-            if not (self._cause or end["artifacts_error"]):
-                await self._home.send_folder()
-        except (OSError, tarfile.TarError, RecursionError) as error:
-            end["folder_error"] = str(error)
         self._report_end(end, output_bytes)
 
     def _report_end(self, end: Message, output_bytes: int = 0) -> None:
@@ -376,6 +374,13 @@ class Attempt:
         except (OSError, tarfile.TarError, RecursionError) as error:
             return f"its artifacts can't be read on the Ray worker: {error}"
         return ""
+
+    async def _send_folder(self, ran_ms: int, exit_code: int | None) -> str:
+        """Return why the files that the job has written can't be sent, or an empty text."""
+        try:
+            return await self._home.send_folder(ran_ms, exit_code, was_stopped=bool(self._cause))
+        except (OSError, tarfile.TarError, RecursionError) as error:
+            return str(error)
 
 
 def _not_started(error: _CannotStart) -> Message:

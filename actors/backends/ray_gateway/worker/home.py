@@ -16,10 +16,23 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from actors.backends.ray_gateway.wire import Channel, Launch, archives_of
-from actors.backends.ray_gateway.worker.archives import extract, receive_archive, send_matches
+from actors.backends.ray_gateway.worker.archives import (
+    extract,
+    receive_archive,
+    send_files,
+    send_matches,
+)
 from actors.backends.ray_gateway.worker.datasets import CachedDataset
 from actors.backends.ray_gateway.worker.saved_state import SavedState
+from actors.backends.ray_gateway.worker.written_files import WrittenFiles
 from actors.core.files.patterns import Patterns
+from actors.core.files.pool_folder import (
+    FolderTerms,
+    Outcome,
+    is_searched,
+    is_worth_returning,
+    size_problem,
+)
 from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULT_FILES, RESULTS
 from actors.folders.removing import remove_tree
 from actors.folders.state_archive import CHECKPOINT, WORK
@@ -35,6 +48,9 @@ class Home:
         self.variables = {"JOBD_OUTPUT": str(self.output)}
         state = launch.get("state")
         self.state = SavedState(channel, state, path) if state else None
+        terms = launch.get("folder_terms")
+        self.terms = FolderTerms(*terms) if terms else None
+        self._written: WrittenFiles | None = None
         self._channel = channel
         self._launch = launch
         self._work = path / WORK
@@ -65,6 +81,8 @@ class Home:
             await dataset.place(channel, work, self.in_use)
         for target, value in launch.get("secret_files", {}).items():
             self._write_secret(target, value)
+        if not launch["cwd"] and (self.terms or launch["artifacts"]):
+            self._written = await asyncio.to_thread(WrittenFiles, work)
         if archives_of(launch):
             channel.post("ready")
             await channel.receive()
@@ -101,10 +119,19 @@ class Home:
         if wanted:
             self._sent = await send_matches(self._channel, "artifacts", wanted)
 
-    async def send_folder(self) -> None:
-        """Send the working directory too, if a pattern of the artifacts has matched nothing."""
-        if not self._launch["cwd"] and Patterns(self._launch["artifacts"]).unmatched(self._sent):
-            await send_matches(self._channel, "folder", {self._work: ["."]})
+    async def send_folder(self, ran_ms: int, exit_code: int | None, *, was_stopped: bool) -> str:
+        """After the artifacts, send the written files if they are wanted. Return why that fails."""
+        patterns = self._launch["artifacts"]
+        has_unmatched = bool(Patterns(patterns).unmatched(self._sent))
+        outcome = Outcome(ran_ms, exit_code, was_stopped, patterns, has_unmatched)
+        if self._written is None or not is_searched(self.terms, outcome):
+            return ""
+        sizes = await asyncio.to_thread(self._written.sizes)
+        if not is_worth_returning(sizes, outcome):
+            return ""
+        if not (problem := size_problem(self.terms, sum(sizes.values()))):
+            await send_files(self._channel, "folder", self._work, sorted(sizes))
+        return problem
 
     def remove(self) -> None:
         """Delete the directory, and release the datasets and the environment."""

@@ -15,13 +15,13 @@ from typing import Final
 
 from actors.core.files.kept import KeptFolder, is_job_folder
 from actors.core.files.settling import is_log
+from actors.core.files.work_port import is_bytecode_or_metadata
 from actors.core.job.files.checkpoint import custody_of, directory_of
 from actors.core.job.work import Work, load, load_job
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.leftovers import Unsaved
 
-_BYTECODE_OR_METADATA: Final = re.compile(r"/__pycache__/|\.pyc$|\.(egg|dist)-info/|/_version\.py$")
 _EXTENSION_MODULE: Final = re.compile(r"\.(cpython-[\w-]+|abi3)\.so$")
 # `is_log` also accepts any table or text, but a script may well continue from `progress.txt`.
 _WORD_FOR_LOGS: Final = re.compile(
@@ -32,11 +32,6 @@ _LOGGED_SETTINGS: Final = re.compile(
     r"/(\.hydra/\w+|multirun|hparams)\.yaml$|/wandb/latest-run$"
     r"|/wandb/[^/]+/files/(config\.yaml|wandb-metadata\.json)$"
 )
-
-
-def is_bytecode_or_metadata(path: str) -> bool:
-    """Return whether Python writes a file merely by building or importing a project."""
-    return _BYTECODE_OR_METADATA.search(f"/{path}") is not None
 
 
 def _is_by_product(path: str) -> bool:

@@ -25,9 +25,8 @@ from msgspec.structs import replace
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import REPLACEABLE
+from actors.core.files.work_port import REPLACEABLE, is_bytecode_or_metadata
 from actors.core.job import launch
-from actors.core.job.files.saves import is_bytecode_or_metadata
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.poll import is_unmet_check
 from actors.core.job.work import brief, is_costly_run, load, put

@@ -79,8 +79,11 @@ def may_forget_artifacts(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bo
 def is_left_in_pool(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
     """Return whether to warn costly work that nothing returns from its folder in a pool.
 
-    The node can't see what the job wrote. Most jobs that merely ran for long write nothing there.
+    That happens if the pool's side is from an earlier release, or was killed with the job. Nobody
+    has then seen what the job wrote, and most jobs that merely ran for long write nothing there.
     """
+    if exit_.has_folder_terms:
+        return False
     if spec.placement.pool is None or not spec.start_files or "function" in spec.backend:
         return False
     if spec.artifacts is not None or spec.is_resumable or spec.cwd or not exit_.started_ms:

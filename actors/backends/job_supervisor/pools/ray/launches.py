@@ -73,6 +73,7 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
         "datasets": datasets,
         "folder": folder,
         "state": state,
+        "folder_terms": pool.folder_terms,
     }
 
 
