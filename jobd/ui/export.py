@@ -90,7 +90,7 @@ def _copy_manual(web: Path, static: Path) -> None:
 
 def _texts(docs: Path) -> dict[str, str]:
     """Return the pages for users by their names, so that the search needs only one request."""
-    pages = (path.relative_to(docs) for path in sorted(docs.glob("*/*.md")))
+    pages = (path.relative_to(docs) for path in sorted(docs.rglob("*.md")))
     return {
         page.with_suffix("").as_posix(): (docs / page).read_text("utf-8")
         for page in pages

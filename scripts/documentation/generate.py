@@ -46,7 +46,7 @@ ABOUT_DECISIONS = """\
 
 These records explain the design choices that are expensive to reverse, so that you can
 change such a choice knowingly rather than by accident. A choice that concerns only one
-[page of the internals](../README.md#internals) is explained on that page.
+[page of the internals](../internals/README.md) is explained on that page.
 
 Each record gives the context, the decision, the rejected alternatives and the consequences,
 including the bad ones. The format follows Michael Nygard's *Documenting Architecture

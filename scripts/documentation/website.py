@@ -1,8 +1,7 @@
 """Build the documentation as a website with search: `website.py FOLDER` writes FOLDER/site.
 
 Zensical renders a copy of the pages that has the repository's layout, so that their links work
-unchanged. The index, docs/README.md, supplies the navigation and llms.txt. A broken link or anchor
-fails the build.
+unchanged. The indexes supply the navigation and llms.txt. A broken link or anchor fails the build.
 """
 
 from __future__ import annotations
@@ -17,6 +16,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 LINK = re.compile(r"\[([^\]]+)\]\(([^)]+)\)")
+INDEXES = ("docs", "docs/operations", "docs/reference", "docs/internals")  # each has a README.md
 COMMENT = re.compile(r"^<!-- .* -->\n", re.MULTILINE)
 
 
@@ -29,10 +29,12 @@ def copy_pages(target: Path) -> None:
         page.write_text(COMMENT.sub("", page.read_text("utf-8")), "utf-8")
 
 
-def index_sections() -> dict[str, str]:
-    """Return the lists of the index by heading, with links from the top of the repository."""
-    index = (ROOT / "docs" / "README.md").read_text("utf-8")
-    index = LINK.sub(lambda link: f"[{link[1]}]({posixpath.normpath('docs/' + link[2])})", index)
+def index_sections(folder: str) -> dict[str, str]:
+    """Return the lists of a folder's index by heading, with links from the repository's top."""
+    index = (ROOT / folder / "README.md").read_text("utf-8")
+    index = LINK.sub(
+        lambda link: f"[{link[1]}]({posixpath.normpath(f'{folder}/{link[2]}')})", index
+    )
     return {
         section.partition("\n")[0]: "".join(re.findall(r"^- .*\n", section, re.MULTILINE))
         for section in index.split("\n## ")[1:]
@@ -58,7 +60,8 @@ def llms_txt(sections: dict[str, str]) -> str:
 def main() -> int:
     """Build the site, and return Zensical's exit code."""
     folder = Path(sys.argv[1])
-    pages, site, sections = folder / "pages", folder / "site", index_sections()
+    pages, site = folder / "pages", folder / "site"
+    sections = dict(section for index in INDEXES for section in index_sections(index).items())
     shutil.rmtree(pages, ignore_errors=True)
     copy_pages(pages)
     (folder / "mkdocs.yml").write_text(configuration(sections), "utf-8")

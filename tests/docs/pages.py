@@ -7,8 +7,12 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+from scripts.documentation.website import INDEXES
+
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLE_FOLDERS = ROOT / "docs" / "examples"
+
+TOO_LONG = "Cut a topic, or a passage that another page repeats. Never squeeze a sentence."
 
 FENCE = re.compile(r"^```(\w*)[^\n]*\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 RUNNABLE = (
@@ -31,6 +35,18 @@ class Block(NamedTuple):
 def pages() -> list[Path]:
     """Return the README, the changelog and every page under docs/."""
     return [ROOT / "README.md", ROOT / "CHANGELOG.md", *sorted((ROOT / "docs").rglob("*.md"))]
+
+
+def pages_in(*folders: str) -> list[Path]:
+    """Return the pages in these folders of docs/, without an index that only lists them."""
+    found = (page for folder in folders for page in (ROOT / "docs" / folder).glob("*.md"))
+    indexes = {ROOT / folder / "README.md" for folder in INDEXES}
+    return [page for page in found if page not in indexes]
+
+
+def words_in(*paths: Path) -> int:
+    """Return the number of words on these pages."""
+    return sum(len(path.read_text("utf-8").split()) for path in paths)
 
 
 def blocks(text: str, mark: str = "test") -> Iterator[Block]:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from scripts.documentation.website import INDEXES
 from tests.docs.pages import ROOT, anchor, anchors, headings, links, pages
 
 REPOSITORY_PATH = re.compile(r"`((?:\.ci|actors|docs|jobd|scripts|tests)/[^`\s:]*)")
@@ -74,11 +75,11 @@ def test_a_path_that_does_not_exist_is_found() -> None:
 
 def test_every_page_is_in_an_index() -> None:
     readme = ROOT / "README.md"
-    indexes = [ROOT / "docs" / "README.md", ROOT / "docs" / "decisions" / "README.md"]
+    indexes = [ROOT / folder / "README.md" for folder in (*INDEXES, "docs/decisions")]
     assert name(indexes[0]) in internal(readme)
     listed = {target(index, link) for index in indexes for link in internal(index)}
     missing = set(pages()) - listed - {readme}
-    assert not missing, "add these pages to docs/README.md"
+    assert not missing, "add these pages to docs/README.md, or to the index of their folder"
 
 
 def test_a_link_in_code_is_no_link() -> None:

@@ -4,24 +4,35 @@ from __future__ import annotations
 
 import re
 
-from tests.docs.pages import ROOT
+import pytest
+
+from scripts.documentation.website import INDEXES
+from tests.docs.pages import ROOT, TOO_LONG, pages_in, words_in
 
 DOCS = ROOT / "docs"
-MANUAL = [
-    page
-    for folder in ("start", "guides", "recipes", "operations")
-    for page in (DOCS / folder).glob("*.md")
-]
+MANUAL = pages_in("start", "guides", "recipes", "operations")
 CHANGELOG = (ROOT / "CHANGELOG.md").read_text("utf-8")
 
 
 def test_the_rules_fit_on_one_page() -> None:
-    assert len((ROOT / "docs" / "start" / "rules.md").read_text("utf-8").split()) <= 900
+    assert words_in(DOCS / "start" / "rules.md") <= 900, TOO_LONG
 
 
 def test_the_manual_has_at_most_50_000_words() -> None:
-    words = sum(len(page.read_text("utf-8").split()) for page in MANUAL)
-    assert words <= 50_000, "remove a passage that another page or the reference repeats"
+    assert words_in(*MANUAL) <= 50_000, TOO_LONG
+
+
+def test_there_are_at_most_35_guides() -> None:
+    assert len(pages_in("guides")) <= 35, "Add the topic to the guide for the same task."
+
+
+@pytest.mark.parametrize("folder", INDEXES)
+def test_an_index_fits_on_two_screens(folder: str) -> None:
+    lines = list(filter(None, (ROOT / folder / "README.md").read_text("utf-8").splitlines()))
+    assert len(lines) <= 70, "Merge pages that serve the same task."
+    assert len([line for line in lines if not line.startswith(("#", "- ["))]) <= 1, (
+        "An index counts toward no budget of words, so it may only list pages."
+    )
 
 
 def test_only_the_pages_on_compatibility_name_older_releases() -> None:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from scripts.documentation.website import INDEXES
 from tests.docs.pages import ROOT, links
 from tests.support.parts import install_lock
 
@@ -31,15 +32,15 @@ def test_the_site_builds(python: Path, tmp_path: Path) -> None:
     site = tmp_path / "site"
     assert "docs/guides/jobs.html#retries" in (site / "search.json").read_text("utf-8")
     listed = list(links((site / "llms.txt").read_text("utf-8")))
-    assert "docs/start/tutorial.md" in listed
+    assert {str(page.relative_to(ROOT)) for page in ROOT.glob("docs/[gors]*/*.md")} <= set(listed)
     assert all("\n<!-- test" not in (site / page).read_text("utf-8") for page in listed)
 
 
 @pytest.mark.parametrize("link", ["gone.md", "CHANGELOG.md#gone"])
 def test_a_broken_link_fails_the_build(python: Path, tmp_path: Path, link: str) -> None:
     shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
-    (tmp_path / "docs").mkdir()
-    for name in ("CHANGELOG.md", "LICENSE", "docs/README.md"):
+    for name in ("CHANGELOG.md", "LICENSE", *(f"{folder}/README.md" for folder in INDEXES)):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text("# Title\n")
     (tmp_path / "README.md").write_text(f"# JobD\n\nA summary.\n\n[A link]({link})\n")
     status, output = build(python, tmp_path, tmp_path / "build")

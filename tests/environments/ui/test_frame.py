@@ -10,6 +10,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.environments.ui.tab import Tab
@@ -242,6 +243,20 @@ def test_the_search_reads_the_text_of_the_manual_whose_long_pages_list_their_sec
     expect(heading).not_to_be_in_viewport()
     last.click()
     expect(heading).to_be_in_viewport()
+
+
+@pytest.mark.parametrize(
+    ("address", "heading"),
+    [
+        ("guides/warm-classes", "Keep a model loaded"),
+        ("guides/python-apps#test-without-a-node", "Test without a node"),
+        ("README#maintain", "Maintain"),
+    ],
+)
+def test_an_old_address_of_the_manual_leads_to_its_section(tab, address, heading):
+    tab.log_in()
+    tab.page.goto(f"/manual?page={address}")
+    expect(tab.main.get_by_role("heading", name=heading, exact=True)).to_be_in_viewport()
 
 
 def test_an_editor_leads_to_the_examples(tab):

@@ -3,12 +3,12 @@
 import { useMemo } from "react";
 import { url } from "./api";
 import { parseJson } from "./json";
-import { CONTENTS, headingsOf, useManualPage } from "./manual";
+import { CONTENTS, headingsOf, targetOf } from "./manual";
 import { useRead } from "./queries";
 import { ROOT } from "./root";
 
-/** A line of the contents, such as `- [Logs](guides/logs.md): also progress`. */
-const ENTRY = /^- \[(.+?)\]\(([\w/-]+)\.md\)(.*)$/gm;
+/** A line of an index, such as `- [Logs](guides/logs.md): also progress`. */
+const ENTRY = /^- \[(.+?)\]\(([\w/-]+\.md)\)(.*)$/gm;
 const INVISIBLE = /<!--[^]*?-->|(?<=\])\([^)\s]*\)/g;
 /** The points for a match in each place. The text gets one for each match, up to this number. */
 const POINTS = { contents: 20, heading: 5, text: 10, guide: 10 };
@@ -26,11 +26,23 @@ function patternOf(phrase: string) {
   return new RegExp(`(?<![a-z0-9])${letters.join("\\s?")}`, "gi");
 }
 
-function search(phrase: string, contents: string, texts: Record<string, string>) {
+/** Return the pages that the indexes list. */
+const entriesOf = (texts: Record<string, string>) =>
+  Object.entries(texts)
+    .filter(([name]) => name.endsWith(CONTENTS))
+    .flatMap(([index, text]) =>
+      [...text.matchAll(ENTRY)].map(([, title = "", href = "", topics = ""]) => ({
+        title,
+        page: targetOf(index, href)?.page ?? "",
+        topics,
+      })),
+    );
+
+function search(phrase: string, texts: Record<string, string>) {
   const pattern = patternOf(phrase);
   const count = (text: string) => text.match(pattern)?.length ?? 0;
-  return [...contents.matchAll(ENTRY)]
-    .map(([, title = "", page = "", topics = ""]) => {
+  return entriesOf(texts)
+    .map(({ title, page, topics }) => {
       const text = (texts[page] ?? "").replace(INVISIBLE, "");
       const section = count(title) ? undefined : headingsOf(text).find(({ label }) => count(label));
       let points = Math.min(count(text), POINTS.text);
@@ -51,10 +63,6 @@ function search(phrase: string, contents: string, texts: Record<string, string>)
 
 /** Return the pages that contain a phrase, the best first. A link leads to a matching heading. */
 export function useManualSearch(phrase: string) {
-  const contents = useManualPage(CONTENTS).data;
   const texts = useRead(["manual texts"], readTexts, { live: false, enabled: phrase !== "" }).data;
-  return useMemo(
-    () => (phrase && contents && texts ? search(phrase, contents, texts) : []),
-    [phrase, contents, texts],
-  );
+  return useMemo(() => (phrase && texts ? search(phrase, texts) : []), [phrase, texts]);
 }

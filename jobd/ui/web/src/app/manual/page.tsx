@@ -7,7 +7,8 @@ import { renderMarkdown, type Surroundings } from "@/components/markdown";
 import { Page } from "@/components/page";
 import { useParams } from "@/lib/address";
 import { url } from "@/lib/api";
-import { anchorOf, CONTENTS, headingsOf, targetOf, useManualPage } from "@/lib/manual";
+import { anchorOf, CONTENTS, headingsOf, MOVES, targetOf, useManualPage } from "@/lib/manual";
+import { ROOT } from "@/lib/root";
 
 /** A page with more characters than this takes several screens. */
 const LONG_PAGE = 5000;
@@ -71,13 +72,26 @@ function Article({ page, text }: { page: string; text: string }) {
   );
 }
 
+function LoadedArticle({ page }: { page: string }) {
+  return (
+    <Loaded source={useManualPage(page)} what="the page">
+      {(text) => <Article page={page} text={text} />}
+    </Loaded>
+  );
+}
+
+/** If the address is that of a page or a section that has moved, replace it by the new address. */
+function followMove(page: string) {
+  const target = MOVES.get(page + location.hash) ?? MOVES.get(page);
+  if (target) history.replaceState(null, "", `${ROOT}/manual?page=${target}`);
+}
+
 export default function Manual() {
   const { page = CONTENTS } = useParams();
+  useEffect(() => followMove(page), [page]);
   return (
     <Page title="Manual" summary={page !== CONTENTS && <Link href="/manual">Contents</Link>}>
-      <Loaded source={useManualPage(page)} what="the page">
-        {(text) => <Article page={page} text={text} />}
-      </Loaded>
+      {!MOVES.has(page) && <LoadedArticle page={page} />}
     </Page>
   );
 }
