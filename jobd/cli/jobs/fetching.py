@@ -51,7 +51,9 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
 def _may_have_artifacts(job: dict[str, Any]) -> bool:
     if job.get("reason") == "cached":
         return True
-    if job.get("reason") == "spawn" and job["attempt"] == 1 and job["tasks"] == 1:
+    # A process also ends with this reason if it has changed a dataset, which a container can't.
+    lacked_files = job.get("reason") == "files" and job["type"] == "container"
+    if (job.get("reason") == "spawn" or lacked_files) and job["attempt"] == job["tasks"] == 1:
         return False  # its program has never run, as after a failed build
     return bool(job.get("started_at"))
 

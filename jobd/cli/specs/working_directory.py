@@ -25,7 +25,7 @@ from actors.errors import InvalidSpec, JobdError, TooLarge
 from actors.limits import SPEC_BYTES
 from actors.model.notice import Notice
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.base.output import note, note_warnings, warn
+from jobd.cli.base.output import note_warnings, warn
 from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import (
     Document,
@@ -159,7 +159,9 @@ def _placed(session: Session, spec: dict[str, Any], start: Path) -> dict[str, An
     if (pinned := _pinned_here(session, spec)) is None:
         if "$.cwd" in relative:
             raise _cwd_is_elsewhere(spec)
-        return _with_volumes_as_files(spec, relative)
+        from jobd.cli.specs.copied_volumes import with_volumes_as_files
+
+        return with_volumes_as_files(spec, relative, start, is_resume=bool(session.resumed))
     if "$.cwd" in relative:
         cwd = os.path.expanduser(spec["cwd"])  # noqa: PTH111 - Path's raises for an unknown user
         return pinned | {"cwd": str(start / cwd)}
@@ -193,28 +195,6 @@ def _cwd_is_elsewhere(spec: dict[str, Any]) -> Failure:
         remedy="Send the directory with --send or `files`, or use an absolute path on the node.",
         exit_code=INVALID_SPEC,
     )
-
-
-def _with_volumes_as_files(spec: dict[str, Any], relative: dict[str, str]) -> dict[str, Any]:
-    """Return a container's spec in which the relative volumes are `files` instead."""
-    volumes, files = [], []
-    for i, volume in enumerate(volumes_of(spec)):
-        if f"$.volumes[{i}].source" not in relative:
-            volumes.append(volume)
-            continue
-        files.append({"source": volume["source"], "target": volume.get("target")})
-        note(
-            f"jobctl: the job won't run on this machine, so it gets a copy of {volume['source']} "
-            f"at {volume.get('target')}; changes to the copy come back only if you name them, "
-            f"as in `--get {volume.get('target')}`"
-        )
-    others = [each for each in spec.get("files") or () if not _is_earlier_copy(each, files)]
-    return spec | {"volumes": volumes, "files": [*files, *others]}
-
-
-def _is_earlier_copy(entry: Any, files: list[dict[str, Any]]) -> bool:
-    """Return whether a resume has inherited an entry that one of these files replaces."""
-    return isinstance(entry, dict) and {k: v for k, v in entry.items() if k != "set"} in files
 
 
 def _with_steps_program(
@@ -280,10 +260,9 @@ def _instead_of_local(source: Path, target: str) -> str:
     """Return the remedy for a source in your home or your current folder, or else ""."""
     home, here = Path(os.path.expanduser("~")), Path.cwd()  # noqa: PTH111 - never raises
     if source.is_relative_to(here) and not home.is_relative_to(here):
-        return (
-            f"Use `--send {shlex.quote(str(source.relative_to(here)))}` to give the job these "
-            f"files, `--get {target}` to bring its results back, or a named volume to keep them."
-        )
+        relative = "/".join((".", *source.relative_to(here).parts))
+        quoted = shlex.quote(f"{relative}:{target}")
+        return f"Write `-v {quoted}` to give the job a copy of your files, or use a named volume."
     if source.is_relative_to(home) and home.name:
         quoted = shlex.quote(f"~/{source.relative_to(home).as_posix()}:{target}")
         return f"For the node's home, write `-v {quoted}` with the quotes, or use a named volume."

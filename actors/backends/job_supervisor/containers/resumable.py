@@ -124,7 +124,8 @@ class JobFolder:
         if any(is_within(f"/{entry.path}", [directory]) for entry in files_of(self._work)):
             raise CannotStartError(
                 f"a resumable job can't get files in {directory}, where it starts, because each "
-                "attempt would replace them; give them a relative target",
+                f"attempt would replace them; use {WORK} as their target and as `cwd`, as in "
+                f"`-v .:{WORK} -w {WORK}`",
                 "files",
             )
 
