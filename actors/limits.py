@@ -1128,6 +1128,8 @@ SERVER_DRAIN_S: Final = 30
 SERVER_RESPONSE_S: Final = 3600
 # The same for a response that has begun, but is silent or carries only heartbeats.
 SERVER_QUIET_RESPONSE_S: Final = 300
+# How long a silent terminal of `jobctl job exec` keeps a server busy. After that, it may stop.
+SERVER_QUIET_TERMINAL_S: Final = 300
 # A line of HTTP on a forward. With a longer line, the connection counts as another protocol.
 SERVER_LINE_BYTES: Final = 64 * 1024
 # Open requests on one forwarded connection. With more, the connection counts as another protocol.

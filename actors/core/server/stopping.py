@@ -6,8 +6,8 @@ Times are monotonic, except in transactions. Rules:
   outlives a restart of the node.
 - A server that is ready stops after `idle`. It stops after `yield_after` without work if the
   planner names it, or if the owner of the machine uses its GPU.
-- A server whose trigger was changed or paused stops as soon as it has neither a connection nor
-  load, or after `yield_after` without work. After a deletion, only connections delay the stop.
+- A server whose trigger was changed or paused stops as soon as it has no connection, command or
+  load, or after `yield_after` without work. After a deletion, load doesn't delay the stop.
 - A server that isn't ready after `start_timeout` fails.
 """
 
@@ -25,7 +25,7 @@ from actors.core.job.stop_reasons import EVICTED, SERVER_IDLE, SERVER_NOT_READY
 from actors.core.job.work import load_job, put
 from actors.core.scheduling.tenancy import STARTING, ServerUse
 from actors.core.server.status import find_server
-from actors.core.server.traffic import Connection, Traffic
+from actors.core.server.traffic import Command, Connection, Traffic
 from actors.core.spec.quantity import duration_text
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
@@ -56,10 +56,11 @@ class Served:
         self.problem = "it has not been asked yet"  # why the last probe found it not ready
         self.stop_reason = ""
         self.drains_since_ms: int | None = None
+        self._commands: set[Command] = set()
         self._view = view
         server = find_server(view, spec.name)
         if server is not None and server.record.last == self.job_id and server.record.is_ready:
-            self.traffic = Traffic(self.source.ready, now_ms)  # the node has restarted
+            self.traffic = Traffic(self.source.ready, now_ms, self._commands)  # after a restart
 
     @property
     def is_stopping(self) -> bool:
@@ -72,7 +73,7 @@ class Served:
         """Note the result of a readiness probe. An empty `problem` means that it is ready."""
         self.problem = problem
         if not problem and self.traffic is None:
-            self.traffic = Traffic(self.source.ready, now_ms)
+            self.traffic = Traffic(self.source.ready, now_ms, self._commands)
 
     def idle_ms(self, now_ms: int) -> int:
         """Return how long the server has been idle. A server that is starting isn't idle."""
@@ -110,6 +111,18 @@ class Served:
             doing = "stopping" if self.is_stopping or self.traffic else "starting"
             raise Unavailable(f"the server {self.spec.name} is {doing}")
         return self.traffic.open(hang_up, now_ms, is_request=is_request)
+
+    def note_command(self, command: Command, now_ms: int) -> None:
+        """Note that a command has begun, or has had traffic."""
+        self._commands.add(command)
+        command.spoke_ms = now_ms
+        if self.traffic is not None:
+            self.traffic.worked(command.name, now_ms)
+
+    def end_command(self, command: Command, now_ms: int) -> None:
+        """Note that a command has ended."""
+        self.note_command(command, now_ms)
+        self._commands.remove(command)
 
     def _stop(self, reason: str, now_ms: int) -> None:
         """Close the server to new connections, and hang up on its idle connections."""
@@ -193,7 +206,9 @@ class Served:
 
     def _stop_if_outdated(self, now_ms: int) -> None:
         traffic, server = self.traffic, find_server(self._view, self.spec.name)
-        is_in_use = traffic and (traffic.connections or (server and traffic.is_computing))
+        is_in_use = traffic and (
+            traffic.connections or self._commands or (server and traffic.is_computing)
+        )
         if is_in_use and not self.may_yield(now_ms):
             return
         if server is None:

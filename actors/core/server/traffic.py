@@ -10,13 +10,15 @@ Rules:
   heartbeats open, so after `SERVER_QUIET_RESPONSE_S` a response has to deliver data to count.
 - Outside HTTP, a connection on which the client spoke last is busy, because its answer may take
   long. If the server spoke last it is not, so a connection pool can't hold a GPU.
+- A command in the server's job is work until it ends. With a terminal, it may be a forgotten shell,
+  so it counts only for `SERVER_QUIET_TERMINAL_S` after its last traffic.
 - The server's load on a GPU is work. Load that may be another program's can only prolong work.
 - However short `yield_after` is, a new server and a new connection get time for a first request.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Final
 
 from actors import limits
@@ -132,11 +134,29 @@ class Connection:
             self._traffic.worked(work, now_ms)
 
 
-class Traffic:
-    """The open connections of a server whose ready path is `ready`, and its last use and work."""
+class Command:
+    """A command that a client runs in a server's job."""
 
-    def __init__(self, ready: str, now_ms: int) -> None:
+    def __init__(self, *, has_terminal: bool) -> None:
+        self.name = "a terminal" if has_terminal else "a command"
+        self.spoke_ms = 0
+        self._has_terminal = has_terminal
+
+    def work(self, now_ms: int) -> str:
+        """Return the command's name while it counts as work, or else ""."""
+        is_quiet = now_ms - self.spoke_ms >= limits.SERVER_QUIET_TERMINAL_S * 1000
+        return "" if self._has_terminal and is_quiet else self.name
+
+
+class Traffic:
+    """The open connections of a server whose ready path is `ready`, and its last use and work.
+
+    The caller keeps `commands` up to date, because they can begin before the server is ready.
+    """
+
+    def __init__(self, ready: str, now_ms: int, commands: Collection[Command] = ()) -> None:
         self.ready = ready
+        self._commands = commands
         self.connections: dict[Connection, None] = {}
         self.is_draining = False
         self.is_computing = False
@@ -168,7 +188,11 @@ class Traffic:
         if self.is_computing:
             return _COMPUTING
         expected = _EXPECTED if now_ms < self._expects_until_ms else ""
-        return next(filter(None, (each.work(now_ms) for each in self.connections)), expected)
+        return self._open_work(now_ms) or expected
+
+    def _open_work(self, now_ms: int) -> str:
+        users: list[Connection | Command] = [*self.connections, *self._commands]
+        return next(filter(None, (each.work(now_ms) for each in users)), "")
 
     def quiet_ms(self, now_ms: int) -> int:
         """Return the time since the last sign of work."""
@@ -177,5 +201,5 @@ class Traffic:
 
     def idle_ms(self, now_ms: int) -> int:
         """Return how long the server has been unused, which is 0 while a client waits for it."""
-        is_used = any(each.awaits_answer or each.work(now_ms) for each in self.connections)
+        is_used = self._open_work(now_ms) or any(each.awaits_answer for each in self.connections)
         return 0 if is_used else now_ms - self.used_ms

@@ -52,6 +52,16 @@ def forwarding(client: Client, listener: socket.socket, tunnel: Operation[Any]) 
         thread.join(_PAUSE_S)
 
 
+def knock(client: Client, tunnel: Operation[Any]) -> None:
+    """Open a tunnel and close it again, which starts a server. Raises JobdError."""
+
+    async def open_once() -> None:
+        async with open_tunnel(client.nodes, tunnel):
+            pass
+
+    asyncio.run(open_once())
+
+
 class _Forwarder:
     def __init__(self, client: Client, tunnel: Operation[Any]) -> None:
         self._open = partial(open_tunnel, client.nodes, tunnel, Turns(ActorUnavailable))

@@ -19,6 +19,7 @@ from jobd.cli.base.progress import telling_why
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.follow import ENDED, wait_for
+from jobd.cli.jobs.job_forward import server_named
 from jobd.cli.specs.job_spec import what_runs
 from jobd.cli.specs.spec_command import ARGV, SpecCommand
 from jobd.client.endpoints import Ops
@@ -38,19 +39,40 @@ def exec_(session: Session, reference: str, words: tuple[str, ...], task: int | 
     your standard input, and gets a terminal if that is a terminal. Without CMD, this starts the
     command of a job with `interactive: true`.
 
+    JOB can also be a server, which starts if necessary. The command keeps it running, but a
+    terminal does so only for five minutes after its last input or output.
+
     jobctl exits with the command's exit code, or with 255 if that code is unknown.
     """
     from jobd.cli.base.shell import run_shell
 
     argv = _argv(words, click.get_current_context().meta[ARGV])
     session.needs_quorum = False
-    client, job_id = session.client, look_up(session, reference, UNFINISHED)
+    client = session.client
+    started = _start_server(session, reference) if argv and task is None else None
+    job_id = started or look_up(session, reference, UNFINISHED)
     if not argv and is_interactive(client, job_id):
         wait_for(client, job_id, until="running")
     ended = run_shell(client, job_id, argv, task=task)
     if ended.why:
         note(f"jobctl: {ended.why}")
     raise SystemExit(ended.code)
+
+
+def _start_server(session: Session, name: str) -> str | None:
+    """Start the server of a name unless a job of that name is running, and return the new job."""
+    client = session.client
+    server = server_named(client, name)
+    if server is None or server["state"] in ("starting", "ready"):
+        return None
+    running = client.call(Ops.list_jobs(name=name, state=("running",), limit=2))["items"]
+    if any(job["id"] != server["job"] for job in running):
+        return None
+    from jobd.cli.base.tunnels import knock
+
+    note(f"jobctl: starting the server {name}")
+    knock(client, Ops.forward_server(name))
+    return str(client.call(Ops.get_server(name))["job"])
 
 
 def _argv(words: tuple[str, ...], after_dashes: tuple[str, ...] | None) -> list[str]:

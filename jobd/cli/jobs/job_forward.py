@@ -104,11 +104,16 @@ def forward(
         note(f"jobctl: job {shown_id(job_id)} has ended ({_wait_for_end(client, job_id)})")
 
 
+def server_named(client: Client, name: str) -> dict[str, Any] | None:
+    """Return the server that a reference to a job means, if any. Raises Failure."""
+    if is_id(name) or not NAME_RE.fullmatch(name):
+        return None
+    return client.find(Ops.get_server(name))
+
+
 def _server(client: Client, name: str, forwards: Sequence[Forward]) -> dict[str, Any] | None:
     """Return the server that the arguments mean, or None if they mean the ports of a job."""
-    if len(forwards) > 1 or is_id(name) or not NAME_RE.fullmatch(name):
-        return None
-    server = client.find(Ops.get_server(name))
+    server = server_named(client, name) if len(forwards) <= 1 else None
     is_other_port = server and forwards and server["port"] not in (None, forwards[0].port)
     return None if is_other_port else server
 

@@ -42,9 +42,17 @@ def open_tunnels(
     async def wait_revision(after: int, timeout_s: float) -> int:
         return await gateway().wait_revision(after, timeout_s)
 
+    def monotonic_ms() -> int:
+        return int(host.clock.monotonic_s() * 1000)
+
     ports = job_ports(actors, view)
-    servers = ServerPorts(ports, served, lambda: int(host.clock.monotonic_s() * 1000))
-    shells = JobShells(view, lambda directory, request: connect_shell(data / directory, request))
+    servers = ServerPorts(ports, served, monotonic_ms)
+    shells = JobShells(
+        view,
+        lambda directory, request: connect_shell(data / directory, request),
+        served,
+        monotonic_ms,
+    )
     far_ends: dict[type[Target], FarEnd] = {
         Port: ports.connect,
         ServerPort: servers.connect,

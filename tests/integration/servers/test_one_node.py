@@ -9,6 +9,7 @@ import os
 import select
 import signal
 import socket
+import subprocess
 from contextlib import ExitStack, closing, suppress
 from urllib.parse import urlsplit
 
@@ -462,6 +463,35 @@ def test_a_forwarded_connection_starts_the_server_but_does_not_keep_it(server, n
         finally:
             forward.send_signal(signal.SIGINT)
     assert forward.returncode == 0
+
+
+def test_a_command_starts_the_server_and_keeps_it_until_it_ends(server, node):
+    most = {"cpu": len(os.sched_getaffinity(0)) * 0.6}
+    server.define(serve={"idle": "3s", "yield_after": "1s"}, resources=most)
+    jobctl = Jobctl(os.environ | {"JOBD_URL": node.url, "JOBD_TOKEN": node.token})
+    words = "job", "exec", server.name, "--", "sh", "-c", "echo $JOBD_JOB_ID; read line"
+    with jobctl.start(*words, stdin=subprocess.PIPE, stderr=None, text=True) as command:
+        assert command.stdout.readline() == f"{server.shown['job']}\n"
+        job_id = node.submit(shell="true", resources=most)
+        assert not select.select([command.stdout], [], [], 4)[0]
+        reason = node.call("GET", f"/jobs/{job_id}/explain")["reasons"][0]
+        assert reason["message"].endswith(f"{server.name} is busy with a command")
+        command.communicate("done\n")
+    assert (command.returncode, node.ended(job_id)["state"]) == (0, "succeeded")
+    jobctl("job", "exec", server.name, "--", "true", code=0)
+    assert len(server.jobs) == 2
+
+
+def test_a_command_starts_no_server_if_its_name_has_a_running_job_or_is_paused(server, node):
+    jobctl = Jobctl(os.environ | {"JOBD_URL": node.url, "JOBD_TOKEN": node.token})
+    words = "job", "exec", server.define().name, "--", "printenv", "JOBD_JOB_ID"
+    job_id = node.submit(name=server.name, shell="sleep 600")
+    until(lambda: node.job(job_id)["state"] == "running")
+    assert (jobctl(*words, code=0).text.strip(), server.shown["job"]) == (job_id, None)
+    node.call("POST", f"/jobs/{job_id}/cancel")
+    node.ended(job_id)
+    node.call("POST", f"/triggers/{server.name}/pause")
+    assert f"`jobctl resume {server.name}`" in jobctl(*words).err
 
 
 def test_a_server_outlives_its_node_while_it_loads_and_once_it_is_ready(server, node, tmp_path):

@@ -1,5 +1,6 @@
 """What counts as a server's work, when the server stops, and what a request to it does next."""
 
+import pytest
 from msgspec.structs import replace
 
 from actors import limits
@@ -13,7 +14,7 @@ from actors.core.server.conversation import Conversation
 from actors.core.server.starting import Connect, Wait, next_step
 from actors.core.server.status import find_server, state_of
 from actors.core.server.stopping import Served
-from actors.core.server.traffic import Traffic
+from actors.core.server.traffic import Command, Traffic
 from actors.core.store.txn import Txn
 from actors.errors import Unavailable
 from actors.model import keys
@@ -168,6 +169,51 @@ def test_when_a_server_stops_by_itself(turns, change, card, load, now_ms, words)
     assert server.stop_reason == (words and Says(words))
     assert bool(server.hung_up) == bool(turns and words)
     assert server.traffic.is_computing == (load == "own")
+
+
+TERMINAL_MS = limits.SERVER_QUIET_TERMINAL_S * 1000
+
+
+@pytest.mark.limits("SERVER_QUIET_TERMINAL_S")
+@cases(
+    {
+        "a silent command": (False, {}, CARD, 10**9, "a command", ""),
+        "a command during a game": (False, {}, GAME, 10**9, "a command", ""),
+        "a command after a change": (False, EDITED, CARD, 10**9, "a command", ""),
+        "a command after a deletion": (False, {"trigger/s": None}, CARD, 10**9, "a command", ""),
+        "a terminal that was just used": (True, {}, GAME, TERMINAL_MS - 1, "a terminal", ""),
+        "a forgotten terminal yields": (True, {}, GAME, TERMINAL_MS, "", "GPU 0 is yielding"),
+        "but is not idle yet": (True, {}, CARD, 599_999, "", ""),
+        "until its idle time": (True, {}, CARD, 600_000, "", "no traffic for 10m"),
+    }
+)
+def test_a_command_is_work(has_terminal, change, card, after_ms, work, words):
+    scene, server = served()
+    command = Command(has_terminal=has_terminal)
+    for now_ms in (6000, 50_000):
+        server.note_command(command, now_ms)
+    scene.add(change)
+    server.look([card], "none", 50_000 + after_ms)
+    assert server.stop_reason == (words and Says(words))
+    assert server.use(50_000 + after_ms).doing == (work and f"is busy with {work}")
+
+
+def test_a_command_counts_from_the_servers_start_until_its_own_end():
+    (_, server), command = served(is_ready=False), Command(has_terminal=False)
+    server.note_command(command, 1)
+    server.probed("", 2)
+    assert (server.may_yield(10**6), server.idle_ms(10**6)) == (False, 0)
+    server.end_command(command, 10**6)
+    assert server.use(10**6 + 9999).doing == "was busy with a command less than 10s ago"
+    assert (server.may_yield(10**6 + 10_000), server.idle_ms(10**6 + 10_000)) == (True, 10_000)
+
+
+def test_a_command_delays_a_job_with_preempt_only_for_the_drain():
+    _, server = served()
+    server.note_command(Command(has_terminal=False), 6000)
+    for after_ms, words in ((0, ""), (DRAIN_MS - 1, ""), (DRAIN_MS, "still busy")):
+        server.make_room(60_000 + after_ms)
+        assert server.stop_reason == (words and Says(words))
 
 
 def test_a_server_is_recorded_as_ready_once_or_fails_in_time():
