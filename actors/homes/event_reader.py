@@ -9,6 +9,7 @@ Rules of this file:
   need them continue. If no node has them, the record's owner node reports a gap. It first waits up
   to `EVENT_GAP_WAIT_S` for unreachable nodes that may have them.
 - If no event has matched for a long time, the position is still advanced, ahead of retention.
+  It passes an edit at once, which makes room for the next one (`filter_edits.py`).
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from actors.core.storage.ports import EventPage
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.core.trigger import mark, miss
-from actors.core.trigger.firing import Record
+from actors.core.trigger.filter_edits import Record
 from actors.core.trigger.watching import Watching
 from actors.homes.home import Home
 from actors.model import keys
@@ -62,6 +63,7 @@ class _Look(msgspec.Struct, frozen=True):
 
     after: Place
     behind: dict[Key[Record], Place] | None = None
+    types: tuple[str, ...] = ()
 
 
 class _Search(msgspec.Struct, frozen=True):
@@ -159,8 +161,8 @@ class EventReader(Home):
             yield self.look_again()
             return
         now_ms = self.clock.now_ms()
-        for key in self._watching.matched:
-            if key not in self._turns and not self.undecided(key):
+        for key in (*self._watching.matched, *self._watching.edited):
+            if key not in self._turns and not self.undecided(key) and self._has_work(key):
                 self._turns.set(key, now_ms)
         yield from super().decide()
         yield from self._mark(now_ms)
@@ -168,16 +170,22 @@ class EventReader(Home):
         yield from self._search()
 
     def due_at(self, key: str) -> int | None:
-        """Return 0, which is at once, for a record with events that it waits for."""
-        return 0 if key in self._watching.matched else None
+        """Return 0, which is at once, for a record with matching events or a finished edit."""
+        return 0 if keys.is_under(key, self.kinds) and self._has_work(key) else None
+
+    def _has_work(self, key: Key[Record]) -> bool:
+        return key in self._watching.matched or self._watching.has_passed_edit(key)
 
     def due(self, key: str, now_ms: int) -> Txn | None:
-        """Return the transaction for the events that were found."""
+        """Return the transaction for the events that were found, or that passes an edit."""
         assert keys.is_under(key, self.kinds), "only its own records come due"
-        matched, entry = self._watching.matched.get(key), self.view.get(key)
-        if not matched or entry is None or not self._watching.is_as_looked_at(key, entry.record):
+        entry = self.view.get(key)
+        if entry is None or not self._watching.is_as_looked_at(key, entry.record):
             return None
-        return self.respond(key, matched, self._watching.place(key), now_ms)
+        place = self._watching.place(key)
+        if matched := self._watching.matched.get(key):
+            return self.respond(key, matched, place, now_ms)
+        return mark(self.view, key, place, now_ms) if self._has_work(key) else None
 
     def _mark(self, now_ms: int) -> Iterator[Effect]:
         """Advance the positions past events that matched nothing, before retention drops those."""
@@ -186,7 +194,9 @@ class EventReader(Home):
         self._last_mark_ms = now_ms
         for key, place in self._watching.places().items():
             entry = self.view.get(key)
-            passed = place[0] - entry.record.after[0] if entry is not None else 0
+            if entry is None or not self._watching.is_as_looked_at(key, entry.record):
+                continue
+            passed = place[0] - entry.record.after[0]
             is_due = passed > _MARK_REVISIONS or now_ms - self._marked_ms[key] > _MARK_MS
             is_idle = key not in self._watching.matched
             if passed and is_due and is_idle and self._turns.is_first(key):
@@ -202,7 +212,8 @@ class EventReader(Home):
         if behind and (self._has_read_new or not self._is_due):
             self._is_reading, self._has_read_new = True, False
             after, types = min(behind.values()), self._watching.types(behind)
-            yield Ask(addresses.EVENT_BUS, ReadEvents(after, _PAGE, types), _Look(after, behind))
+            look = _Look(after, behind, types)
+            yield Ask(addresses.EVENT_BUS, ReadEvents(after, _PAGE, types), look)
         elif self._is_due:
             self._is_reading, self._has_read_new, self._is_due = True, True, False
             after = self._watching.head
@@ -216,7 +227,7 @@ class EventReader(Home):
         elif look.behind is None:
             self._watching.look(look.after, page.events, page.upto)
         else:
-            self._watching.catch_up(look.behind, page.events, page.upto)
+            self._watching.catch_up(look.behind, look.types, page.events, page.upto)
         self._is_due |= page.gap or (look.behind is None and len(page.events) == _PAGE)
         yield from self.decide()
 
@@ -275,7 +286,7 @@ class EventReader(Home):
             return
         self._is_searching = False
         self._lacking_ms.clear()
-        self._watching.catch_up(tag.lacking, page.events, page.upto)
+        self._watching.catch_up(tag.lacking, tag.types, page.events, page.upto)
         yield from self.decide()
 
     @handles(_SearchAgain)

@@ -24,7 +24,7 @@ from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import Change, View
 from actors.core.timing.due import DueIndex, earliest
 from actors.core.trigger import Sent, enqueue, sends_for, sent, whole
-from actors.core.trigger.firing import Record
+from actors.core.trigger.filter_edits import Record
 from actors.core.trigger.namesakes import is_namesake_step
 from actors.core.trigger.outgoing import outgoing
 from actors.errors import JobdError, NotFound

@@ -16,7 +16,7 @@ from actors.core.records import buckets
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.core.trigger import SearchResult, fire, fires_for, may_fire
-from actors.core.trigger.firing import Record
+from actors.core.trigger.filter_edits import Record
 from actors.core.trigger.namesakes import is_namesake_step
 from actors.homes.event_reader import EventReader
 from actors.model import keys

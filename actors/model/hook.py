@@ -9,7 +9,7 @@ import msgspec
 from actors.model.event import Event, Place
 from actors.model.health import FailedEvents
 from actors.model.target import Target
-from actors.model.trigger import EventSource
+from actors.model.trigger import EarlierSource, EventSource
 
 BodyFormat = Literal["cloudevents", "slack", "template"]
 DeliveryState = Literal["pending", "delivered", "failed"]
@@ -64,6 +64,7 @@ class HookRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     failed_events: FailedEvents | None = None
     # The revision before the last edit. An older node resets it to 0, which means unknown.
     defined_after: int = 0
+    earlier: EarlierSource | None = None  # until `after` has passed it
 
     @property
     def delivers(self) -> bool:

@@ -73,7 +73,7 @@ from actors.model.spec import JobSpec
 from actors.model.spec_needs import schema_of_spec
 from actors.model.token import REVOKED_SCHEMA, RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
-from actors.model.trigger import INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRecord
+from actors.model.trigger import EDIT_SCHEMA, INHERITED_DATE_SCHEMA, MANUAL_SCHEMA, TriggerRecord
 from actors.model.unprocessed import UNPROCESSED_SCHEMA
 from actors.model.used_image import USED_IMAGE_SCHEMA
 from actors.model.usual_node import HOLDING_SCHEMA, SAVING_SCHEMA, USUAL_SCHEMA, UsualNode
@@ -223,6 +223,8 @@ def _of_health(health: HealthRecord) -> int:
 
 
 def _of_hook(hook: HookRecord) -> int:
+    if hook.earlier:
+        return EDIT_SCHEMA
     if hook.failed_events:
         return SEPARATE_SCHEMA
     if hook.alert:
@@ -377,6 +379,8 @@ def _of_token(token: Token) -> int:
 
 
 def _of_trigger(trigger: TriggerRecord) -> int:
+    if trigger.earlier:
+        return EDIT_SCHEMA
     if trigger.is_newer:
         return MANUAL_SCHEMA
     if trigger.events and trigger.events.inherit_date:

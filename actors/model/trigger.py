@@ -21,6 +21,7 @@ KEEP_SCHEMA: Final = 8
 INHERITED_DATE_SCHEMA: Final = 9
 WEBHOOK_EVENT: Final = "jobd:webhook:received"  # a request to the webhook of a step
 MANUAL_SCHEMA: Final = 9  # manual triggers, and paused triggers for events and webhooks
+EDIT_SCHEMA: Final = 12  # earlier filters
 
 
 class EventSource(msgspec.Struct, frozen=True, array_like=True):
@@ -29,6 +30,13 @@ class EventSource(msgspec.Struct, frozen=True, array_like=True):
     types: tuple[str, ...]
     where: Where = ()
     inherit_date: bool = False  # what they start has the date of the job or run behind the event
+
+
+class EarlierSource(msgspec.Struct, frozen=True, array_like=True):
+    """The source before an edit, which still applies to the events up to the place of that edit."""
+
+    source: EventSource
+    upto: Place
 
 
 class WebhookSource(msgspec.Struct, frozen=True, array_like=True):
@@ -122,6 +130,7 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     skipped: int = 0
     # The revision before the last edit. An older node resets it to 0, which means unknown.
     defined_after: int = 0
+    earlier: EarlierSource | None = None  # until `after` has passed it
 
     @property
     def is_manual(self) -> bool:

@@ -25,10 +25,12 @@ from actors.core.spec.trigger_document import TriggerSpec
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Txn, as_read, merged
 from actors.core.store.view import View
+from actors.core.trigger.filter_edits import edit_warnings
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.schedule import Schedule
 from actors.model.spec import JobSpec
+from actors.model.spec_warning import SpecWarning
 
 
 class Defined(NamedTuple):
@@ -36,6 +38,7 @@ class Defined(NamedTuple):
 
     txn: Txn
     replaced: tuple[str, ...]
+    warnings: tuple[SpecWarning, ...] = ()
 
 
 def define(view: View, request: DefineRequest, now_ms: int) -> Defined:
@@ -60,7 +63,7 @@ def define(view: View, request: DefineRequest, now_ms: int) -> Defined:
     mark = record_owner(view, after, request, replaced)
     namesakes = _namesakes(request, replaced)
     usual = record_saved(view, after, request.key, namesakes, request.saver) if txn.ops else None
-    return Defined(merged(now_ms, txn, mark, usual), replaced)
+    return Defined(merged(now_ms, txn, mark, usual), replaced, edit_warnings(view, txn))
 
 
 def _put(writing: Writing) -> Txn:

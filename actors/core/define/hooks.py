@@ -1,4 +1,4 @@
-"""Write a hook. It continues from its position, unless it was disabled."""
+"""Write a hook. It continues from its position, unless it was disabled or an alert."""
 
 from __future__ import annotations
 
@@ -13,10 +13,12 @@ from actors.core.security.expired_tokens import has_ended
 from actors.core.spec.hook import HookSpec
 from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View
-from actors.core.trigger.definition import next_place, remove_hook
+from actors.core.trigger.definition import remove_hook
+from actors.core.trigger.filter_edits import continued, next_place
 from actors.errors import Busy
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.event import EventDraft
 from actors.model.hook import Alert, HookRecord
 from actors.model.target import Target
 
@@ -46,12 +48,15 @@ def put_hook(writing: Writing, spec: HookSpec) -> Txn:
         spec=spec.written,
     )
     outdated = None
+    events: tuple[EventDraft, ...] = ()
     if held is not None:
-        record = _continuing(record, held.record)
+        record = _with_counts(record, held.record)
+        if not (held.record.disabled or held.record.alert or record.alert):
+            record, events = continued(view, key, record, held.record)
         if _action_of(held.record) != _action_of(record):  # its deliveries and template are useless
             outdated = Txn(*remove_hook(view, spec.name))
     template = Txn(*put_template(view, target.name, spec.job)) if target and spec.job else None
-    return merged(now_ms, outdated, Txn((), ((key, encode(record)),)), template)
+    return merged(now_ms, outdated, Txn((), ((key, encode(record)),), events), template)
 
 
 def _target_of(spec: HookSpec) -> Target | None:
@@ -76,12 +81,10 @@ def _check_alert(view: View, name: str, alert: Alert) -> None:
         )
 
 
-def _continuing(record: HookRecord, before: HookRecord) -> HookRecord:
-    """Return a record with the earlier counts, and the position of a hook that wasn't disabled."""
+def _with_counts(record: HookRecord, before: HookRecord) -> HookRecord:
     return msgspec.structs.replace(
         record,
         created_ms=before.created_ms,
-        after=record.after if before.disabled else before.after,
         fires=before.fires,
         refused=before.refused,
         failed_events=before.failed_events,

@@ -69,6 +69,10 @@ CODES: Final[dict[str, str]] = {
         "A submitted spec has replaced a schedule or a trigger that had the same name, but another "
         "command or input."
     ),
+    "retroactive_filter": (
+        "A [changed filter](hook-spec.md#event-triggers) also applies to some events from before "
+        "you saved it."
+    ),
     "retry_without_attempts": "A job has settings for retries, but no `max_attempts`.",
     "risky_template": (
         "A narrow token can start this pipeline, and its inputs can decide what a step runs or "

@@ -95,12 +95,15 @@ EVENT_FIELDS: Final = {
     **_types(
         "gpu", "gpu name node reason", yielding="", cordoned="", lost="", unreturned="", ready=""
     ),
-    **_types("trigger", "name", refused="count detail event reason", gap="after upto"),
+    **_types(
+        "trigger", "name", refused="count detail event reason", gap="after upto", filter_changed=""
+    ),
     **_types(
         "hook",
         "name",
         refused="count detail event reason",
         gap="after upto",
+        filter_changed="",
         failed="attempts detail event status",
         disabled="detail event reason status",
     ),

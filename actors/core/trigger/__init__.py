@@ -1,6 +1,7 @@
 """Triggers and hooks: their definitions, and their reactions to events and webhooks.
 
 definition   stores and deletes triggers and hooks, and reserves webhook paths
+filter_edits makes a changed filter apply from its saving
 firing       starts a job or run exactly once for each matching event
 receiving    starts a job or run, or emits an event, for an authenticated webhook
 deliveries   sends each event at least once, and records the results
@@ -13,7 +14,6 @@ reached.
 from actors.core.trigger.definition import (
     cancel_unstarted,
     define_trigger,
-    next_place,
     released,
     remove_hook,
     remove_trigger,
@@ -41,7 +41,6 @@ __all__ = [
     "mark",
     "may_fire",
     "miss",
-    "next_place",
     "receive",
     "redeliver",
     "released",

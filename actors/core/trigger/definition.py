@@ -20,10 +20,11 @@ from actors.core.job.work import load_job
 from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import Entry, View
+from actors.core.trigger.filter_edits import continued, next_place
 from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.event import LAST_K, EventDraft
+from actors.model.event import EventDraft
 from actors.model.ids import own_secret
 from actors.model.trigger import KEEP_SCHEMA, TriggerRecord
 
@@ -34,11 +35,6 @@ class Change(NamedTuple):
     checks: tuple[Check, ...]
     ops: tuple[Op, ...]
     events: tuple[EventDraft, ...] = ()
-
-
-def next_place(view: View) -> tuple[int, int]:
-    """Return the place behind all that has happened."""
-    return view.revision, LAST_K
 
 
 def find_trigger(view: View, name: str) -> Entry[TriggerRecord]:
@@ -91,16 +87,17 @@ def define_trigger(view: View, name: str, record: TriggerRecord, *, resumes: boo
     if record.serve is not None and level_of(view) < KEEP_SCHEMA:
         serve = msgspec.structs.replace(record.serve, keep_ms=None)  # older nodes can't store it
         record = msgspec.structs.replace(record, serve=serve)
-    if record.events is not None:
-        resumed = resumes and before is not None and before.events is not None
-        after = before.after if resumed and before is not None else next_place(view)
-        record = msgspec.structs.replace(record, after=after)
+    events: tuple[EventDraft, ...] = ()
+    if record.events and resumes and before and before.events:
+        record, events = continued(view, key, record, before)
+    elif record.events:
+        record = msgspec.structs.replace(record, after=next_place(view))
     claimed = _claimed(record)
     ops = [op for op in released(view, name) if op[0] != claimed]
     if claimed:
         checks.append(_claim(view, name, claimed))
         ops.append((claimed, encode(name)))
-    return Change(tuple(checks), (*ops, (key, encode(record))))
+    return Change(tuple(checks), (*ops, (key, encode(record))), events)
 
 
 def remove_trigger(view: View, name: str) -> Change:

@@ -34,6 +34,7 @@ from actors.core.records.content import chunked, is_known, joined
 from actors.core.store.txn import Op, Txn, absent, at
 from actors.core.store.view import View
 from actors.core.trigger.failed_events import with_failed_events
+from actors.core.trigger.filter_edits import moved_to, source_at
 from actors.core.webhook.retry_after import asked_pause_ms
 from actors.model import keys
 from actors.model.codec import encode
@@ -104,9 +105,10 @@ def delivery_of(view: View, webhook: str) -> tuple[str, Delivery] | None:
 
 def sends_for(name: str, record: HookRecord, event: Event) -> bool:
     """Return whether a hook sends an event."""
-    if event.place <= record.after or event.subject == keys.hook(name):
+    source = source_at(record, event.place)
+    if source is None or event.place <= record.after or event.subject == keys.hook(name):
         return False
-    return matches(event, record.events.types, None) and is_where(event.data, record.events.where)
+    return matches(event, source.types, None) and is_where(event.data, source.where)
 
 
 def room_of(view: View, name: str) -> int:
@@ -155,8 +157,7 @@ def enqueue(
         number += 1
     last = taken[number - 1]
     moved = msgspec.structs.replace(
-        record,
-        after=max(upto, last.place) if number == len(fresh) else last.place,
+        moved_to(record, max(upto, last.place) if number == len(fresh) else last.place),
         fires=record.fires + number,
         last=last.id,
         last_ms=now_ms,

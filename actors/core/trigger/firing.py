@@ -34,6 +34,7 @@ from actors.core.spec.event_types import START_NOTHING
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
 from actors.core.trigger.failed_events import refusal_finding, with_failed_events
+from actors.core.trigger.filter_edits import Record, moved_to, source_at
 from actors.core.trigger.start import Refused, start
 from actors.errors import Busy
 from actors.model import keys
@@ -57,8 +58,6 @@ from actors.model.trigger import TriggerRecord
 FIRES_PER_TXN: Final = 16
 _OPS: Final = limits.TXN_OPS // 2  # a transaction with as many starts no more
 
-Record = TriggerRecord | HookRecord
-
 
 class SearchResult(NamedTuple):
     """The result of a search through events: those that match, and the place that it reached."""
@@ -69,7 +68,7 @@ class SearchResult(NamedTuple):
 
 def fires_for(record: Record, event: Event) -> bool:
     """Return whether an event is one that a trigger, or a hook that starts something, waits for."""
-    source = record.events
+    source = source_at(record, event.place)
     if source is None or event.place <= record.after or event.type.startswith(START_NOTHING):
         return False
     return matches(event, source.types, None) and is_where(event.data, source.where)
@@ -191,8 +190,7 @@ class _Firing:
     def txn(self, check: Check, upto: Place, now_ms: int) -> Txn:
         record, refused = self._record, len(self._refused)
         moved = msgspec.structs.replace(
-            record,
-            after=upto,
+            moved_to(record, upto),
             fires=record.fires + self._fires,
             refused=record.refused + refused,
             last=self._last or record.last,
@@ -227,7 +225,7 @@ def mark(view: View, key: Key[Record], upto: Place, now_ms: int) -> Txn | None:
     entry = view.get(key)
     if entry is None or upto <= entry.record.after:
         return None
-    moved = msgspec.structs.replace(entry.record, after=upto)
+    moved = moved_to(entry.record, upto)
     return Txn((at(key, entry.revision),), ((key, encode(moved)),), now_ms=now_ms)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from actors.core.store.view import View
-from actors.core.trigger.firing import Record
+from actors.core.trigger.filter_edits import Record, source_at
 from actors.model import keys
 from actors.model.event import Event
 from actors.model.target import Target
@@ -17,7 +17,8 @@ _SELECT_STEPS: Final = frozenset(("pipeline", "step", "run", "job", "cause"))
 def is_namesake_step(view: View, record: Record, event: Event) -> bool:
     """Return whether an event is a step's, although the filter's name means another job."""
     is_step = event.type.startswith(("jobd:job:", "jobd:task:")) and "step" in event.data
-    return is_step and event.data["name"] in taken_names(view, record.events, record.target)
+    source = source_at(record, event.place)
+    return is_step and event.data["name"] in taken_names(view, source, record.target)
 
 
 def taken_names(view: View, source: EventSource | None, target: Target | None) -> list[str]:

@@ -5,7 +5,7 @@ Rules of this file:
   them, and looked up by its type and values. Lagging records have their own positions until they
   catch up.
 - A record's position only moves over events that were examined for it. When a record is redefined,
-  the search restarts from its stored position.
+  the search restarts from its stored position, for both its current and its earlier source.
 - Matched events are kept until the record has passed them. At `_MATCHED` events, it falls behind.
 """
 
@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
-from actors.core.trigger.firing import Record
+from actors.core.trigger.filter_edits import Record
 from actors.core.trigger.source_index import SourceIndex
 from actors.model.event import Event, Place
 from actors.model.keys import Key
@@ -26,9 +26,9 @@ _TYPES: Final = 16  # of a look at the bus; with more it gives all events
 Wants = Callable[[Key[Record], Record, Event], bool]
 
 
-def _source(record: Record) -> EventSource:
+def _sources(record: Record) -> tuple[EventSource, ...]:
     assert record.events is not None, "only records that wait for events are watched"
-    return record.events
+    return (record.events, record.earlier.source) if record.earlier else (record.events,)
 
 
 class Watching:
@@ -37,10 +37,11 @@ class Watching:
     def __init__(self, wants: Wants, records: Mapping[Key[Record], Record]) -> None:
         self._wants = wants
         self._records: dict[Key[Record], Record] = {}
-        self._index: SourceIndex[Key[Record]] = SourceIndex()
+        self._index: SourceIndex[tuple[Key[Record], int]] = SourceIndex()  # each of its sources
         self._behind: dict[Key[Record], Place] = {}
         self.head: Place = min((record.after for record in records.values()), default=(0, 0))
         self.matched: dict[Key[Record], list[Event]] = {}  # those that found something
+        self.edited: dict[Key[Record], None] = {}  # those that have an earlier source
         for key, record in records.items():
             self._add(key, record)
 
@@ -54,8 +55,7 @@ class Watching:
         """Take a record in, or what it is now."""
         if not self._records:
             self.head = record.after
-        known = self._records.get(key)
-        if known is None or known.events != record.events:
+        if not self.is_as_looked_at(key, record):
             self.discard(key)
             self._add(key, record)
             return
@@ -68,7 +68,10 @@ class Watching:
 
     def _add(self, key: Key[Record], record: Record) -> None:
         self._records[key] = record
-        self._index.add(_source(record), key)
+        if record.earlier is not None:
+            self.edited[key] = None
+        for number, source in enumerate(_sources(record)):
+            self._index.add(source, (key, number))
         if record.after < self.head:
             self._behind[key] = record.after
 
@@ -76,18 +79,29 @@ class Watching:
         """Forget a record."""
         record = self._records.pop(key, None)
         if record is not None:
-            self._index.discard(_source(record), key)
+            for number, source in enumerate(_sources(record)):
+                self._index.discard(source, (key, number))
             self._behind.pop(key, None)
+            self.edited.pop(key, None)
             self.matched.pop(key, None)
 
     def is_as_looked_at(self, key: Key[Record], record: Record) -> bool:
         """Return whether events were looked at for what a record waits for now."""
         known = self._records.get(key)
-        return known is not None and known.events == record.events
+        return known is not None and (known.events, known.earlier) == (
+            record.events,
+            record.earlier,
+        )
 
     def place(self, key: Key[Record]) -> Place:
         """Return how far events were looked at for a record."""
         return max(self._behind.get(key, self.head), self._records[key].after)
+
+    def has_passed_edit(self, key: Key[Record]) -> bool:
+        """Return whether a record has an earlier source, all of whose events were examined."""
+        record = self._records.get(key)
+        earlier = record.earlier if record else None
+        return earlier is not None and earlier.upto <= self.place(key)
 
     def places(self) -> dict[Key[Record], Place]:
         """Return the place of each record."""
@@ -100,10 +114,13 @@ class Watching:
         if after != self.head:
             return  # it has started over since
         for event in events:
-            for key in self._index.find(event):
+            for key in self._find(event):
                 if key not in self._behind and self._take(key, event):
                     self._behind[key] = event.place
         self.head = max(self.head, upto)
+
+    def _find(self, event: Event) -> Iterable[Key[Record]]:
+        return dict.fromkeys([key for key, _ in self._index.find(event)])
 
     def _take(self, key: Key[Record], event: Event) -> bool:
         """Keep an event that a record waits for; say whether there is room for no more."""
@@ -133,18 +150,30 @@ class Watching:
 
     def types(self, keys: Iterable[Key[Record]]) -> tuple[str, ...]:
         """Return globs for what these wait for, () when it is simpler to look at all events."""
-        wanted = dict.fromkeys(type_ for key in keys for type_ in _source(self._records[key]).types)
+        wanted = dict.fromkeys(type_ for key in keys for type_ in self._types_of(key))
         return tuple(wanted) if len(wanted) <= _TYPES else ()
 
+    def _types_of(self, key: Key[Record]) -> list[str]:
+        return [type_ for source in _sources(self._records[key]) for type_ in source.types]
+
     def catch_up(
-        self, asked: Mapping[Key[Record], Place], events: Sequence[Event], upto: Place
+        self,
+        asked: Mapping[Key[Record], Place],
+        types: tuple[str, ...],
+        events: Sequence[Event],
+        upto: Place,
     ) -> None:
-        """Look at events for records that are behind, each from its place; all up to `upto`."""
+        """Look at events for records that are behind, each from its place; all up to `upto`.
+
+        The events were selected by `types`, so a record that has meanwhile got others stays behind.
+        """
         left = {key: place for key, place in asked.items() if self._behind.get(key) == place}
+        if types:
+            left = {key: left[key] for key in left if set(self._types_of(key)) <= set(types)}
         for event in events:
             if event.place > self.head:
                 break
-            for key in self._index.find(event):
+            for key in self._find(event):
                 if key in left and event.place > left[key] and self._take(key, event):
                     self._behind[key] = event.place
                     del left[key]

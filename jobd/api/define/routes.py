@@ -107,11 +107,14 @@ async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
     request, warnings = await _read(call)
     _check_scopes(call, request)
     view, effects = call.gateway.view, list[DefinitionPut]()
+    of_edit: list[SpecWarning] = []
 
     def observe(defined: Defined) -> None:
         effects.append(effect_of(view, request, defined))
+        of_edit[:] = defined.warnings
 
     revision = await call.gateway.definitions.put(request, _expected(call, request), observe)
+    warnings += of_edit
     if isinstance(request.spec, ReadPipeline):  # its own warnings name the missing objects
         warnings += unpinned_warnings(view, request.key)
     else:
@@ -145,6 +148,7 @@ async def plan_definition(call: Call[PlanQuery, bytes]) -> Reply:
     request, warnings = await _read(call)
     defined = call.gateway.definitions.plan(request, _expected(call, request))
     effect = effect_of(call.gateway.view, request, defined)
+    warnings += defined.warnings
     return Reply(replace(effect, warnings=places_of(warnings, _ignored(request))))
 
 

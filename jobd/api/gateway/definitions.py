@@ -9,12 +9,14 @@ from actors.core.define.define import Defined, define
 from actors.core.define.preview import with_uploads
 from actors.core.define.request import DefineRequest
 from actors.core.define.stored import is_unedited_since
+from actors.core.pipeline_spec import ReadPipeline
 from actors.core.records.names import check_known
 from actors.core.spec.hook import HookSpec
 from actors.core.spec.trigger_document import TriggerSpec
 from actors.core.store.txn import Check, Txn, as_read, with_checks
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.spec_warning import SpecWarning
 from jobd.api.gateway import RequestKey, Written
 from jobd.api.gateway.consumers import Consumers
 from jobd.api.gateway.repeats import Repeats
@@ -61,13 +63,28 @@ class Definitions:
 
         return await self._writer.write(decide)
 
-    async def put_once(self, request: DefineRequest, key: RequestKey) -> Written:
-        """Store a definition, unless this is a repeat. Raises IdempotencyMismatch, InFlight."""
+    async def save(
+        self, request: DefineRequest, expected: Expected
+    ) -> tuple[int, list[SpecWarning]]:
+        """Store a definition, and return its revision and the warnings about the edit."""
+        decisions: list[Defined] = []
+        revision = await self.put(request, expected, decisions.append)
+        return revision, list(decisions[-1].warnings)
+
+    async def put_once(
+        self, request: DefineRequest, key: RequestKey
+    ) -> tuple[Written, list[SpecWarning]]:
+        """Like `save`, unless this is a repeat. Raises IdempotencyMismatch, InFlight."""
         request = await self._with_start(request)
-        written, _ = await self._repeats.write(
-            lambda: self._decide(request).txn, key, made=request.key
-        )
-        return written
+        warnings: list[SpecWarning] = []
+
+        def decide() -> Txn:
+            defined = self._decide(request)
+            warnings[:] = defined.warnings
+            return defined.txn
+
+        written, _ = await self._repeats.write(decide, key, made=request.key)
+        return written, warnings
 
     def plan(self, request: DefineRequest, expected: Expected) -> Defined:
         """Decide how to store a definition once its files, secrets and pipeline exist."""
@@ -86,7 +103,8 @@ class Definitions:
 
     async def _with_start(self, request: DefineRequest) -> DefineRequest:
         """Find the present, because a trigger or a hook begins with the next event or record."""
-        if isinstance(request.spec, TriggerSpec | HookSpec) or request.may_replace:
+        has_source = isinstance(request.spec, ReadPipeline) and request.spec.source is not None
+        if has_source or isinstance(request.spec, TriggerSpec | HookSpec) or request.may_replace:
             await self._writer.catch_up()  # a lagging node might also miss a replaced definition
         if isinstance(request.spec, TriggerSpec):
             return request._replace(starts=await self._consumers.starts(request.spec.stream))

@@ -107,12 +107,12 @@ async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
     """
     request, read = await pipeline_request(call)
     call.principal.check_defines()
-    revision = await call.gateway.definitions.put(
+    revision, of_edit = await call.gateway.definitions.save(
         request, Expected(call.if_match, call.if_none_match)
     )
     view = call.gateway.view
     warnings = await pipeline_warnings(view, read)
-    warnings += marked(unpinned_warnings(view, request.key), read.spec.ignore)
+    warnings += marked(of_edit + unpinned_warnings(view, request.key), read.spec.ignore)
     body = PipelinePut(
         name=request.name,
         revision=revision,

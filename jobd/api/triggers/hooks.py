@@ -95,18 +95,18 @@ async def get_hook(call: Call[ReadQuery, None]) -> Reply:
 async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
     """Create or update a hook from YAML or JSON.
 
-    A new hook starts with the next event. An updated hook continues from where it was, and a
-    disabled hook is enabled again. Supports `If-Match` and `If-None-Match: *`.
+    A new hook starts with the next event. So does a changed `on` or `filter`, and a
+    disabled hook, which is enabled again. Supports `If-Match` and `If-None-Match: *`.
     """
     name = name_of(call.path("name"))
     spec = await read_hook(call)
     check_may_put_hook(call, spec)
     request = DefineRequest(name, spec, call.principal.token_id, saver=saver_of(call))
-    revision = await call.gateway.definitions.put(
+    revision, of_edit = await call.gateway.definitions.save(
         request, Expected(call.if_match, call.if_none_match)
     )
     warnings = await warnings_of_hook(call.gateway.view, spec)
-    warnings += definition_warnings(call.gateway.view, keys.hook(name))
+    warnings += of_edit + definition_warnings(call.gateway.view, keys.hook(name))
     found = places_of(warnings, ignored_by_hook(spec.written))
     stored = HookPut(name, revision, found, runs_on(call.gateway.view, request.key))
     return Reply(stored, revision=revision, etag=revision)

@@ -54,9 +54,11 @@ async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
     spec = await read_text(lambda: parse_registration(call.body, name), len(call.body))
     call.principal.check_defines()
     warnings = await consumer_warnings(call.gateway, name, spec.stream)
-    revision = await call.gateway.registrations.put(name, spec, principal=call.principal.token_id)
+    revision, of_edit = await call.gateway.registrations.put(
+        name, spec, principal=call.principal.token_id
+    )
     finished = is_finished(call.gateway.view, name, call.clock())
-    warnings += source_warnings(spec.events)
+    warnings += of_edit + source_warnings(spec.events)
     notices = [warning.notice for warning in warnings]
     key = keys.schedule(name) if spec.cron else keys.trigger(name)
     if advice := advice_for(call.gateway.view, key):

@@ -116,13 +116,13 @@ async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
         call.principal.check_defines()
     request = DefineRequest(name, spec, call.principal.token_id, saver=saver_of(call))
     warnings = await consumer_warnings(call.gateway, name, spec.stream, spec.template)
-    revision = await call.gateway.definitions.put(
+    revision, of_edit = await call.gateway.definitions.save(
         request, Expected(call.if_match, call.if_none_match)
     )
     warnings += await with_pipeline_warnings(
         call.gateway.view, spec.warnings, spec.target, spec.events
     )
-    warnings += definition_warnings(call.gateway.view, keys.trigger(name))
+    warnings += of_edit + definition_warnings(call.gateway.view, keys.trigger(name))
     place = runs_on(call.gateway.view, request.key)
     stored = TriggerPut(name, revision, places_of(warnings, spec.ignore), place)
     return Reply(stored, revision=revision, etag=revision)

@@ -230,3 +230,18 @@ def test_a_hook_starts_a_job_of_its_own_template(node: NodeProcess) -> None:
     until(lambda: node.call("GET", f"/jobs/{made['id']}")["state"] == "succeeded")
     text = "".join(record["text"] for record in node.logs(made["id"]))
     assert json.loads(text)["event"]["data"] == {"n": 7}
+
+
+def test_a_changed_filter_sends_no_earlier_event(node: NodeProcess, receiver: Receiver) -> None:
+    def save(*countries: str) -> list[Any]:
+        on = {"type": "sale:made", "filter": {"country": countries}}
+        spec = {"on": on, "webhook": {"url": f"{receiver.url}/sales"}}
+        return list(node.call("PUT", "/hooks/sales", spec)["warnings"])
+
+    save("de")
+    emit(node, "sale:made", country="at")
+    assert save("de", "at") == []
+    later = emit(node, "sale:made", country="at")
+    came(receiver, "sales", later)
+    assert [item["id"] for item in node.call("GET", "/hooks/sales/deliveries")["items"]] == [later]
+    assert save("fr") == []

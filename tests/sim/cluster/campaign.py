@@ -9,6 +9,7 @@ import argparse
 import logging
 import sys
 
+from tests.sim.cluster.edits import run_edits
 from tests.sim.cluster.events import run_events
 from tests.sim.cluster.next_door import run_next_door
 from tests.sim.cluster.servers import run_servers
@@ -25,6 +26,7 @@ def main(argv: list[str] | None = None) -> int:
     parser.add_argument("--size", type=int, default=3, help="how many nodes, at most 5")
     parser.add_argument("--tempo", action="store_true", help="over the real consensus")
     parser.add_argument("--events", action="store_true", help="triggers and hooks, at three nodes")
+    parser.add_argument("--edits", action="store_true", help="edited filters, at three nodes")
     parser.add_argument("--servers", action="store_true", help="servers on demand, at three nodes")
     parser.add_argument("--doors", action="store_true", help="requests from node to node")
     parser.add_argument("--workers", action="store_true", help="as --tempo, and only three vote")
@@ -32,7 +34,8 @@ def main(argv: list[str] | None = None) -> int:
     tempo = options.tempo or options.doors
     order = ThreeVoters if options.workers else TempoOrder if tempo else SharedOrder
     run = run_next_door if options.doors else run_seed
-    special = run_events if options.events else run_servers if options.servers else None
+    specials = {"events": run_events, "edits": run_edits, "servers": run_servers}
+    special = next((specials[name] for name in specials if getattr(options, name)), None)
     logging.disable(logging.CRITICAL)
     seeds = range(options.seed, options.seed + options.seeds)
     return report(

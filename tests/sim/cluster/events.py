@@ -42,17 +42,31 @@ _AGAIN_S = 0.3
 _REQUESTS = 8
 
 
-class EventCluster(Simulation):
-    """Three nodes with a webhook that emits, two triggers and a hook on what it emits."""
+class FaultyCluster(Simulation):
+    """Three running nodes over the real consensus, and a receiver for their hooks."""
 
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, *, level: int = 1) -> None:
         super().__init__(seed, order=TempoOrder)
         self.receiver = SimReceiver(self.host, random.Random(f"{seed}/receiver"))
         for machine in self.machines.values():
-            machine.receiver = self.receiver
-        self.taken: dict[str, str] = {}  # a request's id → the event that it became
+            machine.receiver, machine.level = self.receiver, level
         self.boot()
         assert self.run_until(lambda: self.is_ready, 10)
+
+    def home(self, key: str) -> str:
+        return ranks(self.monitor.truth, self.names, key)[0]
+
+    def outcome(self, seed: int, letter: str, text: str, jobs: int) -> Outcome:
+        trace, coverage = self.host.trace_hash, dict(self.monitor.coverage)
+        return Outcome(seed, letter, text, trace, self.steps, self.crashes, jobs, coverage)
+
+
+class EventCluster(FaultyCluster):
+    """Three nodes with a webhook that emits, two triggers and a hook on what it emits."""
+
+    def __init__(self, seed: int) -> None:
+        super().__init__(seed)
+        self.taken: dict[str, str] = {}  # a request's id → the event that it became
         source, webhook = EventSource(("order:*",)), WebhookSource("in", "none")
         self._put("in", TriggerSpec(None, webhook, None, "order:made", None, {}))
         for name in _TRIGGERS:
@@ -72,9 +86,6 @@ class EventCluster(Simulation):
         )
         assert self.run_until(lambda: bool(answers), 10)
         assert isinstance(answers[0], int), answers
-
-    def home(self, key: str) -> str:
-        return ranks(self.monitor.truth, self.names, key)[0]
 
     # -- those who send
 
@@ -161,29 +172,29 @@ def _is_sent(entry: Any) -> bool:
 # -- faults, at a node or at all
 
 
-def _kill(cluster: EventCluster, name: str) -> None:
+def _kill(cluster: FaultyCluster, name: str) -> None:
     cluster.crash(name, back_s=cluster.rng.choice((0.5, 8.0)))
 
 
-def _lose_power(cluster: EventCluster, name: str) -> None:
+def _lose_power(cluster: FaultyCluster, name: str) -> None:
     cluster.crash(name, back_s=8.0, power=True)
 
 
-def _freeze(cluster: EventCluster, name: str) -> None:
+def _freeze(cluster: FaultyCluster, name: str) -> None:
     cluster.host.pause(name, 7.0)
 
 
-def _cut_off(cluster: EventCluster, name: str) -> None:
+def _cut_off(cluster: FaultyCluster, name: str) -> None:
     cluster.isolate(name)
     cluster.host.call_later(8.0, cluster.host.heal)
 
 
-def _unheard(cluster: EventCluster, name: str) -> None:
+def _unheard(cluster: FaultyCluster, name: str) -> None:
     cluster.isolate(name, one_way=True)
     cluster.host.call_later(8.0, cluster.host.heal)
 
 
-def _restart_all(cluster: EventCluster, name: str) -> None:
+def _restart_all(cluster: FaultyCluster, name: str) -> None:
     """All die; two come back without the events of the past, and later the one that has them."""
     last = next(each for each in cluster.names if each != name)
     for each in cluster.names:
@@ -191,7 +202,7 @@ def _restart_all(cluster: EventCluster, name: str) -> None:
         cluster.crash(each, back_s=6.0 if each == last else 1.0)
 
 
-FAULTS: dict[str, Callable[[EventCluster, str], None]] = {
+FAULTS: dict[str, Callable[[FaultyCluster, str], None]] = {
     "kill": _kill,
     "lose power": _lose_power,
     "freeze": _freeze,
@@ -218,14 +229,4 @@ def run_events(seed: int, fault: str = "") -> Outcome:
         cluster.run_for(10)
         cluster.check(_REQUESTS)
 
-    letter, text = broken_by(run)
-    return Outcome(
-        seed,
-        letter,
-        text,
-        cluster.host.trace_hash,
-        cluster.steps,
-        cluster.crashes,
-        _REQUESTS,
-        dict(cluster.monitor.coverage),
-    )
+    return cluster.outcome(seed, *broken_by(run), _REQUESTS)

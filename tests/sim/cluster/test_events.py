@@ -14,6 +14,8 @@ from actors.core.store.txn import Txn
 from actors.core.trigger import firing
 from actors.core.trigger.outgoing import outgoing
 from jobd.api.gateway import repeats
+from jobd.api.gateway.writer import Writer
+from tests.sim.cluster.edits import run_edits
 from tests.sim.cluster.events import FAULTS, run_events
 from tests.sim.marks import slow_except
 
@@ -22,6 +24,38 @@ from tests.sim.marks import slow_except
 def test_each_event_starts_one_job_and_is_delivered(fault: str) -> None:
     outcome = run_events(1, fault)
     assert not outcome.letter, outcome.text
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", FAULTS)
+def test_each_event_has_the_filter_of_its_time(fault: str) -> None:
+    outcome = run_edits(list(FAULTS).index(fault), fault)
+    assert not outcome.letter, outcome.text
+    assert outcome.coverage["certain"] > outcome.coverage["concurrent"]
+
+
+def _newest_filter(patch: pytest.MonkeyPatch) -> None:
+    """An event that is examined late gets the newest filter."""
+    patch.setattr(firing, "source_at", lambda record, _: record.events)
+
+
+def _stale_present(patch: pytest.MonkeyPatch) -> None:
+    """A lagging node takes its own revision for the present."""
+
+    async def at_once(_: Writer) -> None:
+        pass
+
+    patch.setattr(Writer, "catch_up", at_once)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("plant", [_newest_filter, _stale_present])
+def test_a_planted_bug_in_edits_is_seen(
+    plant: Callable[[pytest.MonkeyPatch], None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    plant(monkeypatch)
+    outcomes = (run_edits(seed, "freeze") for seed in range(12))
+    assert next((outcome.letter for outcome in outcomes if outcome.letter), None) == "F-a"
 
 
 def _gap_at_once(patch: pytest.MonkeyPatch) -> None:
