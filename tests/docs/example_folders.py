@@ -20,7 +20,7 @@ def check_folder(spec: Path, session: str, node: NodeProcess, home: Path, times:
     block = Block(1, "console", f"$ set -e\n{session.replace(DEFAULT_URL, node.url)}")
     earlier = _job_ids(node)
     for number in range(1, times + 1):
-        wrong = run(block, folder, variables)
+        wrong = run(block, folder, variables, in_terminal=False)
         assert not wrong, f"run {number}:\n{wrong}"
     warned = [line for job in _job_ids(node) - earlier for line in listed_warnings(node, job)]
     assert not warned, warned

@@ -21,6 +21,7 @@ _VARYING = (
     rf"(?:just now|{_SPAN} ago)",
     _SPAN,
     r"[A-Z][a-z]{2} \d+, (?:\d{4}, )?\d\d:\d\d",
+    r"127\.0\.0\.1:\d+",
 )
 _SHORT_ID = rf"{_LETTER}{{6}}"
 _PATTERNS = {
@@ -31,6 +32,11 @@ _PATTERNS = {
     r"  +": " +",  # the widths of columns follow their values
 }
 _PART = re.compile("|".join(f"({part})" for part in (*_PATTERNS, ".")))
+_ERASED = (
+    r"\x1b\[\?1049h(?s:.*?)\x1b\[\?1049l",  # the alternate screen of a live table
+    rf"[^\x00-\x1a\x1c-\x1f]*{re.escape(ERASE)}",
+)
+_DELAY = re.compile(r"^Waited .* for the job to start\n", re.MULTILINE)  # on a busy machine
 
 
 def on_screen(
@@ -49,16 +55,16 @@ def on_screen(
             check=False,
             timeout=240,
         )
-    erased = rf"[^\x00-\x1a\x1c-\x1f]*{re.escape(ERASE)}"
-    return done.returncode, click.unstyle(re.sub(erased, "", written.decode()))
+    return done.returncode, click.unstyle(re.sub("|".join(_ERASED), "", written.decode()))
 
 
 def shows(said: str, screen: str) -> bool:
-    """Return whether a screen has the lines of a page, but for ids and times."""
+    """Return whether a screen has the lines of a page, but for ids, times and ports."""
     patterns = list(_PATTERNS.values())
 
     def pattern_of(part: re.Match[str]) -> str:
         index = (part.lastindex or 0) - 1
         return patterns[index] if index < len(patterns) else re.escape(part[0])
 
-    return re.fullmatch(_PART.sub(pattern_of, said.rstrip()), screen.rstrip()) is not None
+    wanted = _PART.sub(pattern_of, said.rstrip())
+    return re.fullmatch(wanted, _DELAY.sub("", screen).rstrip()) is not None

@@ -133,7 +133,7 @@ def agrees(said: str, printed: str) -> bool:
 
 
 def run(
-    block: Block, directory: Path, variables: Mapping[str, str], *, in_terminal: bool = False
+    block: Block, directory: Path, variables: Mapping[str, str], *, in_terminal: bool = True
 ) -> str:
     """Run a block; return what is wrong with it, nothing when it does as the page says."""
     execute, matches = (on_screen, shows) if in_terminal else (_into_file, agrees)

@@ -1,7 +1,7 @@
 """The examples of the documentation run: each page's marked blocks, in order, in one directory.
 
 Pages find their node where their reader does: in `./jobd-data`, and at the default URL. They share
-it, but the reader of docs/start has a blank node. The first pages run in a terminal.
+it, but the reader of docs/start has a blank node. All pages run in a terminal.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ def readers_node(page: str, request, tmp_path_factory) -> Iterator[NodeProcess]:
     [pytest.param(page, marks=() if page in QUICK else pytest.mark.slow) for page in EXAMPLES],
 )
 def test_examples_run(page: str, readers_node, tmp_path: Path, tmp_path_factory) -> None:
-    node, in_terminal = readers_node, page.startswith(("README.md", START))
+    node = readers_node
     if any("| jq " in block.code for block in EXAMPLES[page]):
         need("jq", shutil.which("jq") is not None, "jq is not installed")
     if any("node site.mjs" in block.code for block in EXAMPLES[page]):
@@ -59,7 +59,7 @@ def test_examples_run(page: str, readers_node, tmp_path: Path, tmp_path_factory)
         variables = with_forks(variables, tmp_path_factory.mktemp("bin"))
     for block in sessions(EXAMPLES[page]):
         code = block.code.replace(DEFAULT_URL, node.url)
-        wrong = run(block._replace(code=code), tmp_path, variables, in_terminal=in_terminal)
+        wrong = run(block._replace(code=code), tmp_path, variables)
         assert not wrong, f"{page}:{block.line}\n{wrong}"
 
 
@@ -164,13 +164,17 @@ def test_a_session_is_read_as_commands_and_what_they_print() -> None:
         ("console", "$ (exit 3)\n$ echo $?\n4\n"),
     ],
 )
-def test_a_failing_example_is_noticed(tmp_path: Path, language: str, code: str) -> None:
-    assert run(Block(1, language, code), tmp_path, environment(tmp_path))
+@pytest.mark.parametrize("terminal", [True, False])
+def test_a_failing_example_is_noticed(tmp_path, language: str, code: str, terminal: bool) -> None:
+    assert run(Block(1, language, code), tmp_path, environment(tmp_path), in_terminal=terminal)
 
 
-def test_a_session_that_prints_what_it_says_passes(tmp_path: Path) -> None:
+@pytest.mark.parametrize("terminal", [True, False])
+def test_a_session_that_prints_what_it_says_passes(tmp_path: Path, terminal: bool) -> None:
     code = "$ x=1\n$ (exit 3)\n$ echo $? $x >&2; sleep 60 & echo $!\n3 1\n…\n$ kill $!\n"
-    assert run(Block(1, "console", code), tmp_path, environment(tmp_path)) == ""
+    assert (
+        run(Block(1, "console", code), tmp_path, environment(tmp_path), in_terminal=terminal) == ""
+    )
 
 
 def test_what_varies_may_differ_and_nothing_else() -> None:
@@ -181,12 +185,19 @@ def test_what_varies_may_differ_and_nothing_else() -> None:
 
 def test_a_terminal_keeps_no_colors_and_no_erased_line(tmp_path: Path) -> None:
     code = "$ test -t 0 -a -t 1 -a -t 2 && printf 'a\\n1%%\\r\\e[K\\e[1mb\\e[0m'\na\nb\n"
-    assert run(Block(1, "console", code), tmp_path, environment(tmp_path), in_terminal=True) == ""
+    assert run(Block(1, "console", code), tmp_path, environment(tmp_path)) == ""
+
+
+def test_a_terminal_keeps_nothing_of_its_alternate_screen(tmp_path: Path) -> None:
+    code = "$ printf 'a\\n\\e[?1049hlive\\ntable\\e[?1049lb'\na\nb\n"
+    assert run(Block(1, "console", code), tmp_path, environment(tmp_path)) == ""
 
 
 def test_a_screen_may_differ_only_in_its_ids_and_times() -> None:
     said = "404tpg  passed  0.1s\nended just now"
     assert shows(said, "abcdef  passed   1m 04s\nended 3s ago\n")
+    assert shows(said, f"Waited 4s for the job to start\n{said}")
+    assert shows("at 127.0.0.1:8443", "at 127.0.0.1:44727")
     assert not shows(said, "404tpg  parsed  0.1s\nended just now")
     assert not shows(said, "404tpg  passed  0.1s ended just now")
     assert not shows(said, "01mbg2ngcg3etr056amm404tpg  passed  0.1s\nended just now")
