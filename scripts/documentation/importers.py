@@ -27,6 +27,12 @@ use the command, see [Import from other schedulers](../guides/import.md).
 If a job uses a setting marked *noted*, it is imported without that setting, and the report says
 so. If it uses a setting marked *left out*, you get at most a draft, and `jobctl` exits with 78. The
 container of a Cloud Run job has the same keys as a Kubernetes container.
+
+In a GitHub workflow, an expression such as `${{ matrix.os }}` can refer to a value in `matrix`,
+`inputs`, `secrets`, `env`, `steps` or `needs`, optionally with a default, as in `|| 'text'`.
+Anything that uses another operator or a function is left out. Scripts receive these values as data,
+so a value is never executed as code. Details of a GitHub event, such as `github.ref`, become inputs
+of the run.
 """
 SECTIONS: dict[str, dict[str, Keys]] = {
     "crontab": {"setting": crontab.SETTINGS, "part of a line": crontab.LINE},

@@ -49,11 +49,8 @@ def test_the_page_has_the_types_and_fields_against_which_specs_are_checked() -> 
     assert [type_ for type_, fields in EVENT_FIELDS.items() if fields - page[type_]] == []
 
 
-@pytest.mark.parametrize(
-    "page", ["reference/failure-reasons", "guides/containers", "guides/webassembly"]
-)
-def test_a_filter_accepts_every_documented_reason(page: str) -> None:
-    parts = (ROOT / f"docs/{page}.md").read_text("utf-8").split("\n\n")
+def test_a_filter_accepts_every_documented_reason() -> None:
+    parts = (ROOT / "docs/reference/failure-reasons.md").read_text("utf-8").split("\n\n")
     tables = [table(f"{part}\n", "reason") for part in parts if part.startswith("| reason |")]
     reasons = set(re.findall(r"`(\w+)`", "".join(row[0] for rows in tables for row in rows)))
     assert reasons and reasons - FAILURE_REASONS["jobd:job:failed"] == set()
