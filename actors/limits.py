@@ -1000,7 +1000,7 @@ DOCKERFILE_BYTES: Final = 1024 * 1024
 BUILD_CONTEXT_VERSIONS: Final = 200_000
 # The latest jobs with `build` whose image a node remembers. Older jobs get the newest image.
 BUILD_JOBS: Final = 10_000
-# An image that JobD pulled or built is deleted if it is unused for this long.
+# An image that JobD pulled or built goes if it is unused for this long, and no definition names it.
 IMAGE_KEEP_S: Final = 14 * 24 * 3600
 # The time between two searches for unused images and leftover containers.
 CONTAINER_UPKEEP_S: Final = 3600

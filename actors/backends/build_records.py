@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 
 import msgspec
 
 from actors import limits
+from actors.model.build import is_built
 
 
 class BuildRecord(msgspec.Struct, frozen=True):
@@ -62,12 +63,12 @@ class BuildRecords:
         self._jobs.mkdir(exist_ok=True)
         (self._jobs / job).write_text(image)
 
-    def tidy(self, has_image: Callable[[str], bool]) -> None:
-        """Forget the oldest jobs, and the old builds whose images are gone."""
+    def tidy(self, has_image: Callable[[str], bool], defined: Iterable[str]) -> None:
+        """Forget the oldest jobs, and the old builds that have no image and no definition."""
         newest_first = sorted(self._jobs.glob("*"), key=os.path.getmtime, reverse=True)
         for file in newest_first[limits.BUILD_JOBS :]:
             file.unlink(missing_ok=True)
-        for file in list(self._builds.glob("*")):
+        for file in set(self._builds.glob("*")) - set(map(self._file, filter(is_built, defined))):
             is_old = time.time() - file.stat().st_mtime >= limits.IMAGE_KEEP_S
             record = _read(file) or BuildRecord()
             if is_old and not (record.image and has_image(record.image)):

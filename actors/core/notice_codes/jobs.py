@@ -39,6 +39,7 @@ CODES: Final[dict[str, str]] = {
     "outdated_image": (
         "The job ran the node's copy of a `latest` image, although the registry has a newer image."
     ),
+    "replaced_image": "A definition's image was gone, and the pull or the build gave another one.",
     "skipped_links": "Symbolic links among the artifacts were not uploaded to the bucket.",
     "started_over": (
         "The numbered epochs or steps of a restarted attempt have "

@@ -27,6 +27,7 @@ class TagRecord(msgspec.Struct, frozen=True, kw_only=True):
     asked_ms: int = 0
     registry_digest: str = ""  # the registry's latest answer
     definitions: tuple[int, ...] = ()  # the revisions of those that have used this image
+    deprived: tuple[int, ...] = ()  # those that had used another image, which the node has removed
 
 
 def seen(record: TagRecord, image_id: str, now_ms: int) -> TagRecord:
@@ -39,6 +40,27 @@ def seen(record: TagRecord, image_id: str, now_ms: int) -> TagRecord:
         last_seen_ms=now_ms,
         other_seen_ms=record.last_seen_ms,
     )
+
+
+def pulled(record: TagRecord, before_id: str, image_id: str, now_ms: int) -> TagRecord:
+    """Return the record after a pull. `before_id` is empty if the node lacked the tag."""
+    deprived = (*record.deprived, *record.definitions)[-_MOST_DEFINITIONS:]
+    if before_id:
+        record = seen(record, before_id, now_ms)
+    after = seen(record, image_id, now_ms)
+    if not before_id and is_other_image(record, image_id):
+        after = replace(after, deprived=deprived)
+    return replace(after, is_pulled=True, asked_ms=now_ms, registry_digest="")
+
+
+def is_other_image(record: TagRecord, image_id: str) -> bool:
+    """Return whether a tag was last seen on another image."""
+    return record.image_id not in ("", image_id)
+
+
+def is_deprived(record: TagRecord, definition: int | None) -> bool:
+    """Return whether a definition is about to use the successor of its removed image first."""
+    return definition in record.deprived and definition not in record.definitions
 
 
 def has_moved(record: TagRecord, submitted_ms: int) -> bool | None:

@@ -21,6 +21,7 @@ _CODES_BY_WORDS: Final = {
     "so its virtual environment": "moved_environment",
     "tagged after the job was submitted": "moved_tag",
     "the registry has a newer": "outdated_image",
+    "no longer had the image of earlier jobs": "replaced_image",
     "only the last line of $JOBD_OUTPUT": "truncated_output",
     "succeeded without writing an output": "empty_output",
     "so it adds nothing to": "missing_value",

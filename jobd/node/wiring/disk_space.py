@@ -14,6 +14,7 @@ from typing import Any, Final, TypeVar
 
 from actors import addresses, limits
 from actors.backends.container_engine import engine_sockets, find_engine, lacks_extra
+from actors.backends.defined_images import DefinedImages
 from actors.backends.disk import MIN_FREE, disk_usage
 from actors.backends.disk_reserve import Reserve
 from actors.backends.disk_users.build_cache import BuildCache
@@ -44,6 +45,7 @@ from jobd.api.view_builders.disks import disk_report
 from jobd.api.views.disk_views import DiskReport
 from jobd.node.data.data_directory import RESERVE, NodeDirectory
 from jobd.node.wiring.actors import PinnedActors
+from jobd.node.wiring.defined_images import list_defined_images
 from jobd.system.atomic_file import write_atomically
 from jobd.system.user_folders import SYSTEM_HOME, SYSTEM_USER
 
@@ -197,6 +199,9 @@ class DiskSpace:
         store = await asyncio.to_thread(open_store, address, data)
         self._engine_roots = await asyncio.to_thread(store.roots)
         records = data / "containers/images"
+        if "defined" not in self._tasks:
+            listing = list_defined_images(self._view, DefinedImages(records))
+            self._tasks["defined"] = self._host.beside(listing)
         cache = BuildCache(store, records)
         self._cleaner.builders = Images(store, records, self._running), cache
         self._users.extend(self._cleaner.builders)

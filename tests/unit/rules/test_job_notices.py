@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from actors import limits
+from actors.backends.job_supervisor.containers.tags import replaced_by_pull
 from actors.core.dag.wait import skip_lost_events
 from actors.core.files.kept import WrittenFile
 from actors.core.health.empty_results import empty_artifacts
@@ -117,6 +118,7 @@ FINISHED = {
             "set `pull: always`, or add `--pull always` to `jobctl run`",
         )
     ),
+    "replaced_image": ends(used_image=UsedImage("sha256:1", warning=replaced_by_pull("a").message)),
     "skipped_links": collects(links=("latest",)),
     "stranded_artifacts": leaves(leftovers.stranded_notice("j", 1, ["model.pt"])),
     "truncated_output": ends(output=Output(b"2", 1, ignores_json=True)),

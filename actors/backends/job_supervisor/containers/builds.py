@@ -35,6 +35,7 @@ from actors.core.supervisor.launch import Build, Container, SecretValues
 from actors.core.text.image_names import registry_of
 from actors.errors import JobdError
 from actors.model.build import lasting_name
+from actors.model.notice import Notice
 
 _LOOK_S: Final = 0.2  # between two looks at whether a waiting attempt was cancelled
 
@@ -46,7 +47,7 @@ class _GivenUpError(Exception):
 class KeptImages(Protocol):
     """The images that JobD removes once they are unused."""
 
-    def pull(self, container: Container, log: Log, is_given_up: Callable[[], bool]) -> Image:
+    def pull(self, container: Container, log: Log, is_given_up: Callable[[], bool]) -> object:
         """Pull an image. Raises CannotStartError."""
 
     def remember(self, image: Image, name: str) -> None:
@@ -88,29 +89,34 @@ class Builds:
         self._turns: WeakValueDictionary[str, threading.Lock] = WeakValueDictionary()  # by image
         self._lock = threading.Lock()
 
-    def get(self, container: Container, log: Log, is_given_up: Callable[[], bool]) -> Image:
+    def get(
+        self, container: Container, log: Log, is_given_up: Callable[[], bool]
+    ) -> tuple[Image, Notice | None]:
         """Return a job's image, or NO_IMAGE if the job was given up.
 
+        The notice says that the image differs from one that was removed.
         Raises CannotStartError, EngineAwayError.
         """
         name, build = container.image, container.build
         assert build is not None, "the job has a build"
-        request = _Request(container, build, log, is_given_up)
+        request, replacement = _Request(container, build, log, is_given_up), None
         with suppress(_GivenUpError), self._turn(name, log, request.check):
             if (image := self._earlier_image(request) or self._current_image(request)) is not None:
                 log.note(f"{name} is already built from these files")
             else:
+                removed = self._removed_build(name)
                 image = self._build_once(request)
+                replacement = _replacement(removed, self.records.of_name(name) or BuildRecord())
             if build.job:  # a node of an earlier release doesn't say
                 self.records.note_use(build.job, image.id)
             self._kept.use(image.id, (self.records.of_name(name) or BuildRecord()).bases.values())
-            return image
-        return NO_IMAGE
+            return image, replacement
+        return NO_IMAGE, None
 
-    def tidy(self) -> None:
-        """Delete the files of builds that no job needs any more. Raises OSError."""
+    def tidy(self, defined: Iterable[str]) -> None:
+        """Delete the files of builds that no job or definition needs any more. Raises OSError."""
         self._contexts.tidy()
-        self.records.tidy(lambda image_id: self._engine.find_image(image_id) is not None)
+        self.records.tidy(lambda image_id: self._engine.find_image(image_id) is not None, defined)
 
     @contextmanager
     def _turn(self, name: str, log: Log, check: Check) -> Iterator[None]:
@@ -145,16 +151,16 @@ class Builds:
         if is_asked_for or record.image != image.id:
             return None
         for base, old_id in record.bases.items():
-            if self._id_of(base) not in ("", old_id):  # deleting a base doesn't change it
+            if id_of(self._engine, base) not in ("", old_id):  # deleting a base doesn't change it
                 request.log.note(f"the base image {base} has changed since the last build")
                 return None
         self._kept.remember(image, name)
         return image
 
-    def _id_of(self, name: str) -> str:
-        with suppress(CannotStartError):  # the engine reports a bad name when it builds
-            return (self._engine.find_image(name) or NO_IMAGE).id
-        return ""
+    def _removed_build(self, name: str) -> BuildRecord:
+        """Return the last build of a name if its image is gone, or else an empty record."""
+        record = self.records.of_name(name) or BuildRecord()
+        return BuildRecord() if id_of(self._engine, name) else record
 
     def _build_once(self, request: _Request) -> Image:
         """Build an image, unless another task has failed at that in the same attempt."""
@@ -192,10 +198,10 @@ class Builds:
         name, build, began_ms = request.container.image, request.build, time.time_ns() // 10**6
         needed = files.instructions.needed_images(build.args, build.target, engine.processor())
         unpulled = self._pull_bases(needed, files.registry, request)
-        bases = {base: self._id_of(base) for base in needed}
+        bases = {base: id_of(self._engine, base) for base in needed}
         record = self.records.of_name(name) or BuildRecord()
         if (old := engine.find_image(name)) is None:
-            record = BuildRecord()
+            record = replace(record, uncached_ms=0)
             self.records.put(name, record)  # so that a crash leaves no image without a record
         else:  # other jobs keep it, and containerd's store drops an image with its last name
             engine.add_name(old, lasting_name(old.id))
@@ -223,7 +229,7 @@ class Builds:
         """
         container, unpulled = request.container, []
         for base in bases:
-            if container.pull != "always" and self._id_of(base):
+            if container.pull != "always" and id_of(self._engine, base):
                 continue
             wanted = replace(container, image=base, build=None)
             if registry_of(base) != registry:
@@ -237,6 +243,26 @@ class Builds:
                 unpulled.append((base, error))
             request.check()
         return unpulled
+
+
+def id_of(engine: Engine, name: str) -> str:
+    """Return the id of an image, or "" if the engine lacks it. Raises EngineAwayError."""
+    with suppress(CannotStartError):  # the engine reports a bad name when it pulls or builds
+        return (engine.find_image(name) or NO_IMAGE).id
+    return ""
+
+
+def _replacement(removed: BuildRecord, built: BuildRecord) -> Notice | None:
+    if removed.image in ("", built.image):
+        return None
+    moved = [base for base, old in removed.bases.items() if old not in ("", built.bases.get(base))]
+    base = f"has another {moved[0]}, and " if moved else ""
+    return Notice(
+        "replaced_image",
+        f"the node no longer had the image of earlier jobs, so the new build {base}may have other "
+        "packages",
+        "to get the same contents each time, pin the base images and the packages",
+    )
 
 
 def _must_skip_cache(build: Build, record: BuildRecord) -> bool:

@@ -290,12 +290,10 @@ class Container:
         return True
 
     def _get_image(self) -> Image:
-        wanted, warning = self.attempt.launch.container, None
+        wanted = self.attempt.launch.container
         assert wanted is not None, "what this runner starts is a container"
-        if wanted.build is not None:
-            image = self._images.build(wanted, self, lambda: self.is_given_up)
-        else:
-            image, warning = self._images.get(wanted, self, lambda: self.is_given_up)
+        get = self._images.get if wanted.build is None else self._images.build
+        image, warning = get(wanted, self, lambda: self.is_given_up)
         if warning:
             self.warn(warning)
         self.image = UsedImage(image.digest, image.created_ms, warning.message if warning else "")

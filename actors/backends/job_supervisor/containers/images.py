@@ -2,6 +2,8 @@
 
 Each of those images has a file that holds the name that JobD gave it. The file's modification time
 is the image's last use. Other images have no such file, so they are never removed.
+An image that a definition names is never unused. If it is gone all the same, and the next pull or
+build gives another image, the job gets a notice.
 
 A pull reports its progress in the attempt's log, because each event would cost a transaction.
 """
@@ -13,13 +15,15 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
+from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from actors.backends.job_supervisor.containers.builds import Builds
+from actors.backends.defined_images import DefinedImages
+from actors.backends.job_supervisor.containers.builds import Builds, id_of
 from actors.backends.job_supervisor.containers.engine import NO_IMAGE, Engine, Image, Log
 from actors.backends.job_supervisor.containers.problems import CannotStartError, naming_login
-from actors.backends.job_supervisor.containers.tags import Tags
+from actors.backends.job_supervisor.containers.tags import Tags, replaced_by_pull
 from actors.core.supervisor.launch import Container
 from actors.core.text.image_names import short_name
 from actors.limits import IMAGE_KEEP_S
@@ -70,14 +74,28 @@ class Images:
     def __init__(self, engine: Engine, directory: Path) -> None:
         self._engine = engine
         self._directory = directory
+        self._defined = DefinedImages(directory)
         self._tags = Tags(engine, directory.with_name("tags"))
         self._builds = Builds(engine, self, directory)
 
-    def build(self, container: Container, log: Log, is_given_up: Callable[[], bool]) -> Image:
-        """Return the image of a job with a build. Raises CannotStartError."""
+    def build(
+        self, container: Container, log: Log, is_given_up: Callable[[], bool]
+    ) -> tuple[Image, Notice | None]:
+        """Return the image of a job with a build, and any warning. Raises CannotStartError."""
         with suppress(OSError):  # on a full disk, the build reports the cause
             self._directory.with_name(LAST_BUILD).touch()
-        return self._builds.get(container, log, is_given_up)
+        image, replacement = self._builds.get(container, log, is_given_up)
+        return image, self._if_unwanted(replacement, container)
+
+    def _if_unwanted(self, replacement: Notice | None, container: Container) -> Notice | None:
+        """Return a notice if a definition names the image, and the job didn't ask for a new one."""
+        is_asked_for = container.pull == "always" or (container.build and container.build.no_cache)
+        if replacement is None or is_asked_for:
+            return None
+        with suppress(OSError):
+            if short_name(container.image) not in map(short_name, self._defined.read() or ()):
+                return None
+        return replacement
 
     def remember(self, image: Image, name: str) -> None:
         """Record that JobD has given an image a name."""
@@ -102,22 +120,29 @@ class Images:
                 " `pull: never`",
                 "image",
             )
-        return self.pull(container, log, is_given_up), None
+        image, replacement = self.pull(container, log, is_given_up)
+        return image, self._if_unwanted(replacement, container)
 
-    def pull(self, container: Container, log: Log, is_given_up: Callable[[], bool]) -> Image:
-        """Pull an image, or return NO_IMAGE if the job was given up. Raises CannotStartError."""
-        before = self._engine.find_image(container.image)
+    def pull(
+        self, container: Container, log: Log, is_given_up: Callable[[], bool]
+    ) -> tuple[Image, Notice | None]:
+        """Pull an image, or return NO_IMAGE if the job was given up. Raises CannotStartError.
+
+        The notice says that the image differs from one that was removed.
+        """
+        before, replacement = self._engine.find_image(container.image), None
         self._download(container, log.progress, is_given_up)
         image = self._engine.find_image(container.image)
         if image is None:
-            return NO_IMAGE
+            return NO_IMAGE, None
         if not is_given_up():
             log.note(f"pulled {container.image}: {image.digest}")
-            self._tags.note_pull(container, before, image)
+            if self._tags.note_pull(container, before, image):
+                replacement = replaced_by_pull(container.image)
         if before is None or before.id != image.id:
             self.remember(image, container.image)
         self.use(image.id)
-        return image
+        return image, replacement
 
     def use(self, image_id: str, bases: Iterable[str] = ()) -> None:
         """Record a use of an image and of its bases."""
@@ -160,17 +185,20 @@ class Images:
 
     def remove_unused(self) -> None:
         """Remove the images that no job has used for long, unless others use or have named them."""
-        self._tags.forget_unused()
+        if (defined := self._defined.read()) is None:
+            return
+        self._tags.forget_unused(defined)
         built_from = self._builds.records.images_by_base()
+        defined_ids = cache(lambda: {id_of(self._engine, name) for name in defined})
         for file in sorted(self._directory.glob("*"), key=os.path.getmtime):
             image_id = f"sha256:{file.name}"
-            if time.time() - file.stat().st_mtime < IMAGE_KEEP_S:
+            if time.time() - file.stat().st_mtime < IMAGE_KEEP_S or image_id in defined_ids():
                 continue
             if any(map(self._engine.find_image, built_from.get(image_id, ()))):
                 continue
             if self._remove(image_id, file.read_text()):
                 file.unlink(missing_ok=True)
-        self._builds.tidy()
+        self._builds.tidy(defined)
 
     def _remove(self, image_id: str, name: str) -> bool:
         image, named = self._engine.find_image(image_id), self._engine.find_image(name)

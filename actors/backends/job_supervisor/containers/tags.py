@@ -9,7 +9,7 @@ from __future__ import annotations
 import fcntl
 import hashlib
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import BinaryIO, Final
@@ -25,7 +25,16 @@ from actors.backends.job_supervisor.containers.engine import (
     NoDigestError,
 )
 from actors.core.supervisor.launch import Container
-from actors.core.supervisor.tag_record import TagRecord, has_moved, seen, should_ask, used_by
+from actors.core.supervisor.tag_record import (
+    TagRecord,
+    has_moved,
+    is_deprived,
+    is_other_image,
+    pulled,
+    seen,
+    should_ask,
+    used_by,
+)
 from actors.core.text.image_names import is_latest, short_name
 from actors.model.notice import Notice
 
@@ -39,14 +48,14 @@ class Tags:
         self._engine = engine
         self._directory = directory
 
-    def note_pull(self, container: Container, before: Image | None, image: Image) -> None:
-        """Record that JobD has just pulled a tag."""
+    def note_pull(self, container: Container, before: Image | None, image: Image) -> bool:
+        """Record that JobD has just pulled a tag. Return whether it replaces a removed image."""
         with suppress(OSError), self._locked(container.image) as file:
-            record, now_ms = _read(file), _now_ms()
-            if before is not None:
-                record = seen(record, before.id, now_ms)
-            record = used_by(seen(record, image.id, now_ms), container.definition)
-            _write(file, replace(record, is_pulled=True, asked_ms=now_ms, registry_digest=""))
+            record = _read(file)
+            after = pulled(record, before.id if before else "", image.id, _now_ms())
+            _write(file, used_by(after, container.definition))
+            return before is None and is_other_image(record, image.id)
+        return False
 
     def warning(
         self, container: Container, image: Image, note: Callable[[str], None], *, is_pulled: bool
@@ -64,6 +73,8 @@ class Tags:
             ):
                 record = self._after_asking(record, container, note)
             _write(file, used_by(record, container.definition))
+            if is_deprived(record, container.definition):
+                return replaced_by_pull(name)
             if self._has_moved(record, name, image, submitted_ms):
                 return Notice(
                     "moved_tag",
@@ -100,20 +111,32 @@ class Tags:
         had_other_image = record.other_seen_ms > 0
         return had_other_image and self._engine.was_pulled_since(name, submitted_ms)
 
-    def forget_unused(self) -> None:
-        """Delete the records of the tags that no job has used for long."""
-        for path in list(self._directory.glob("*")):
+    def forget_unused(self, defined: Iterable[str]) -> None:
+        """Delete the records of the tags that no job has used for long, unless they are defined."""
+        for path in set(self._directory.glob("*")) - set(map(self._file, defined)):
             if time.time() - path.stat().st_mtime >= limits.IMAGE_KEEP_S:
                 path.unlink(missing_ok=True)
 
     @contextmanager
     def _locked(self, name: str) -> Iterator[BinaryIO]:
         self._directory.mkdir(exist_ok=True)
-        path = self._directory / hashlib.sha256(short_name(name).encode()).hexdigest()
+        path = self._file(name)
         path.touch()
         with path.open("r+b") as file:
             fcntl.flock(file, fcntl.LOCK_EX)
             yield file
+
+    def _file(self, name: str) -> Path:
+        return self._directory / hashlib.sha256(short_name(name).encode()).hexdigest()
+
+
+def replaced_by_pull(name: str) -> Notice:
+    """Return the notice for a job whose removed image differs from the one that was pulled."""
+    return Notice(
+        "replaced_image",
+        f"the node no longer had the image of earlier jobs, and the registry has another {name}",
+        "to keep one version, name the image by its digest",
+    )
 
 
 def _is_id_of(image: Image, name: str) -> bool:
