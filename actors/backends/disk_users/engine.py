@@ -81,11 +81,13 @@ class Images:
         """A base stays with the images that were built from it, and is spare if they all are."""
         images = self._store.images()
         items = {image.id: self._item(image, jobs) for image in images}
-        for base, built in self._built_from(items).items():
+        built_from = self._built_from(items)
+        for base, built in built_from.items():
             staying = [item for item in map(items.__getitem__, built) if _stays(item)]
             if staying and not _stays(items[base]):
                 items[base] = replace(items[base], kept_for=f"image {staying[0].name}")
-        return {items[image.id]: image for image in images}
+        bases_last = sorted(images, key=lambda image: image.id in built_from)  # a prune's order
+        return {items[image.id]: image for image in bases_last}
 
     def _built_from(self, present: Container[str]) -> dict[str, list[str]]:
         """Return the present images that were built from each base. No id has a prefix."""
