@@ -5,11 +5,13 @@ from __future__ import annotations
 import os
 import re
 from contextlib import suppress
+from itertools import pairwise
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from actors.model.notice import Notice
 from jobd.files.project_files import read_text, table_of, workspace_root
+from jobd.files.repository import is_repository
 from jobd.notices import report_once
 
 _PIN: Final = re.compile(r"(?:c?python[-@]?|==)?(3\.\d+(?:\.\d+)?)(.*)")
@@ -31,7 +33,10 @@ def python_of(folder: Path, resumed: str | None) -> ProjectPython:
     root = workspace_root(folder)
     above = [parent for parent in folder.parents if parent.is_relative_to(root)]
     pinned = next(filter(None, map(_pinned, above)), "")
-    local = pinned or _installed(folder) or _installed(root) or _activated()
+    local = (
+        pinned or _installed(folder) or _installed(root) or _activated()
+    local = local or _of_repository(folder)
+    )
     supported = table_of(folder, "project").get("requires-python")
     if resumed is not None and resumed != local:
         if local:
@@ -62,6 +67,18 @@ def _pinned(folder: Path) -> str:
             remedy = "Use a container for another build"
             report_once(Notice("python_version_not_followed", text, remedy))
         return found[1]
+    return ""
+
+
+def _of_repository(folder: Path) -> str:
+    """Return the nearest pin in a folder's repository. Like uv, stay inside a project."""
+    if not any(map(is_repository, folder.parents)):
+        return ""
+    for inner, outer in pairwise((folder, *folder.parents)):
+        if is_repository(inner) or (inner / "pyproject.toml").is_file():
+            break
+        if pinned := _pinned(outer):
+            return pinned
     return ""
 
 

@@ -10,6 +10,7 @@ from actors.core.python.install_settings import toml_text
 from actors.errors import InvalidInput
 from jobd.files.listed_packages import Packages
 from jobd.files.project import with_project
+from jobd.files.project_python import python_of
 from jobd.files.project_warnings import warn_of_own_index
 
 _ABOUT = "[project]\nname = 'app'\nversion = '1'\ndependencies = ['lib']\n"
@@ -97,6 +98,27 @@ def test_python_comes_from_a_pin_or_an_environment(job_of, caplog, files, requir
     assert (job.get("python"), job["environment"].get("JOBD_PROJECT_PYTHON")) == (required, local)
     assert warning in caplog.text if warning else not caplog.text
     assert "JOBD_PROJECT_PYTHON" not in job_of(files, python="3.9")["environment"]
+
+
+@pytest.mark.parametrize(
+    ("files", "local"),
+    [
+        pytest.param((".git/HEAD",), "3.12", id="the repository's pin"),
+        pytest.param((), "", id="no repository"),
+        pytest.param((".git/HEAD", "a/.git/HEAD"), "", id="a nearer repository"),
+        pytest.param((".git/HEAD", "a/b/pyproject.toml"), "", id="a project of its own"),
+        pytest.param((".git/HEAD", "a/pyproject.toml"), "", id="a part of another project"),
+        pytest.param((".git/HEAD", "pyproject.toml"), "3.12", id="a part of the pinned project"),
+    ],
+)
+def test_a_subfolder_prefers_the_python_of_its_repository(tmp_path, monkeypatch, files, local):
+    for name in ("VIRTUAL_ENV", "CONDA_PREFIX"):
+        monkeypatch.delenv(name, raising=False)
+    for name in (*files, "a/b/requirements.txt"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).touch()
+    (tmp_path / ".python-version").write_text("3.12")
+    assert python_of(tmp_path / "a/b", None) == (None, local)
 
 
 @pytest.mark.parametrize(
