@@ -45,6 +45,7 @@ class Probed(msgspec.Struct, frozen=True):
     system_lane: ClassVar[bool] = True
     attempt: str
     problem: str
+    is_preparing: bool = False  # its container has yet to start
 
 
 class _Probe(msgspec.Struct, frozen=True):
@@ -156,7 +157,7 @@ class Servers(StoreActor):
         if (served := self._served.get(message.attempt)) is None:
             return None
         now_ms = self._monotonic_ms()
-        served.probed(message.problem, now_ms)
+        served.probed(message.problem, now_ms, is_preparing=message.is_preparing)
         if not message.problem:
             return self.decide()
         pause_s = min(max((now_ms - served.began_ms) / 20_000, _PROBE_S[0]), _PROBE_S[1])

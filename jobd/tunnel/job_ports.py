@@ -76,6 +76,11 @@ class JobPorts:
         with SocketEnd(await _connected(addresses, port.number)) as end:
             yield end
 
+    def is_preparing(self, attempt: str) -> bool:
+        """Return whether an attempt's container has yet to start, as during a pull or a build."""
+        held = self._container(attempt)
+        return held is None or held.state == "registered"
+
     def _running(self, attempt: str) -> RunningContainer:
         held = self._container(attempt)
         if held is None or held.state != "running":  # its port may be anybody's

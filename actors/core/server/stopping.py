@@ -8,7 +8,7 @@ Times are monotonic, except in transactions. Rules:
   planner names it, or if the owner of the machine uses its GPU.
 - A server whose trigger was changed or paused stops as soon as it has no connection, command or
   load, or after `yield_after` without work. After a deletion, load doesn't delay the stop.
-- A server that isn't ready after `start_timeout` fails.
+- A server that isn't ready after `start_timeout` fails. A pull or a build doesn't count.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ class Served:
         self.spec = spec
         self.source = spec.server.source
         self.port = held.record.port
-        self.began_ms = now_ms
+        self.began_ms = self._runs_since_ms = now_ms
         self.traffic: Traffic | None = None
         self.problem = "it has not been asked yet"  # why the last probe found it not ready
         self.stop_reason = ""
@@ -69,9 +69,11 @@ class Served:
         is_gone = work is None or self._view.get(self.attempt) is None
         return is_gone or bool(self.stop_reason) or (work is not None and work.stopping)
 
-    def probed(self, problem: str, now_ms: int) -> None:
+    def probed(self, problem: str, now_ms: int, *, is_preparing: bool = False) -> None:
         """Note the result of a readiness probe. An empty `problem` means that it is ready."""
         self.problem = problem
+        if is_preparing:
+            self._runs_since_ms = now_ms
         if not problem and self.traffic is None:
             self.traffic = Traffic(self.source.ready, now_ms, self._commands)
 
@@ -174,7 +176,7 @@ class Served:
             self.traffic.measured("none" if is_of_a_game else gpu_load, now_ms)
         self._stop_if_outdated(now_ms)
         source, idle_ms = self.source, self.idle_ms(now_ms)
-        if self.traffic is None and now_ms - self.began_ms >= source.start_timeout_ms:
+        if self.traffic is None and now_ms - self._runs_since_ms >= source.start_timeout_ms:
             waited = duration_text(source.start_timeout_ms)
             self._stop(
                 f"{SERVER_NOT_READY}it was not ready within {waited}: {self.problem}", now_ms

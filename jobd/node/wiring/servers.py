@@ -25,7 +25,8 @@ def server_probe(actors: PinnedActors, host: LoopHost, view: View) -> Callable[[
             problem = await probe(ports, server)
         finally:
             del probes[server.attempt]
-        host.tell(addresses.SERVERS, Probed(server.attempt, problem))
+        is_preparing = server.spec.type == "container" and ports.is_preparing(server.attempt)
+        host.tell(addresses.SERVERS, Probed(server.attempt, problem, is_preparing))
 
     def start_probe(server: Served) -> None:
         if server.attempt not in probes:

@@ -216,6 +216,15 @@ def test_a_command_delays_a_job_with_preempt_only_for_the_drain():
         assert server.stop_reason == (words and Says(words))
 
 
+def test_the_start_timeout_begins_once_the_image_is_there():
+    _, server = served(is_ready=False)
+    server.probed("not running", 10**7, is_preparing=True)
+    server.probed("refused", 10**7 + 500)
+    for after_ms, words in ((899_999, ""), (900_000, "not ready within 15m: refused")):
+        server.look([], "none", 10**7 + after_ms)
+        assert server.stop_reason == (words and Says(words))
+
+
 def test_a_server_is_recorded_as_ready_once_or_fails_in_time():
     scene, server = served(is_ready=False)
     server.probed("refused", 1)
