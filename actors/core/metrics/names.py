@@ -12,7 +12,7 @@ _LOWER: Final = (*_LOSSES, "perplexity", "ppl", "mae", "mse", "rmse", "wer", "ce
 _HIGHER: Final = ("acc", "accuracy", "f1", "auc", "recall", "reward", "bleu", "iou", "psnr")
 _SIGNS: Final = ("%|", "/step", "it/s", "s/it", "epoch", "= failures =", "= errors =")
 _MARKS: Final = tuple(each.encode() for each in (REPORT_PREFIX, *_SIGNS, *_LOWER, *_HIGHER))
-_WORDS: Final = re.compile(r"f1|[a-z]+")
+_WORDS: Final = re.compile(r"f1(?!\d)|[a-z]+")
 # In the order of their use for choosing a model. A line with `best` repeats an earlier value.
 _SPELLINGS: Final = {
     "val": ("val", "valid", "validate", "validating", "validation"),

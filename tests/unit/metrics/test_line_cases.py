@@ -33,6 +33,7 @@ def test_a_report(line, expected):
 
 @cases({
     "other programs print pairs too": ("port=80 workers=4", False, {}),
+    "a type of tensors is no F1 score": ("type  f16:  211 tensors", False, {}),
     "beside a loss they count": ("loss=0.5 lr=0.1", False, {"loss": 0.5, "lr": 0.1}),
     "and in a bar": (BAR[:-1] + ", files=3, v_num=7]", False, {"files": 3}),
     "a held-out name in a training": ("val_wiggle=0.5", True, {"val_wiggle": 0.5}),
