@@ -33,7 +33,7 @@ from jobd.files.sizes import some_of
 _ANY_NAME: Final = ".\1"  # only wildcards match it
 _HOW_TO_SEND: Final = f"`!PATH` in {DOCKERIGNORE} sends it"
 _CREDENTIALS: Final = f"{CREDENTIALS}; {_HOW_TO_SEND}"
-_HISTORY: Final = f"old versions; {_HOW_TO_SEND}"
+_HISTORY: Final = f"Git's history; if a step uses Git, add `!.git` to {DOCKERIGNORE}"
 _DOWNLOADED: Final = f"downloaded earlier; {_HOW_TO_SEND}"
 _OUTER_LINK: Final = "a link that leads out of the folder"
 _ADVISED_LINES: Final = 20
@@ -56,7 +56,7 @@ def select_context(folder: Path, choices: BuildChoices) -> Selection:
         raise InvalidInput(
             f"there is no {choices.dockerfile} in {folder}",
             remedy="Name the folder that has the Dockerfile. If the file has another name, set "
-            "`build.dockerfile`, as in `--set build.dockerfile=Containerfile`.",
+            "`build.dockerfile`, as in `--dockerfile Containerfile`.",
         )
     rules = _Rules(folder, choices)
     left_out: dict[str, list[str]] = {}

@@ -70,7 +70,7 @@ def _check_no_dockerfile(file: str) -> None:
     if _DOCKERFILE.search(file) and not file.endswith((".yaml", ".yml", ".json")):
         raise Failure(
             "-f takes the spec of a job, not a Dockerfile",
-            remedy=f"Use `--set build.dockerfile={shlex.quote(file)}`. That path starts in the "
+            remedy=f"Use `--dockerfile {shlex.quote(file)}`. That path starts in the "
             "folder of --build.",
             exit_code=USAGE,
         )

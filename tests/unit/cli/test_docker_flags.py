@@ -105,7 +105,7 @@ def test_a_volume_of_this_machine_gets_a_remedy(jobctl, tmp_path, monkeypatch):
     def said(source):
         return jobctl("run", "-d", "--image", "mine", "-v", f"{source}:/out", code=0).err
 
-    assert "`--send out`" in said(tmp_path / "shop/out")
+    assert "`-v ./out:/out`" in said(tmp_path / "shop/out")
     assert "`-v '~/.cache/hub:/out'`" in said(tmp_path / ".cache/hub")
     assert "this machine" not in said("/srv/data") + said("~/.cache") + said("models")
 
@@ -123,12 +123,12 @@ def test_the_table_agrees_with_the_help_of_docker():
 @pytest.mark.parametrize(
     ("flags", "setting"),
     [
-        ("-f docker/Dockerfile.prod", "build.dockerfile=docker/Dockerfile.prod"),
-        ("-f gpu.dockerfile -- python a.py", "build.dockerfile=gpu.dockerfile"),
+        ("-f docker/Dockerfile.prod", "--dockerfile docker/Dockerfile.prod"),
+        ("-f gpu.dockerfile -- python a.py", "--dockerfile gpu.dockerfile"),
     ],
 )
 def test_a_dockerfile_in_place_of_a_spec_leads_to_its_key(jobctl, flags, setting):
-    assert f"`--set {setting}`" in jobctl("run", "--build", ".", *flags.split(), code=64).err
+    assert f"`{setting}`" in jobctl("run", "--build", ".", *flags.split(), code=64).err
 
 
 @pytest.mark.parametrize(

@@ -139,4 +139,6 @@ def test_ignored_credentials_are_sent_with_a_notice_whose_lines_leave_them_out(f
 def test_the_repository_is_listed_as_left_out(folder):
     write(folder, {".git/HEAD": "", ".jobd-replaced/a": ""})
     (omission,) = prepared(folder).omissions()
-    assert omission.endswith("sends it): .git/")
+    assert omission.endswith("add `!.git` to .dockerignore): .git/")
+    write(folder, {".dockerignore": "!.git"})
+    assert ".git/HEAD" in sent(folder)
