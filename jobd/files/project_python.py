@@ -33,10 +33,8 @@ def python_of(folder: Path, resumed: str | None) -> ProjectPython:
     root = workspace_root(folder)
     above = [parent for parent in folder.parents if parent.is_relative_to(root)]
     pinned = next(filter(None, map(_pinned, above)), "")
-    local = (
-        pinned or _installed(folder) or _installed(root) or _activated()
+    local = pinned or _installed(folder) or _installed(root) or _activated()
     local = local or _of_repository(folder)
-    )
     supported = table_of(folder, "project").get("requires-python")
     if resumed is not None and resumed != local:
         if local:
