@@ -68,7 +68,14 @@ class Consumer(_Consumer["Client"]):
 
     A new group starts at `start_from`: "earliest", "latest", a timestamp or {partition: offset}.
     With `auto_commit`, a record counts as processed when you request the next one, or when the
-    `with` block ends without an exception. It is then committed in the background.
+    `with` block ends without an exception. It is then committed in the background. That commits
+    unfinished records if your code:
+
+    - catches an exception inside the `with` block. Put the `try` around the block.
+    - leaves the loop before it has handled the current record, or partway through a batch from
+      `batches()`. Finish the record or the batch first.
+    - reads ahead, as `zip(consumer, range(10))` and `pool.map(handle, consumer)` do. Use
+      `itertools.islice`, or commit manually.
 
     A background thread prefetches records and sends heartbeats, however long you take to process a
     record. After `timeout_s` without a heartbeat, other members take over the partitions. Raises

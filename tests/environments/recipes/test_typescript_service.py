@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+import shutil
 import ssl
 import subprocess
 
+from tests.docs.pages import EXAMPLE_FOLDERS
 from tests.environments.recipes.reader import Reader, example
 from tests.integration.node_process import running
 
@@ -24,7 +26,7 @@ def test_the_service_gets_the_result_of_its_job_and_of_a_retry(tmp_path):
     with running(tmp_path / "data") as node:
         reader = Reader(node, tmp_path / "laptop")
         reader.save_files(PAGE)
-        (reader.folder / "service.mts").write_text(example(PAGE, "// service.mts"))
+        shutil.copy(EXAMPLE_FOLDERS / "typescript" / "service.mts", reader.folder)
         (reader.folder / "package.json").write_text("{}")
         (reader.folder / ".npmrc").write_text(npm_settings())
         output = reader.run(example(PAGE, "npx openapi-ts") + 'echo "$token" > token')
