@@ -49,7 +49,16 @@ def unit_text(
     groups: Sequence[str] = (),
     has_profile: bool = False,
 ) -> str:
-    """Return the unit for a version of systemd. Only a system service joins the `groups`."""
+    """Return the unit for a version of systemd. Only a system service joins the `groups`.
+
+    - `SyslogIdentifier` names the journal's lines after JobD, even if the launcher is the main
+      process.
+    - `DelegateSubgroup` keeps the node's process out of the cgroups that it divides among jobs.
+    - The node's address may appear long after `network.target`. Until then the node exits with 75,
+      and `RestartSec` and `StartLimitIntervalSec` make systemd keep trying.
+    - The exit codes in `RestartPreventExitStatus` need a repair, so a restart wouldn't help.
+    - `After` keeps the container engine running while jobs stop at a shutdown.
+    """
     unit = ["Description=JobD node", "StartLimitIntervalSec=0"]
     service = [
         f"ExecStart={' '.join(_word(word).replace('$', '$$') for word in command)}",

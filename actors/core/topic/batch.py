@@ -140,7 +140,10 @@ def placed(batch: bytes, base: int, epoch: int) -> bytes:
 
 
 def with_id(batch: bytes, key: str, fingerprint: bytes) -> bytes:
-    """Return the batch with a hash of an idempotency key, and one of what was sent under it."""
+    """Return the batch with a hash of an idempotency key, and one of what was sent under it.
+
+    They take the places of the producer id and the base sequence.
+    """
     id_ = _ID.pack(id_of(key), 0, _hash(fingerprint, 4))
     before, after = batch[_FRAME.size : _ID_AT], batch[_ID_AT + _ID.size :]
     found = header(batch)

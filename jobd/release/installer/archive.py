@@ -1,4 +1,15 @@
-"""A release archive: a zip file that Python can run, with JobD's wheel and its lock files."""
+"""A release archive: a zip file that Python can run, with JobD's wheel and its lock files.
+
+    release.json                  `format`, `version`, `schema` and the offered `extras`
+    __main__.py, jobd_installer/  the installer
+    the wheel                     JobD with its admin UI
+    requirements.lock, extras/    the version and hashes of each dependency, for every platform
+    default-index.txt             uv's default package index, for machines that configure none
+
+An earlier node relies on only two things: it reads `release.json`, and it runs
+`python ARCHIVE --environment DIR [--extra NAME]...`. That command leaves `bin/jobd`, `bin/python`,
+`release.zip` and, last, a `release.json` with the `digest` and the installed `extras`.
+"""
 
 from __future__ import annotations
 
