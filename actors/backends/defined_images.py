@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
-from actors.backends.job_supervisor.endpoint import RUN_MODE
 from actors.system.replace_file import replace_file
 
 
@@ -20,7 +19,7 @@ class DefinedImages:
 
     def write(self, names: Iterable[str]) -> None:
         """Replace the list."""
-        self._file.parent.mkdir(mode=RUN_MODE, exist_ok=True)
+        self._file.parent.mkdir(mode=0o700, exist_ok=True)
         replace_file(self._file, "\n".join(sorted(names)).encode(), sync=True)
 
     def read(self) -> list[str] | None:

@@ -24,7 +24,8 @@ def with_volumes_as_files(
     spec: dict[str, Any], relative: Collection[str], start: Path, *, is_resume: bool
 ) -> dict[str, Any]:
     """Return a spec in which the volumes at these JSON paths are `files`. Raises Failure."""
-    volumes, copied = [], []
+    volumes: list[dict[str, Any]] = []
+    copied: list[dict[str, Any]] = []
     for i, volume in enumerate(volumes_of(spec)):
         (copied if f"$.volumes[{i}].source" in relative else volumes).append(volume)
     files = [{"source": each["source"], "target": each.get("target")} for each in copied]

@@ -36,7 +36,6 @@ from tests.integration.containers.jobs import IMAGE, lines
 from tests.integration.containers.kills import kill_supervisor
 from tests.integration.containers.variants import outside_ci, variant
 from tests.integration.node_process import NodeProcess, Refused, running, until
-from tests.integration.servers.servers import Server
 from tests.support.jobctl import Laptop
 
 GZIP = b"\x1f\x8b"
@@ -388,15 +387,3 @@ def test_a_build_replaces_the_image_of_a_resumed_job_without_a_warning(node, tmp
 def newest_log(node: NodeProcess) -> str:
     (job,) = node.call("GET", "/jobs?limit=1")["items"]
     return log_of(node, job["id"])
-
-
-@outside_ci
-def test_the_start_timeout_of_a_server_begins_after_its_build(node, tmp_path) -> None:
-    project(tmp_path, f'RUN sleep 6 # {tmp_path.name}\nCMD exec httpd -f -p "$JOBD_PORT"')
-    serve = {"port": 80, "start_timeout": "4s"}
-    spec = {"name": "built", "type": "container", "build": ".", "kill_grace": "1ms"}
-    (tmp_path / "spec.json").write_text(json.dumps(spec | {"trigger": {"serve": serve}}))
-    jobctl = Laptop(node, tmp_path)
-    jobctl("apply", "-f", "spec.json", code=0)
-    assert jobctl("job", "exec", "built", "--", "pidof", "httpd", code=0).text
-    Server(node, "built").delete()

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import json
 import socket
 from urllib.parse import urlsplit
 
 import pytest
 
 from tests.environments.pools.engine import in_network
+from tests.integration.containers.builds import project
+from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE, submit
 from tests.integration.containers.kills import kill_supervisor
+from tests.integration.containers.variants import outside_ci
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
 from tests.integration.tunnels.forwards import Listening, client_of, complaint, forwarded
+from tests.support.jobctl import Laptop
 
 # Port 7 echoes after the line that `Forwarded.connect` sends. Port 81 is open only on loopback.
 SERVERS = """
@@ -100,3 +105,16 @@ def test_a_container_is_a_server_on_demand(node):
         assert response.status == 200, response.body
         ended = node.ended(response.body.decode().strip())
         assert (ended["state"], ended["reason"]) == ("succeeded", "idle")
+
+
+@outside_ci
+@pytest.mark.skipif(ENGINE == "containerd", reason="containerd builds no images")
+def test_the_start_timeout_of_a_server_begins_after_its_build(node, tmp_path) -> None:
+    project(tmp_path, f'RUN sleep 6 # {tmp_path.name}\nCMD exec httpd -f -p "$JOBD_PORT"')
+    serve = {"port": 80, "start_timeout": "4s"}
+    spec = {"name": "built", "type": "container", "build": ".", "kill_grace": "1ms"}
+    (tmp_path / "spec.json").write_text(json.dumps(spec | {"trigger": {"serve": serve}}))
+    jobctl = Laptop(node, tmp_path)
+    jobctl("apply", "-f", "spec.json", code=0)
+    assert jobctl("job", "exec", "built", "--", "pidof", "httpd", code=0).text
+    Server(node, "built").delete()

@@ -7,7 +7,7 @@ from jobd.cli.specs.copied_volumes import download_advice, with_volumes_as_files
 from jobd.cli.specs.documents import relative_paths
 from tests.unit.tables import Says, cases
 
-HERE = Path("/home/me/project")
+HERE = Path("/srv/project")
 
 
 @cases(
