@@ -12,6 +12,7 @@ from actors.core.python.app_name import APP
 from actors.errors import Conflict, InvalidInput, NotFound
 from jobd.client import Client
 from jobd.client.durations import with_durations
+from jobd.client.referrers import still_needed
 from jobd.client.sent_files import sent_values
 from jobd.files.sizes import some_of
 from jobd.functions.app_keys import AppKeys, member_name
@@ -78,7 +79,7 @@ def deploy_app(app: AppKeys, parts: Declared, options: DeployOptions) -> list[Ch
                 "deleted" if new is None else "updated" if old else "created", kind, name
             )
             changes.append(change)
-            say(app.name, " ".join(change))
+            _say_change(client, app, change)
 
     if version is not None:
         for server in servers.values():
@@ -147,6 +148,14 @@ def store_version(
 def say(app: str, line: str) -> None:
     """Print a line about an app's deploy."""
     sys.stderr.write(f"{app}: {line}\n")
+
+
+def _say_change(client: Client, app: AppKeys, change: Change) -> None:
+    """Print a change, and warn about the definitions that still wait for what was deleted."""
+    say(app.name, " ".join(change))
+    key = f"{'trigger' if change.kind == 'server' else change.kind}/{change.name}"
+    if change.action == "deleted" and (notice := client.run(still_needed(key))):
+        report_about(app.name, notice)
 
 
 def _checked(client: Client, app: AppKeys, spec: dict[str, Any]) -> dict[str, Any]:

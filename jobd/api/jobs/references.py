@@ -25,7 +25,7 @@ ROUTES: Final = Routes()
 
 
 class ReferenceQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """`to` is a dataset, a module, a pipeline, a schedule or a secret, such as `secret/api-key`."""
+    """`to` is a dataset, a module, a definition or a secret, such as `secret/api-key`."""
 
     to: str = ""
 
@@ -52,7 +52,10 @@ def definition_warnings(view: View, key: str) -> list[SpecWarning]:
     "GET", "/references", "read", "List the definitions that name an object", returns=Referrers
 )
 async def list_referrers(call: Call[ReferenceQuery, None]) -> Reply:
-    """List the definitions that name an object, whether or not that object exists."""
+    """List the definitions that name an object, whether or not that object exists.
+
+    A filter on the `name` of a job's event names `job/NAME`, and the definition with that name.
+    """
     view, wanted, found = call.gateway.view, call.query.to, dict[str, None]()
     for key in await referrers_of(view, wanted):
         pipeline = keys.pipeline(keys.last(key))  # its own schedule or trigger has its name

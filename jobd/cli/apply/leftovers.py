@@ -13,7 +13,7 @@ from actors.errors import PreconditionFailed
 from jobd.cli.apply.applied import Applied, name_of, operation_on
 from jobd.cli.apply.spec_tree import SpecTree
 from jobd.cli.base.client import Client
-from jobd.cli.base.deletion import warn_about_referrers
+from jobd.cli.base.deletion import warn_about_followers, warn_about_referrers
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.specs.documents import Document, noun_of, values_of
@@ -115,6 +115,7 @@ def is_agreed(tree: SpecTree, gone: Sequence[str], *, prunes: bool, yes: bool) -
 
 def prune(client: Client, marks: Applied, gone: Sequence[str]) -> Iterator[dict[str, Any]]:
     """Delete definitions and cancel waiting jobs, and yield the results."""
+    hooks = [client.find(Ops.get_hook(name_of(id_))) for id_ in gone if id_.startswith("hook/")]
     for id_ in gone:
         if not id_.startswith("job/"):
             marks.delete(id_)
@@ -126,6 +127,8 @@ def prune(client: Client, marks: Applied, gone: Sequence[str]) -> Iterator[dict[
             yield {"result": "cancelled", "name": job["name"], "id": job["id"], "file": ""}
     for id_ in gone:
         warn_about_referrers(client, id_)
+    for hook in filter(None, hooks):
+        warn_about_followers(client, hook)
 
 
 def deleted_row(id_: str) -> dict[str, Any]:

@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
-from typing import Final
+from typing import Any
 
-from actors.errors import JobdError
-from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import warn
 from jobd.cli.base.remarks import say_changed
-from jobd.client.endpoints import Ops
-
-_NAMED: Final = 10
+from jobd.client.referrers import still_needed
 
 
 def note_deleted(client: Client, key: str) -> None:
@@ -22,12 +17,12 @@ def note_deleted(client: Client, key: str) -> None:
 
 
 def warn_about_referrers(client: Client, key: str) -> None:
-    """Name the definitions that a deletion has left incomplete. An older node can't tell."""
-    with suppress(JobdError):
-        found = client.call(Ops.list_referrers(to=key))
-        if named := found["definitions"][:_NAMED]:
-            more = found["total"] - len(named)
-            listed = ", ".join(named) + (f" and {more} more" if more else "")
-            text = f"{key} is still needed by {listed}"
-            remedy = "create it again, or change those definitions"
-            warn(Notice("still_needed", text, remedy))
+    """Name the definitions that still name a deleted object."""
+    if notice := client.run(still_needed(key)):
+        warn(notice)
+
+
+def warn_about_followers(client: Client, hook: dict[str, Any]) -> None:
+    """Name the definitions that wait for a deleted hook's job, which has a name of its own."""
+    if job := hook["spec"].get("job"):
+        warn_about_referrers(client, f"job/{job['name']}")

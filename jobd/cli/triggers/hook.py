@@ -11,6 +11,7 @@ from actors import limits
 from actors.errors import Forbidden
 from actors.model.ids import own_secret
 from jobd.cli.base.complete import HOOK
+from jobd.cli.base.deletion import warn_about_followers
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
@@ -112,6 +113,7 @@ def delete_hook(session: Session, found: dict[str, Any], if_match: int | None = 
     client, name = session.client, found["name"]
     client.call(Ops.delete_hook(name).only_if(if_match))
     say_changed(f"hook/{name}", "deleted")
+    warn_about_followers(client, found)
     if not has_own_secret(found):
         return
     secret = own_secret(name)

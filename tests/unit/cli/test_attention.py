@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from itertools import product
 
 import pytest
@@ -377,6 +378,33 @@ def test_apply_warns_only_about_the_names_that_its_files_lack(site, jobctl, tmp_
     said = apply(**followers, load=plain)
     assert "pipeline/ingest is still needed by trigger/audit, pipeline/chart;" in said
     assert "there is no pipeline ingest" in apply(mail=job)
+
+
+AFTER_BACKUP = {"event": "jobd:job:completed", "filter": {"name": "backup"}}
+BACKUP = JOB | {"name": "backup"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("how", ["delete", "prune"])
+@pytest.mark.parametrize(
+    ("id_", "spec"),
+    [
+        ("schedule/backup", BACKUP | {"trigger": {"cron": "0 3 * * *"}}),
+        ("trigger/backup", BACKUP | {"trigger": "manual"}),
+        ("hook/nightly", {"name": "nightly", "on": "night", "job": BACKUP}),
+    ],
+)
+def test_a_deletion_names_what_follows_its_jobs(site, jobctl, tmp_path, how, id_, spec):
+    apply = partial(jobctl, "apply", "-f", str(tmp_path), "--prune", "--yes", code=0)
+    follower = JOB | {"name": "offsite", "trigger": AFTER_BACKUP}
+    (tmp_path / "offsite.json").write_text(json.dumps(follower))
+    assert "warning" not in apply().err
+    (tmp_path / "backup.json").write_text(json.dumps(spec))
+    apply()
+    (tmp_path / "backup.json").unlink()
+    said = apply().err if how == "prune" else jobctl("delete", id_, code=0).err
+    assert said.count("/backup is still needed by trigger/offsite;") == 1
+    assert site.listed() == []
 
 
 @pytest.mark.parametrize("variable", ["CUSTOMER", "JOBD_DATE"])

@@ -38,13 +38,13 @@ ONLY_IN_LIBRARY = {
     "shared transfers": "add_chunks put_file_set get_listing_chunk open_job_folder "
     "put_dataset put_file_times read_dataset_chunks read_folder_chunks read_job_chunks",
     "for the Python in which jobctl deploys": "deploy_app put_app",
-    "shared with jobctl": "compare_workspace get_deploy put_workspace roll_back_app",
+    "shared with jobctl": "compare_workspace get_deploy list_referrers put_workspace roll_back_app",
     "binary records": "fetch_batches produce_batch",
     "made for the UI": "get_map summarize_jobs",
 }
 ONLY_IN_JOBCTL = {
     "tunnels": "exec_in_job forward_port forward_server list_live_folder",
-    "for people": "list_attention list_referrers mark_job_seen mark_run_seen",
+    "for people": "list_attention mark_job_seen mark_run_seen",
     "for screens": "get_job_overview",
     "for `apply`": "plan_definition put_definition",
     "logging in": "accept_invite sign_in start_sign_in",

@@ -1,0 +1,26 @@
+"""Find out which definitions still name an object that has been deleted."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from actors.errors import JobdError
+from actors.model.notice import Notice
+from jobd.client.endpoints import Ops
+from jobd.client.flow import Flow
+
+_NAMED: Final = 10
+
+
+def still_needed(key: str) -> Flow[Notice | None]:
+    """Return the warning for a deleted object such as `secret/api-key`. An older node has none."""
+    try:
+        found = yield Ops.list_referrers(to=key)
+    except JobdError:
+        return None
+    if not (named := found["definitions"][:_NAMED]):
+        return None
+    more = found["total"] - len(named)
+    listed = ", ".join(named) + (f" and {more} more" if more else "")
+    remedy = "create it again, or change those definitions"
+    return Notice("still_needed", f"{key} is still needed by {listed}", remedy)
