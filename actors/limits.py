@@ -576,8 +576,11 @@ ATTENTION_S: Final = 24 * 3600
 ATTENTION_JOBS: Final = 1_000
 # A consumer group needs attention if a member commits none of a partition's records for this time.
 UNREAD_S: Final = 300
-# The days without a run that a schedule lists. Older days leave the list.
+# The days without a run that a schedule lists, and likewise its failed days. Older days leave the
+# list.
 SKIPPED_DAYS: Final = 366
+# A skipped or failed day is listed for this time after the schedule's recovery.
+LISTED_DAYS_S: Final = 7 * 24 * 3600
 # Unprocessed records that retention has removed need attention for this time.
 LOST_RECORDS_S: Final = 7 * 24 * 3600
 # Skipped records need attention until a reset or retention takes them, or for this time.

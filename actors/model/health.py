@@ -12,6 +12,7 @@ HEALTH_SCHEMA: Final = 7
 SEPARATE_SCHEMA: Final = 8
 SEEN_SCHEMA: Final = 9
 SKIPPED_SCHEMA: Final = 11
+DAYS_SCHEMA: Final = 12  # failed days, and the end of each listed day
 SKIPPED: Final = "skipped"  # the finding and the news of scheduled times without a run
 UNPROCESSED: Final = "unprocessed"  # the finding and the news of records that a group has passed
 STARTED_OVER: Final = "started over"  # the finding and the news of a job that hasn't resumed
@@ -82,6 +83,7 @@ class SkippedDays(msgspec.Struct, frozen=True, array_like=True):
     counted: tuple[int, int] = (0, 0)  # when the newest was skipped, and its nominal time
     noted_ms: int = 0  # when that time was added
     told: tuple[str, ...] = ()  # the destinations that have heard of all these times
+    ends: dict[int, int] = {}  # when each time leaves the list, or 0 until the recovery
 
 
 class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
@@ -106,6 +108,7 @@ class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     skipped: SkippedDays | None = None
     records: HealthFinding | None = None  # that a stream trigger has left unprocessed
     told_of_records: dict[str, int] = {}  # the time of those that each destination last heard of
+    failed_days: dict[int, int] = {}  # the nominal times, oldest first, each with its end as above
 
     def is_separate(self, finding: HealthFinding | None) -> bool:
         """Return whether a finding is the newest separate failure."""

@@ -23,6 +23,7 @@ from actors.model.dataset import Dataset
 from actors.model.deploy import IMPORTS_SCHEMA, Deploy
 from actors.model.file_set import TIMES_SCHEMA, FileSet, FileTimes
 from actors.model.health import (
+    DAYS_SCHEMA,
     HEALTH_SCHEMA,
     SEEN_SCHEMA,
     SEPARATE_SCHEMA,
@@ -211,6 +212,8 @@ def _of_group(group: Group) -> int:
 
 
 def _of_health(health: HealthRecord) -> int:
+    if health.failed_days or (health.skipped and health.skipped.ends):
+        return DAYS_SCHEMA
     if health.records or health.told_of_records:
         return UNPROCESSED_SCHEMA
     if health.skipped:

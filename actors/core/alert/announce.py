@@ -26,6 +26,8 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.alert.message import FAILED, Notice, may_have_arrived
 from actors.core.alert.news import failures_for, news_for, owes_recovery, skipped_news
+from actors.core.health.assess import schedule_of
+from actors.core.health.failed_days import failed_advice
 from actors.core.health.record import record_health
 from actors.core.health.subjects import subject_name
 from actors.core.health.unprocessed import records_news
@@ -249,6 +251,7 @@ def _due_ms(view: View, name: str, secret: str, now_ms: int, *, is_patient: bool
 
 
 def _notice(view: View, subject: str, health: HealthRecord, news: Announced) -> Notice:
+    schedule = schedule_of(view, subject) if news.news == "recovered" else None
     return Notice(
         subject,
         subject_name(view, subject),
@@ -256,4 +259,5 @@ def _notice(view: View, subject: str, health: HealthRecord, news: Announced) -> 
         None if news.news == "recovered" else health.problem or health.last,
         health.failures,
         news.breaks >= limits.ALERT_FLAP_BREAKS,
+        failed_days=failed_advice(keys.last(subject), schedule, health),
     )

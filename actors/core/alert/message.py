@@ -58,6 +58,7 @@ class Notice(msgspec.Struct, frozen=True):
     failures: int = 0
     is_flapping: bool = False
     separate: tuple[SeparateFailure, ...] = ()
+    failed_days: str = ""  # the advice that goes with a recovery
 
     @property
     def is_list(self) -> bool:
@@ -200,7 +201,8 @@ def _without_repeats(notices: list[Notice]) -> list[Notice]:
 def _rows(notice: Notice) -> Iterator[tuple[str, str]]:
     """Yield a notice's lines, each with the work to which it links, if any."""
     if not notice.separate:
-        yield _line(notice), notice.finding.work if notice.finding else ""
+        days = notice.failed_days and f" {notice.failed_days[0].upper()}{notice.failed_days[1:]}."
+        yield _line(notice) + days, notice.finding.work if notice.finding else ""
         return
     if notice.is_list:
         shown = len(notice.separate)

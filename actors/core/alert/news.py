@@ -15,6 +15,7 @@ Rules:
 - A schedule's next success makes up for a run by hand or a retry, so a destination that has heard
   of such a failure also hears of the recovery. It still hears of a break that comes first.
 - A destination hears once of a schedule's skipped days, with the recovery or without a break.
+  Failed days are only part of a recovery.
 - A destination hears of a trigger's unprocessed records whenever its group has passed further ones.
 """
 
@@ -116,6 +117,6 @@ def may_have_news(subject: str, health: HealthRecord) -> bool:
     if subject == LOSSES:
         return health.last is not None
     is_open = any(each.news == "broken" for each in health.announced.values())
-    has_skipped_days = health.skipped is not None and bool(health.skipped.times)
+    has_days = bool(health.failed_days or (health.skipped and health.skipped.times))
     has_findings = bool(health.problem or health.separate or health.move or health.records)
-    return is_open or has_findings or has_skipped_days or subject.startswith(_WATCHED)
+    return is_open or has_findings or has_days or subject.startswith(_WATCHED)

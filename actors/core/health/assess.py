@@ -36,6 +36,7 @@ from actors import limits
 from actors.core.health.apps import failed_deploy, result_of_call
 from actors.core.health.delays import behind_waiters, delay_of, has_slept, with_obstacle
 from actors.core.health.empty_results import empty_upload
+from actors.core.health.failed_days import failed_days
 from actors.core.health.origin import REGULAR, Origin, origin_of
 from actors.core.health.results import is_inconclusive, listed, result_of, with_log
 from actors.core.health.setup import setup_problem
@@ -50,6 +51,7 @@ from actors.core.trigger.failed_events import refusal_finding
 from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from actors.model.health import (
+    DAYS_SCHEMA,
     SEPARATE_SCHEMA,
     SKIPPED_SCHEMA,
     HealthFinding,
@@ -122,11 +124,33 @@ def assess(
     else:
         health = with_problem(health, health.last if health.failures else None, now_ms)
     health = replace(_with_move(view, subject, health), records=records_finding(view, subject))
-    if schedule is not None and level_of(view) >= SKIPPED_SCHEMA:
-        started = (*work.open.values(), *(entry.record for entry in work.finished.values()))
-        days = skipped_days(view, keys.last(subject), schedule, health, now_ms, started)
-        health = replace(health, skipped=days)
+    if schedule is not None:
+        health = _with_days(view, keys.last(subject), schedule, health, work, results, now_ms)
     return None if health == blank else health
+
+
+def _with_days(
+    view: View,
+    name: str,
+    schedule: Schedule,
+    health: HealthRecord,
+    work: SubjectWork,
+    results: Iterable[_Result],
+    now_ms: int,
+) -> HealthRecord:
+    """Update a schedule's skipped and failed days, as far as all nodes can read them."""
+    finished = {key: entry.record for key, entry in work.finished.items()}
+    if level_of(view) >= SKIPPED_SCHEMA:
+        started = (*work.open.values(), *finished.values())
+        health = replace(
+            health, skipped=skipped_days(view, name, schedule, health, now_ms, started)
+        )
+    if level_of(view) < DAYS_SCHEMA:
+        return health
+    ran = [
+        (found, origin, finished[found.work]) for found, origin in results if found.work in finished
+    ]
+    return replace(health, failed_days=failed_days(view, name, schedule, health, ran, now_ms))
 
 
 def _with_move(view: View, subject: str, health: HealthRecord) -> HealthRecord:

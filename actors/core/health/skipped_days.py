@@ -5,35 +5,34 @@ Rules:
 - A day is skipped if its run was missed, if the overlap policy skipped it, or if the run expired or
   was cancelled for the next one. A pause, an edit and a repeated idempotency key are your choice.
 - A day is made up for once a backfill or a retry has started its run, which has its own result.
-- The days are listed while the schedule has a problem, and for `ATTENTION_S` after that.
 - While the cluster has an older node, they can't be stored, and come from the recent runs alone.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from datetime import datetime
-from itertools import islice, pairwise
 from typing import Final
 
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.recurrence.times import latest, next_ms, nominal_times
-from actors.core.recurrence.zone_data import zone_of
-from actors.core.schedule.moment import nominal_time
+from actors.core.health.days import (
+    date_at,
+    day_words,
+    runs_at_most_daily,
+    scheduled_ms,
+    still_listed,
+)
+from actors.core.recurrence.times import latest
 from actors.core.store.level import level_of
 from actors.core.store.view import Entry, View
 from actors.model import keys
-from actors.model.health import SKIPPED_SCHEMA, HealthRecord, SkippedDays
+from actors.model.health import DAYS_SCHEMA, SKIPPED_SCHEMA, HealthRecord, SkippedDays
 from actors.model.job import Job
 from actors.model.run import Run
 from actors.model.schedule import Fire, Schedule
 
 INTENDED: Final = ("paused", "changed", "duplicate")  # the reasons of missed runs that you chose
-_SHORTEST_DAY_MS: Final = 23 * 3_600_000
-_SAMPLED_TIMES: Final = 8
-_LISTED_RANGES: Final = 3
 _CLOCK_SLACK_MS: Final = 60_000
 
 
@@ -49,27 +48,19 @@ def skipped_days(
     days = _with_new_skips(view, name, schedule, health.skipped or SkippedDays(), now_ms)
     if not days.times:
         return health.skipped
-    is_over = now_ms >= max(days.noted_ms, health.since_ms) + limits.ATTENTION_S * 1000
-    if is_over and health.problem is None:
+    made_up = {date_at(schedule, time_ms) for time_ms in _repeated_times(view, schedule, work)}
+    left = (time_ms for time_ms in days.times if date_at(schedule, time_ms) not in made_up)
+    ends = {time_ms: days.ends.get(time_ms, 0) for time_ms in left}
+    listed = still_listed(ends, health, days.noted_ms, now_ms)
+    if not listed:
         return SkippedDays(counted=days.counted)
-    made_up = {_date(schedule, time_ms) for time_ms in _repeated_times(view, schedule, work)}
-    left = tuple(time_ms for time_ms in days.times if _date(schedule, time_ms) not in made_up)
-    return replace(days, times=left)
+    return replace(days, times=tuple(listed), ends=listed if level_of(view) >= DAYS_SCHEMA else {})
 
 
 def backfill_advice(name: str, schedule: Schedule, days: SkippedDays) -> str:
     """Name the days, and the commands that run them."""
-    ranges = [
-        (_date(schedule, times[0]), _date(schedule, times[-1]))
-        for times in _consecutive(name, schedule, days.times)
-    ]
-    listed = ranges[:_LISTED_RANGES]
-    dates = ", ".join(first if first == last else f"{first} to {last}" for first, last in listed)
-    commands = " and ".join(
-        f"`jobctl schedule backfill {name} --from {first} --to {last}`" for first, last in listed
-    )
-    more = " and later days" if len(ranges) > len(listed) else ""
-    return f"no run for {dates}{more}; to catch up, run {commands}"
+    dates, commands = day_words(name, schedule, days.times)
+    return f"no run for {dates}; to catch up, run {commands}"
 
 
 def _with_new_skips(
@@ -85,13 +76,15 @@ def _with_new_skips(
         and at_ms <= now_ms + _CLOCK_SLACK_MS
         and (place := (at_ms, fire.until_ms or fire.nominal_ms)) > counted
     ]
-    if not new or not _runs_at_most_daily(name, schedule):
+    if not new:
+        return days
+    if not runs_at_most_daily(name, schedule, min(fire.nominal_ms for fire in schedule.recent)):
         return days
     times = {time_ms for _, fire in new for time_ms in _times_of(name, schedule, fire)}
     kept = sorted(times.union(days.times))[-limits.SKIPPED_DAYS :]
     counted = max(place for place, _ in new)
     is_stored = level_of(view) >= SKIPPED_SCHEMA
-    return SkippedDays(tuple(kept), counted, noted_ms=now_ms if is_stored else counted[0])
+    return SkippedDays(tuple(kept), counted, now_ms if is_stored else counted[0], ends=days.ends)
 
 
 def _skipped_at(view: View, fire: Fire) -> int:
@@ -114,34 +107,10 @@ def _times_of(name: str, schedule: Schedule, fire: Fire) -> list[int]:
     return latest(schedule.recurrence, name, fire.nominal_ms - 1, fire.until_ms, most)[0]
 
 
-def _runs_at_most_daily(name: str, schedule: Schedule) -> bool:
-    """Allow for one short interval, because a clock change can repeat a time."""
-    from_ms = min(fire.nominal_ms for fire in schedule.recent) - 1
-    times = islice(nominal_times(schedule.recurrence, name, from_ms), _SAMPLED_TIMES)
-    short = [later for earlier, later in pairwise(times) if later - earlier < _SHORTEST_DAY_MS]
-    return len(short) <= 1
-
-
 def _repeated_times(view: View, schedule: Schedule, work: Iterable[Job | Run]) -> Iterator[int]:
     """Yield the scheduled times for which a backfill or a retry has started a run."""
     yield from (fire.nominal_ms for fire in schedule.recent if fire.reason == "backfill")
     for started in work:
         is_repeat = started.cause is not None and started.cause.kind in ("backfill", "retry")
-        if is_repeat and (nominal := nominal_time(view, started.cause)):
-            yield round(datetime.fromisoformat(nominal).timestamp() * 1000)
-
-
-def _consecutive(name: str, schedule: Schedule, times: Iterable[int]) -> list[list[int]]:
-    """Group times between which the schedule has no other, so that a backfill repeats no day."""
-    groups: list[list[int]] = []
-    for time_ms in times:
-        if groups and next_ms(schedule.recurrence, name, groups[-1][-1]) == time_ms:
-            groups[-1].append(time_ms)
-        else:
-            groups.append([time_ms])
-    return groups
-
-
-def _date(schedule: Schedule, time_ms: int) -> str:
-    zone = zone_of(schedule.recurrence.timezone)
-    return datetime.fromtimestamp(time_ms // 1000, zone).date().isoformat()
+        if is_repeat and (time_ms := scheduled_ms(view, started)):
+            yield time_ms

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from actors.core.health.assess import schedule_of
+from actors.core.health.failed_days import failed_advice
+from actors.core.health.skipped_days import backfill_advice
 from actors.core.job.usual_node.nodes import sole_node, usual_of
 from actors.core.places.parts import sign_of_definition
 from actors.core.places.where import usual_node_of
@@ -25,6 +28,9 @@ def health_view(view: View, key: str) -> WorkHealth | None:
     if finding := health.problem or health.records:
         state, problem, work = finding.state, finding.detail, finding.work or None
     usual_node, moved = _usual_node(view, subject)
+    name, schedule, skipped = keys.last(subject), schedule_of(view, subject), None
+    if schedule and health.skipped and health.skipped.times:
+        skipped = backfill_advice(name, schedule, health.skipped)
     return WorkHealth(
         state=state,
         problem=problem,
@@ -37,6 +43,8 @@ def health_view(view: View, key: str) -> WorkHealth | None:
         failed_work=[_failed_work(failure) for failure in reversed(health.separate)],
         usual_node=usual_node,
         moved=moved,
+        skipped_days=skipped,
+        failed_days=failed_advice(name, schedule, health) or None,
     )
 
 

@@ -26,7 +26,8 @@ class WorkHealth(msgspec.Struct, frozen=True, kw_only=True):
     `since` is the last break or recovery, and `failures` counts the failed, missed and skipped
     runs in a row. `failed_work` has the last failures of work that had its own input or that a
     person started, newest first. Work that stays on one node has a `usual_node`, and `moved`
-    says why it runs on another node at present.
+    says why it runs on another node at present. `skipped_days` and `failed_days` name a daily or
+    rarer schedule's days without a successful run, and the commands that backfill them.
     """
 
     state: str
@@ -40,6 +41,8 @@ class WorkHealth(msgspec.Struct, frozen=True, kw_only=True):
     failed_work: list[FailedWork] = []
     usual_node: str | None = None
     moved: str | None = None
+    skipped_days: str | None = None
+    failed_days: str | None = None
 
 
 class Referrers(msgspec.Struct, frozen=True):

@@ -8,6 +8,8 @@ from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.drawing.words import mark, words
 from jobd.cli.base.output import age
 
+DAY_FIELDS: Final = ("skipped_days", "failed_days")  # of a definition's health
+
 
 def health_text(item: dict[str, Any]) -> str:
     """Return the health of a definition in a few words, or "" if it is unknown."""
@@ -28,8 +30,7 @@ def readable(form: str, item: dict[str, Any]) -> dict[str, Any]:
         return item
     newest = health if health["problem"] else next(iter(health.get("failed_work", ())), {})
     problem = ": ".join(filter(None, (newest.get("work"), newest.get("problem"))))
-    if usual_node := health.get("usual_node"):
-        item = item | {"usual_node": usual_node}
+    item = item | {key: health[key] for key in ("usual_node", *DAY_FIELDS) if health.get(key)}
     return item | {
         "health": health_text(item),
         "problem": problem,

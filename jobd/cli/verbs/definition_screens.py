@@ -26,7 +26,7 @@ from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.values import as_facts, value_text
 from jobd.cli.base.drawing.words import bold, joined, mark, relative, short, when, words
 from jobd.cli.base.failure import too_old
-from jobd.cli.base.health_columns import HEALTH_COLUMN
+from jobd.cli.base.health_columns import DAY_FIELDS, HEALTH_COLUMN
 from jobd.cli.base.output import output_option, print_items, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.verbs.started import Started
@@ -172,7 +172,8 @@ def _header(
 ) -> list[str]:
     health, place = definition["health"] or {}, definition.get("runs_on") or {}
     causes = _causes(client, definition)
-    distinct = dict.fromkeys([*causes, health.get("moved") or "", *problems])
+    remarks = (health.get(key) or "" for key in (*DAY_FIELDS, "moved"))
+    distinct = dict.fromkeys([*causes, *remarks, *problems])
     next_at = definition["next_at"]
     shared = {
         "Description": " ".join(definition["description"].split()),

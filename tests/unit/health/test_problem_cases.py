@@ -2,7 +2,8 @@
 
 from datetime import UTC, datetime
 
-from msgspec.structs import replace
+import msgspec
+from msgspec.structs import astuple, replace
 
 from actors import limits
 from actors.core.alert.announce import announce
@@ -22,15 +23,20 @@ from actors.core.attention.standing import (
 )
 from actors.core.health.assess import assess
 from actors.core.health.delays import delay_of
+from actors.core.health.failed_days import failed_days
 from actors.core.health.losses import LOSSES
+from actors.core.health.origin import Origin
 from actors.core.health.skipped_days import backfill_advice, skipped_days
 from actors.core.health.work_index import SubjectWork
+from actors.core.schedule.moment import fire_name
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.app import AppCall
 from actors.model.cause import Cause
+from actors.model.codec import decode, encode
 from actors.model.event import Event
 from actors.model.health import (
+    DAYS_SCHEMA,
     Announced,
     FailedEvent,
     FailedEvents,
@@ -387,6 +393,7 @@ def test_which_failed_delivery_counts(record, deliveries, expected):
 
 
 NEXT_RUN = job("x", "cancelled", stop_cause="next_run")
+WEEK = 7 * DAY
 HOURLY = Recurrence(cron=("0 * * * *",))
 
 
@@ -416,18 +423,21 @@ HOURLY = Recurrence(cron=("0 * * * *",))
     ),
     "a backfill does": ([daily(missed(13), missed(14), fired(13, reason="backfill"))], WELL, [14]),
     "so does its job": ([daily(missed(14)), job("x", **BACKFILL), job("y")], WELL, []),
-    "listed for a day": (
-        [daily()], replace(WELL, skipped=replace(SKIPPED, noted_ms=NOW - DAY)), []
+    "listed for a week": (
+        [daily()], replace(WELL, skipped=replace(SKIPPED, noted_ms=NOW - WEEK)), []
     ),
-    "or for a day after the recovery": (
-        [daily()], HealthRecord(skipped=replace(SKIPPED, noted_ms=0), since_ms=NOW - DAY + 1), [14]
+    "or for a week after the recovery": (
+        [daily()], HealthRecord(skipped=replace(SKIPPED, noted_ms=0), since_ms=NOW - WEEK + 1), [14]
+    ),
+    "a later miss prolongs nothing": (
+        [daily(missed(15))], replace(BROKEN, skipped=replace(SKIPPED, ends={day(14): NOW})), [15]
     ),
     "or while it is broken": (
         [daily()], replace(BROKEN, skipped=replace(SKIPPED, noted_ms=0)), [14]
     ),
     "an old miss is noted now": ([daily(missed(10))], WELL, [10]),
     "since level 11": ([daily(missed(10)), level(11)], WELL, [10]),
-    "older nodes can't note it": ([daily(missed(10)), level(10)], WELL, []),
+    "older nodes can't note it": ([daily(missed(7)), level(10)], WELL, []),
 })  # fmt: skip
 def test_which_days_got_no_run(parts, health, expected):
     scene = cluster(*parts)
@@ -436,10 +446,58 @@ def test_which_days_got_no_run(parts, health, expected):
     assert list(days.times) == [day(number) for number in expected]
 
 
+def started_for(number, state="failed", kind="schedule", late_ms=0, is_separate=False):
+    """Return the result of a run for a day, as `assess` passes it on."""
+    cause = Cause(kind, fire_name("backup", day(number) + late_ms))
+    work = replace(job("x", state, cause=cause).job, date="")
+    origin = Origin(is_separate or kind == "backfill", "a day" if kind == "backfill" else "")
+    return HealthFinding(state, NOW), origin, work
+
+
+def for_an_event(number):
+    work = replace(succeeded("x", cause=Cause("event", "7-0")).job, date=f"2027-01-{number}")
+    return HealthFinding("succeeded", NOW), Origin(True, "event 7-0"), work
+
+
+BY_PERSON = {"late_ms": MINUTE, "is_separate": True}
+FAILED_DAY = replace(BROKEN, failed_days={day(14): 0})
+
+
+@cases({
+    "a failed run": (daily(), BROKEN, [started_for(14)], {14: 0}),
+    "the recovery begins its week": (daily(), WELL, [started_for(14)], {14: NOW + WEEK}),
+    "the week ends": (daily(), replace(BROKEN, failed_days={day(7): NOW}), [], {}),
+    "a failed backfill": (daily(), FAILED_DAY, [started_for(3, kind="backfill")], {3: 0, 14: 0}),
+    "a run before an edit": (daily(), BROKEN, [started_for(14, late_ms=MINUTE)], {14: 0}),
+    "a failed run by hand": (daily(), BROKEN, [started_for(14, **BY_PERSON)], {}),
+    "a cancelled run": (daily(), BROKEN, [started_for(14, "cancelled")], {}),
+    "a skipped day": (daily(), replace(BROKEN, skipped=SKIPPED), [started_for(14, "expired")], {}),
+    "an hourly schedule": (daily(recurrence=HOURLY), BROKEN, [started_for(14)], {}),
+    "the next day's success": (daily(), FAILED_DAY, [started_for(15, "succeeded")], {14: 0}),
+    "a backfill's success": (daily(), FAILED_DAY, [started_for(14, "succeeded", "backfill")], {}),
+    "a success by hand": (daily(), FAILED_DAY, [started_for(14, "succeeded", **BY_PERSON)], {}),
+    "a success for an event": (daily(), FAILED_DAY, [for_an_event(14)], {14: 0}),
+})  # fmt: skip
+def test_which_days_have_failed(stored, health, results, expected):
+    found = failed_days(cluster(stored).state, "backup", stored[SCHEDULE], health, results, NOW)
+    assert [(time_ms // DAY, end_ms) for time_ms, end_ms in found.items()] == [
+        (day(number) // DAY, end_ms) for number, end_ms in expected.items()
+    ]
+
+
+def test_the_skipped_days_of_an_earlier_release_stay_for_a_week():
+    *health, _failed_days = astuple(WELL)
+    health[HealthRecord.__struct_fields__.index("skipped")] = astuple(SKIPPED)[:-1]
+    stored = decode("health", bytes([11]) + msgspec.msgpack.encode(health))
+    days = skipped_days(cluster(daily()).state, "backup", daily()[SCHEDULE], stored, NOW)
+    assert days.ends == {day(14): SKIPPED.noted_ms + WEEK}
+    assert encode(replace(stored, skipped=days))[0] == DAYS_SCHEMA
+
+
 @cases({
     "a gap is not repeated": ([1, 2, 4], "for 2027-01-01 to 2027-01-02, 2027-01-04; to"),
-    "three ranges": ([1, 3, 5], "2027-01-05; to"),
-    "more": ([1, 3, 5, 7], "2027-01-05 and later days; to"),
+    "the ranges of a week": ([1, 3, 5, 7], "2027-01-07; to"),
+    "more": ([1, 3, 5, 7, 9], "2027-01-07 and later days; to"),
 })  # fmt: skip
 def test_the_advice_names_the_skipped_days(numbers, words):
     days = SkippedDays(tuple(map(day, numbers)))

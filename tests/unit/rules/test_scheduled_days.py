@@ -57,7 +57,7 @@ class Cluster:
 
     def __init__(self, served, jobctl, kind="job", **policies):
         self.served, self.node, self.jobctl = served, served.node, jobctl
-        self.alerts, self.ran = [], []
+        self.alerts, self.ran, self.exit_code = [], [], 0
         set_level(served, SCHEMA)
         self.call("PUT", "/secrets/url", b"json://phone.invalid")
         self.call("PUT", "/hooks/phone", {"alert": {"to": {"secret": "url"}}})
@@ -132,8 +132,10 @@ class Cluster:
             tasks = self.served.do(self._decide)
             if not (runs and tasks):
                 break
-            self.served.do(self.node.run, tasks[0][0])
-            self.ran.append(date.fromisoformat(self.call("GET", f"/jobs/{tasks[0][0]}")["date"]))
+            job_id = tasks[0][0]
+            self.served.do(partial(self.node.run, job_id, code=self.exit_code))
+            if not self.exit_code:
+                self.ran.append(date.fromisoformat(self.call("GET", f"/jobs/{job_id}")["date"]))
         self.alerts += self.served.do(deliver_alerts, self.node)
 
     def _decide(self):
@@ -212,8 +214,9 @@ def test_each_day_runs_or_is_named_with_its_backfill(
     assert "etl" not in cluster.status().partition("\n\n")[0]
 
 
+@pytest.mark.limits("LISTED_DAYS_S")
 @pytest.mark.parametrize("level", [10, SCHEMA])
-def test_the_recovery_names_the_days_and_status_keeps_them_for_a_day(served, jobctl, level):
+def test_the_recovery_names_the_days_and_status_keeps_them_for_a_week(served, jobctl, level):
     cluster = Cluster(served, jobctl)
     set_level(served, level)
     cluster.suffer("worker away")
@@ -223,8 +226,50 @@ def test_the_recovery_names_the_days_and_status_keeps_them_for_a_day(served, job
     cluster.pass_hours(12)
     [recovery] = [alert for alert in cluster.alerts if "has recovered" in alert]
     assert named_in(recovery) == named_in(cluster.status()) == skipped != set()
+    cluster.pass_hours(6 * 24)
+    assert named_in(cluster.status()) == skipped
     cluster.pass_hours(12)
     assert not named_in(cluster.status())
+
+
+def test_a_machine_that_is_off_every_week_lists_only_the_last_days(served, jobctl):
+    cluster = Cluster(served, jobctl)
+    for _ in range(6):
+        before = cluster.without_a_run()
+        cluster.suffer("voter down, or its disk full")
+        cluster.pass_hours(5 * 24)
+        assert named_in(cluster.status()) == cluster.without_a_run() - before != set()
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_recovery_and_get_name_the_days_that_failed(served, jobctl, kind):
+    cluster = Cluster(served, jobctl, kind)
+    cluster.exit_code = 1
+    cluster.pass_hours(72)
+    cluster.exit_code = 0
+    cluster.pass_hours(24)
+    cluster.look()
+    failed = cluster.without_a_run()
+    [recovery] = [alert for alert in cluster.alerts if "has recovered" in alert]
+    assert len(failed) == 3 and "if each day needs its own run" in recovery
+    definition = "pipeline/etl" if kind == "pipeline" else "schedule/etl"
+    shown = jobctl("get", definition, code=0).text, on_terminal(jobctl, "get", "etl")
+    assert [named_in(text) for text in (recovery, *shown)] == [failed] * 3
+    assert not named_in(cluster.status())
+
+    [(command, *_)] = COMMAND.findall(recovery)
+    jobctl(*shlex.split(command), code=0)
+    cluster.look()
+    assert not cluster.without_a_run()
+    assert not named_in(jobctl("get", definition, code=0).text)
+
+
+def test_failed_days_wait_for_the_last_older_node(served, jobctl):
+    cluster = Cluster(served, jobctl)
+    set_level(served, 11)
+    cluster.exit_code = 1
+    cluster.pass_hours(48)
+    assert encode(cluster.node.state.get(keys.health(keys.schedule("etl"))).record)[0] <= 11
 
 
 @pytest.mark.parametrize("trouble", TROUBLES)
@@ -266,7 +311,7 @@ def test_the_days_of_a_pause_are_your_choice_unlike_those_before(served, jobctl,
     jobctl("resume", "etl", code=0)
     cluster.pass_hours(24)
     assert named_in(" ".join(cluster.alerts)) == before < cluster.without_a_run()
-    assert not named_in(cluster.status())
+    assert named_in(cluster.status()) == before
 
 
 def test_a_frequent_schedule_has_no_days(served, jobctl):
