@@ -30,6 +30,7 @@ from actors.model.trigger import EDIT_SCHEMA, EarlierSource, EventSource, Trigge
 
 Record = TriggerRecord | HookRecord
 _Record = TypeVar("_Record", bound=Record)
+_KINDS: Final[tuple[keys.Key[Record], ...]] = (keys.TRIGGERS, keys.HOOKS)
 _RECORD_BYTES: Final = limits.VALUE_BYTES - 4096  # the rest is for the record's failed events
 
 
@@ -69,7 +70,7 @@ def edit_warnings(view: View, txn: Txn) -> tuple[SpecWarning, ...]:
     """Return a warning if a transaction stores a filter that also applies to earlier events."""
     later = ViewAfter(view, txn)
     for key, _ in txn.ops:
-        if not keys.is_under(key, (keys.TRIGGERS, keys.HOOKS)):
+        if not keys.is_under(key, _KINDS):
             continue
         old, new = view.get(key), later.get(key)
         if old is None or new is None or not _is_changed(new.record, old.record):
