@@ -128,6 +128,12 @@ def trigger(event, **more):
     ]
 
 
+def third_edit(route, waiting_for):
+    """A row for a definition whose event keeps changing, on a node that examines no events."""
+    edits = [(route.request, waiting_for(event)) for event in ("first", "second")]
+    return document(route, waiting_for("third"), [OTHER_PIPELINE, *edits])
+
+
 def failed(clients, request, body):
     job_id = clients.api(request, body)["id"]
     clients.served.do(lambda: clients.served.node.run(job_id, code=1))
@@ -431,6 +437,13 @@ ROWS = {
         PIPELINE, pipeline(CONTAINER | {"volumes": ["./data:/data"]}), clients=("http", "python")
     ),
     "replaced_work": document(SUBMIT, NIGHTLY, [("POST /jobs", NIGHTLY | {"cmd": "false"})]),
+    "retroactive_filter": [
+        *third_edit(HOOK, lambda event: WEBHOOK | {"on": event}),
+        *third_edit(TRIGGER, lambda event: {"pipeline": "b", "event": event}),
+        *third_edit(PIPELINE, lambda event: pipeline(trigger={"event": event})),
+        *third_edit(SAVE, lambda event: JOB | {"trigger": {"event": event}}),
+        *third_edit(SUBMIT, lambda event: JOB | {"trigger": {"event": event}}),
+    ],
     "retry_without_attempts": [
         *anywhere(retry={"delay": "1s"}),
         *job({"pipeline": "b", "retry": {"delay": "1s"}}, ("step", "pipeline"), [OTHER_PIPELINE]),
