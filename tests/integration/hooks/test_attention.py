@@ -46,3 +46,17 @@ def test_health_follows_the_objects_that_definitions_name(node):
     until(lambda: "tidy" not in listed(node))
     put("ingest")
     until(lambda: "report" not in listed(node))
+
+
+def test_a_failed_day_is_named_until_it_has_succeeded(node, tmp_path):
+    def failed_days():
+        return (node.call("GET", "/schedules/load")["health"] or {}).get("failed_days")
+
+    load = {"name": "load", "type": "command", "cmd": "test", "args": ["-e", str(tmp_path / "up")]}
+    node.call("PUT", "/schedules/load", load | {"trigger": {"cron": "0 3 1 1 *"}})
+    jobctl, backfill = Jobctl(node.data), "schedule backfill load --from 2026-01-01 --to 2026-01-01"
+    jobctl(*backfill.split(), code=0)
+    assert f"`jobctl {backfill}`" in until(failed_days)
+    (tmp_path / "up").touch()
+    jobctl(*backfill.split(), code=0)
+    until(lambda: not failed_days())

@@ -100,7 +100,7 @@ def test_a_deploy_names_a_trigger_that_it_leaves_out(kiosk, capsys):
         client.triggers.delete("kiosk-purge")
 
 
-def test_deploy_reports_changes_and_prunes_only_on_request(kiosk, capsys):
+def test_deploy_reports_changes_and_prunes_only_on_request(kiosk, capsys, caplog):
     assert kiosk.jobs.deployed == [("created", "schedule", "kiosk-nightly")]
     assert kiosk.jobs.app.deploy() == [("created", "server", "kiosk-till")]
     assert kiosk.jobs.app.deploy() == []
@@ -111,7 +111,11 @@ def test_deploy_reports_changes_and_prunes_only_on_request(kiosk, capsys):
     with Client() as client:
         command = {"type": "command", "cmd": "true"}
         client.schedules.put(command | {"name": "kiosk-other", "trigger": {"every": "9h"}})
+        after_till = {"event": "jobd:job:failed", "filter": {"name": "kiosk-till"}}
+        client.submit(command | {"name": "follower", "trigger": after_till})
         assert later.deploy(prune=True) == [("deleted", "server", "kiosk-till")]
+        assert "trigger/kiosk-till is still needed by trigger/follower" in caplog.text
+        client.triggers.delete("follower")
         assert jobd.Call(client.schedules.fire("kiosk-nightly").id).result(60) == 30
         later.schedule("other", command, every="1h")
         with pytest.raises(Conflict, match="doesn't belong to the app"):
