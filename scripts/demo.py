@@ -1,7 +1,7 @@
-"""Run a node with demo jobs, for `scripts/run`. Ctrl-C stops the node and its jobs.
+"""Run a node for `scripts/run`, with demo jobs if its data directory is new.
 
 Arguments are passed to `jobd start`. The data directory is ./jobd-data unless you set `--data` or
-`JOBD_DATA`.
+`JOBD_DATA`. Ctrl-C stops the node and its jobs.
 """
 
 from __future__ import annotations
@@ -30,11 +30,19 @@ from jobd.ui.export import is_skipped
 REPOSITORY = Path(__file__).parent.parent.absolute()
 JOBCTL = (sys.executable, "-m", "jobd.cli")
 LEARNING_RATES = ("0.0001", "0.001", "0.01")
+TO_TRY = """
+Then run a job, see how the stopped training resumed, or check on the node:
+
+    jobctl run --send README.md -- sha256sum README.md
+    jobctl logs {interrupted}
+    jobctl status
+"""
 
 
 def main() -> int:
     """Run the node, the jobs and the report; return the node's exit code."""
     os.chdir(REPOSITORY)
+    is_new = not any(Path(data_directory()).glob("*"))
     command = [sys.executable, "-m", "jobd", "start", "--stop-jobs", "--log-level", "warning"]
     node = subprocess.Popen([*command, *sys.argv[1:]])
     # Ctrl-C reaches the node by itself: it is in this terminal too. Here it only ends the waiting.
@@ -43,16 +51,8 @@ def main() -> int:
         client = find_node(node)
         if client is not None:
             with building_ui(node):
-                started = datetime.now(UTC)
-                trainings = begin_sweep(client, f"demo-{started:%Y%m%d-%H%M%S}")
-                run_id = begin_pipeline(client)
-                wait_for(client, [*run_jobs(client), *trainings], run_id)
-                show("The jobs", "ps", "--since", started.isoformat(timespec="seconds"))
-                show("The pipeline", "get", run_id)
-                show(
-                    "The training runs, best first", "job", "compare", "--sort", "loss", *trainings
-                )
-            suggest(client, trainings[0])
+                interrupted = demonstrate(client) if is_new else None
+            suggest(client, interrupted)
         node.wait()
     except KeyboardInterrupt:
         print("\nstopping …", flush=True)
@@ -66,6 +66,18 @@ def main() -> int:
         return code
     print(f"\nThe node was killed by signal {-code}. Its jobs keep running for the next start.")
     return 128 - code
+
+
+def demonstrate(client: Client) -> str:
+    """Run the demo and show its results. Return the id of the training that was interrupted."""
+    started = datetime.now(UTC)
+    trainings = begin_sweep(client, f"demo-{started:%Y%m%d-%H%M%S}")
+    run_id = begin_pipeline(client)
+    wait_for(client, [*run_jobs(client), *trainings], run_id)
+    show("The jobs", "ps", "--since", started.isoformat(timespec="seconds"))
+    show("The pipeline", "get", run_id)
+    show("The training runs, best first", "job", "compare", "--sort", "loss", *trainings)
+    return trainings[0]
 
 
 def data_directory() -> str:
@@ -150,7 +162,7 @@ def begin_pipeline(client: Client) -> str:
     client.call(Ops.put_pipeline(str(PIPELINE["name"]), body=PIPELINE))
     body = {"inputs": {"day": "today"}}
     run_id: str = client.call(Ops.trigger_pipeline(str(PIPELINE["name"]), body=body))["run_id"]
-    announce("Started", str(PIPELINE["name"]), run_id, "four steps, one of which may fail")
+    announce("Started", str(PIPELINE["name"]), run_id, "four steps that pass on their data")
     return run_id
 
 
@@ -184,21 +196,16 @@ def show(title: str, *words: str) -> None:
     subprocess.run([*JOBCTL, "--data", data_directory(), *words], check=False)
 
 
-def suggest(client: Client, interrupted: str) -> None:
-    """Print three commands to try next, and the link to the UI."""
+def suggest(client: Client, interrupted: str | None) -> None:
+    """Print how to connect, what to try after a demo, and the link to the UI."""
+    to_try = TO_TRY.format(interrupted=short(interrupted)) if interrupted else ""
     print(
         f"""
 The node is running at {client.url}. Connect another terminal to it:
 
     source .venv/bin/activate
     export JOBD_DATA={shlex.quote(str(Path(data_directory()).resolve()))}
-
-Then run a job, see how the stopped training resumed, or check on the node:
-
-    jobctl run --send README.md -- sha256sum README.md
-    jobctl logs {short(interrupted)}
-    jobctl status
-
+{to_try}
 {invitation(client)}
 
 Ctrl-C ends the node and its jobs.""",

@@ -1,8 +1,8 @@
 """Specs for the demos, including jobs that do real work on some folders.
 
 One job succeeds, one has ten tasks, one retries, and one is cancelled. The pipeline
-`nightly-report` has four command steps: fetch, transform each item, validate and publish. The
-broadcast adds up the CPUs, memory and disk space of all nodes.
+has four command steps: fetch, transform each item, validate and publish. The broadcast adds up the
+CPUs, memory and disk space of all nodes. Every name begins with `demo-`, to stay clear of yours.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any, Final
 
-ENDLESS: Final = "endless"  # the name of the job that is there to be cancelled
+ENDLESS: Final = "demo-endless"  # the name of the job that is there to be cancelled
 
 _CHECKSUM: Final = """
 set -eu
@@ -20,6 +20,7 @@ cd "$OLDPWD"
 sha256sum {last}.tgz
 printf '{{"bytes": %s, "sha256": "%s"}}\\n' \\
     "$(wc -c <{last}.tgz)" "$(sha256sum {last}.tgz | cut -d' ' -f1)" >"$JOBD_OUTPUT"
+rm {last}.tgz
 """
 _COUNT: Final = """
 set -eu
@@ -40,16 +41,15 @@ printf '{"cpus": %s, "memory_free_mib": %s, "disk_free_mib": %s}' "$(nproc)" \\
 """
 
 BROADCAST: Final[dict[str, Any]] = {
-    "name": "resources",
+    "name": "demo-resources",
     "type": "command",
     "shell": _RESOURCES,
     "broadcast": {"allow_partial_failure": True},
     "reduce": {"strategy": "sum"},
 }
 
-# The nightly report as commands: a check that fails is passed over, the report goes out.
 PIPELINE: Final[dict[str, Any]] = {
-    "name": "nightly-report",
+    "name": "demo-report",
     "inputs": {"properties": {"day": {"type": "string", "default": "today"}}},
     "jobs": {
         "fetch": {
@@ -65,9 +65,8 @@ PIPELINE: Final[dict[str, Any]] = {
         },
         "validate": {
             "type": "command",
-            "shell": "echo 'no schema to validate against' >&2; exit 1",
-            "needs": ["transform"],
-            "continue_on_failure": True,
+            "shell": 'grep -q 30 "$JOBD_INPUT"',
+            "input_from": {"job": "transform"},
         },
         "publish": {
             "type": "command",
@@ -87,12 +86,12 @@ def demo_jobs(root: Path, parts: tuple[str, ...], pattern: str) -> dict[str, dic
     count = here + _COUNT.format(all=" ".join(parts), pattern=pattern)
     return {
         f"compress and checksum {last}/": {
-            "name": "checksum",
+            "name": "demo-checksum",
             "shell": here + _CHECKSUM.format(last=last),
         },
-        "count its words in ten tasks": {"name": "count-words", "shell": count, "tasks": 10},
+        "count its words in ten tasks": {"name": "demo-count-words", "shell": count, "tasks": 10},
         "fail twice, then succeed": {
-            "name": "flaky",
+            "name": "demo-flaky",
             "shell": _FLAKY,
             "retry": {"max_attempts": 3, "delay": "500ms", "jitter": "none"},
         },

@@ -173,7 +173,7 @@ def _submit_demo(directory: Path) -> None:
     jobs = demo_jobs(_ROOT, ("actors",), "*.py")
     for title, spec in jobs.items():
         made = client.call(Ops.submit_job(body={"type": "command", **spec}))
-        click.echo(f"submitted {spec['name']:12} {made['id']}  {title}")
+        click.echo(f"submitted {spec['name']:17} {made['id']}  {title}")
         if spec["name"] == ENDLESS:
             client.call(Ops.get_job(made["id"], until="running").waiting(10))
             reason = {"reason": "cancelled by the demo"}

@@ -104,15 +104,16 @@ def test_a_cluster_from_one_command_goes_on_without_a_node_and_leaves_nothing(de
         job["name"]: job
         for job in json.loads(dev.jobctl("job", "list", "-o", "json", code=0).both)["items"]
     }
-    assert demo.keys() == {"checksum", "count-words", "flaky", "endless", "resources"}
-    assert re.search(r"^broadcast/\w+ resources ", dev.said, re.MULTILINE)
+    names = ("checksum", "count-words", "flaky", "endless", "resources")
+    assert demo.keys() == {f"demo-{name}" for name in names}
+    assert re.search(r"^broadcast/\w+ demo-resources ", dev.said, re.MULTILINE)
     collected = json.loads(
-        dev.jobctl("broadcast", "get", "resources", "-w", "-o", "json", code=0).both
+        dev.jobctl("broadcast", "get", "demo-resources", "-w", "-o", "json", code=0).both
     )
     assert [node["name"] for node in collected["ok"]] == ["node1", "node2", "node3"]
     for field in ("cpus", "memory_free_mib", "disk_free_mib"):
         assert collected["result"][field] == sum(n["output"][field] for n in collected["ok"]) > 0
-    dev.jobctl("job", "wait", "flaky", "--timeout", "60s", code=0)
+    dev.jobctl("job", "wait", "demo-flaky", "--timeout", "60s", code=0)
 
     dev.jobctl("dev", "kill", "node1", "--with-jobs", code=0)
     assert "node1  stopped" in dev.jobctl("dev", "status", code=0).both
