@@ -35,7 +35,7 @@ def blocking_client(given: Client | AsyncClient | None) -> Client:
     """Return a client for the cluster of the given client, or else for that of `Client()`."""
     if given is None:
         if inlined.cluster is not None:
-            raise TypeError("jobd.testing.inline() has no cluster; get calls by function.call(id)")
+            raise TypeError("jobd.testing.inline() has no cluster to connect to")
         # In a worker, every client follows the token of the current call.
         token = None if WORKER in os.environ else os.environ.get("JOBD_TOKEN")
         return _shared_client(os.getpid(), token, *map(os.environ.get, CLUSTER))

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 import copy
 import os
+import threading
 import uuid
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -14,9 +16,11 @@ from actors.core.python.conversion import Annotations, Conversion
 from actors.core.python.durable import refuse
 from actors.core.python.failures import exit_code_in
 from actors.core.python.plain_json import NotJson
+from actors.errors import Conflict
 from actors.model.job import JobState
 from actors.model.spec import JobSpec
 from jobd.client import Accepted
+from jobd.client.flow import WaitTimeout
 from jobd.functions.call import Call
 from jobd.functions.failure import JobFailed
 from jobd.testing.crossing import as_failure, carried, completed, summary_of
@@ -50,12 +54,17 @@ class InlineCall(Call[Any]):
         self.failures: list[JobFailed] = []
         self._results: list[Any] = []
         self.abandoned: list[str] = []  # the names of the children that its return would cancel
+        self._thread = threading.get_ident()
+        self._ended = threading.Event()  # others can get a running call by its key or its id
 
     def run(self) -> InlineCall:
         """Run the call's tasks in order. A schedule or a trigger runs nothing."""
-        for task in range(0 if self._accepted.defined else self._spec.tasks):
-            with restoring_job_variables():
-                self._run_task(task)
+        try:
+            for task in range(0 if self._accepted.defined else self._spec.tasks):
+                with restoring_job_variables():
+                    self._run_task(task)
+        finally:
+            self._ended.set()
         return self
 
     def _carried(self, named: dict[str, Any]) -> dict[str, Any]:
@@ -90,6 +99,7 @@ class InlineCall(Call[Any]):
         """Return the function's result. Raises JobFailed."""
         if timeout_s is not None and current_record.get():
             refuse("result(timeout_s=…)", "set `total_timeout` on the child")
+        self._await_end(timeout_s)
         self._settle()
         name = f"the result of job {self.id}"
         if len(self._results) < self._spec.tasks:
@@ -101,17 +111,26 @@ class InlineCall(Call[Any]):
 
     async def result_async(self, timeout_s: float | None = None, *, logs: bool = False) -> Any:
         """Do the same as `result`."""
+        if not self._ended.is_set() and self._thread != threading.get_ident():
+            await asyncio.to_thread(self._await_end, timeout_s)
         return self.result()
 
+    def _await_end(self, timeout_s: float | None) -> None:
+        if not self._ended.is_set() and self._thread == threading.get_ident():
+            raise Conflict(f"job {self.id} waits for itself, so the wait could never end")
+        if not self._ended.wait(timeout_s):
+            raise WaitTimeout(f"job {self.id} is still running")
+
     def done(self) -> bool:
-        """Return True."""
+        """Return whether the call has finished."""
         if current_record.get():
             refuse("done()", "call result()")
-        return True
+        return self._ended.is_set()
 
     def state(self) -> JobState:
-        """Return how the call has ended."""
-        self.done()
+        """Return the call's state."""
+        if not self.done():
+            return "running"
         return "succeeded" if len(self._results) == self._spec.tasks else "failed"
 
     def latest(self) -> Self:

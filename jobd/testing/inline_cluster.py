@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import threading
+import time
 from collections.abc import Generator, Iterable
-from typing import Any
+from typing import Any, Final
 
+from actors.core.python.app_name import APP
 from actors.core.python.conversion import Annotations
 from actors.core.python.durable import refuse
 from actors.core.python.inlined import inlined
@@ -15,7 +18,8 @@ from actors.values.tagging import untagged
 from jobd.functions.by_name import DeployedFunction
 from jobd.functions.failure import JobFailed
 from jobd.functions.function import JobFunction
-from jobd.functions.local_spec import local_spec
+from jobd.functions.local_spec import keyed_spec, local_spec
+from jobd.testing.call_by_id import CallById
 from jobd.testing.crossing import received
 from jobd.testing.inline_call import InlineCall
 from jobd.testing.inline_record import InlineRecord, current_record
@@ -27,8 +31,12 @@ _Function = JobFunction[..., Any, Any]
 class InlineCluster:
     """The calls and the servers of one `inline` block."""
 
+    CallById: Final = CallById  # for `jobd.Call`, which may not import it
+
     def __init__(self) -> None:
         self._calls: dict[str, InlineCall] = {}
+        self._keyed: dict[tuple[str, str], tuple[InlineCall, float]] = {}  # with the key's end
+        self._accepting = threading.Lock()
         self._servers: dict[str, InlineServer] = {}
 
     @property
@@ -37,19 +45,36 @@ class InlineCluster:
         return current_record.get()
 
     def submit(
-        self, function: _Function, args: tuple[Any, ...], kwargs: dict[str, Any]
+        self,
+        function: _Function,
+        args: tuple[Any, ...],
+        kwargs: dict[str, Any],
+        *,
+        is_named: bool = False,
     ) -> InlineCall:
-        """Run a call. Raises TypeError and InvalidSpec."""
-        call = _call_of(function, local_spec(function._definition), args, kwargs)
-        self._calls[call._accepted.id] = call
-        if (parent := self.record) is None:
-            return call.run()
+        """Run a call, unless an earlier one has its key. Raises TypeError and InvalidSpec."""
+        spec, parent = keyed_spec(function._definition, args, kwargs), self.record
+        call = _call_of(function, spec, args, kwargs)
 
-        def run_as_child() -> InlineCall:
-            parent.unfinished[call._accepted.id] = function.__name__
-            return call.run()
+        def run() -> InlineCall:
+            accepted = self._accept(call, spec, _key_scope(function, is_named=is_named))
+            if parent is not None and spec.idempotency_key is None:  # a key detaches a child
+                parent.unfinished[call._accepted.id] = function.__name__
+            return call.run() if accepted is call else accepted
 
-        return parent.once(function.__name__, run_as_child)
+        return run() if parent is None else parent.once(function.__name__, run)
+
+    def _accept(self, call: InlineCall, spec: JobSpec, scope: str) -> InlineCall:
+        """Record a call and return it, or return the earlier call that holds its key."""
+        with self._accepting:
+            if spec.idempotency_key is not None and not spec.trigger.defines:
+                key, now = (scope, spec.idempotency_key), time.time()
+                earlier, end = self._keyed.get(key, (call, now))
+                if now < end:
+                    return earlier
+                self._keyed[key] = call, now + spec.idempotency_ttl_ms / 1000
+            self._calls[call._accepted.id] = call
+            return call
 
     def submit_by_name(
         self, named: DeployedFunction[Any], args: tuple[Any, ...], kwargs: dict[str, Any]
@@ -62,7 +87,7 @@ class InlineCluster:
         typed, by_name = Annotations(function._current()._function).converted(
             received, [each for _, each in plain[:count]], dict(plain[count:])
         )
-        return self.submit(function, tuple(typed), by_name).read_with(named._returns)
+        return self.submit(function, tuple(typed), by_name, is_named=True).read_with(named._returns)
 
     def call_by_name(self, named: DeployedFunction[Any], job_id: str) -> InlineCall:
         """Like `call`, for a function of `get_function`."""
@@ -77,6 +102,12 @@ class InlineCluster:
                     f"{', '.join(call.abandoned)}, and a node cancels unfinished children; "
                     "call result() or cancel() on each call"
                 )
+
+    def find(self, job_id: str) -> InlineCall:
+        """Return an earlier call of any function. Raises NotFound."""
+        if job_id not in self._calls:
+            raise NotFound(f"there is no job {job_id} in this block")
+        return self._calls[job_id]
 
     def call(self, function: _Function, job_id: str) -> InlineCall:
         """Return an earlier call. Raises NotFound."""
@@ -118,6 +149,15 @@ def _imported(named: DeployedFunction[Any]) -> _Function:
         )
     function: _Function = inlined.functions[named._app, named._name]
     return function
+
+
+def _key_scope(function: _Function, *, is_named: bool) -> str:
+    """Return "" if all callers share a key. The key of a call by name belongs to its function."""
+    app = function._keys.get(APP)
+    is_own = any("idempotency" in options for options in function._options)
+    if is_own and app and (is_named or app.calls_by_name):
+        return f"{app.name}/{function.__name__}"
+    return ""
 
 
 def _call_of(

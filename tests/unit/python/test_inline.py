@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import os
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import date
 from unittest import mock
 
@@ -120,3 +123,125 @@ def test_a_warm_class_is_constructed_once():
     with pytest.raises(jobd.JobFailed) as failed:
         jobd.get_server("calendar").year("2026-01-01")
     assert (failed.value.error_type, bank.open.call_count) == ("ZeroDivisionError", 1)
+
+
+@jobd.job
+def tomorrow(day: date) -> date:
+    return date.fromordinal(day.toordinal() + 1)
+
+
+def test_a_call_by_its_id_alone_has_its_result_as_plain_json():
+    call = jobd.Call(tomorrow.submit(date(2031, 1, 1)).id)
+    assert (call.state(), call.done(), call.progress()) == ("succeeded", True, None)
+    assert call.result() == asyncio.run(call.latest().result_async()) == "2031-01-02"
+
+
+def test_a_failed_call_by_its_id_raises_its_error():
+    call = jobd.Call(extend.submit([], 0).id)
+    assert call.state() == "failed"
+    with pytest.raises(jobd.JobFailed, match="ZeroDivisionError"):
+        call.result()
+
+
+@pytest.mark.parametrize("use", ["state", "done", "result", "cancel", "latest", "progress"])
+def test_an_unknown_id_is_not_found_when_it_is_used(use):
+    call = jobd.Call("unknown")
+    with pytest.raises(NotFound, match="no job unknown"):
+        getattr(call, use)()
+
+
+@jobd.job(durable=True)
+def look_up(job_id):
+    return jobd.Call(job_id).state()
+
+
+def test_a_durable_function_gets_no_call_by_its_id():
+    with pytest.raises(jobd.JobFailed, match="a durable function can't get a call by its id"):
+        look_up.submit(extend.submit([]).id).result()
+
+
+def test_a_second_call_with_a_key_is_the_first():
+    first, second = (extend.options(idempotency_key="evt_${1}").submit([n]) for n in (1, 2))
+    assert (second.id, second.result(), bank.note.call_count) == (first.id, [1, 1], 1)
+    assert extend.options(idempotency_key="evt_2").submit([2]).result() == [2, 1]
+
+
+shop = jobd.App("keyed", deployed=True)
+
+
+@shop.job
+def pack():
+    bank.pack()
+
+
+@shop.job
+def ship():
+    bank.ship()
+
+
+def test_the_key_of_a_call_by_name_belongs_to_its_function():
+    for function in (pack, jobd.get_function("keyed", "pack"), ship, extend):
+        function.options(idempotency_key="evt_1").submit(*[[]] * (function is extend))
+    assert (bank.pack.call_count, bank.ship.call_count, bank.note.call_count) == (1, 1, 1)
+
+
+def test_other_functions_share_their_keys():
+    first = extend.options(idempotency_key="evt_1").submit([])
+    assert checkout.options(idempotency_key="evt_1").submit("").id == first.id
+
+
+@jobd.job(idempotency={"key": "mail-${input.user}-${input.day}", "ttl": "1h"})
+def mail(user: str, day: date = date(2031, 1, 1), text: str = ""):
+    bank.send(user)
+
+
+def test_a_key_is_filled_in_from_the_arguments_and_their_defaults():
+    first = mail.submit("ann")
+    assert mail.submit("ann", date(2031, 1, 1), text="again").id == first.id
+    assert len({first.id, mail.submit("bob").id, mail.submit("ann", date(2031, 1, 2)).id}) == 3
+    assert bank.send.call_count == 3
+
+
+def test_a_key_ends_with_its_ttl_or_its_block():
+    first, now = mail.submit("ann"), time.time()
+    with mock.patch("time.time", return_value=now + 3500):
+        assert mail.submit("ann").id == first.id
+    with jobd.testing.inline():
+        assert mail.submit("ann").id != first.id
+    with mock.patch("time.time", return_value=now + 3601):
+        assert mail.submit("ann").id != first.id
+
+
+def test_a_repeat_in_another_thread_waits_for_the_first_call():
+    entered, leave = threading.Event(), threading.Event()
+    bank.send.side_effect = lambda _: (entered.set(), leave.wait(30))
+    with ThreadPoolExecutor(2) as threads:
+        threads.submit(mail.submit, "ann")
+        assert entered.wait(30)
+        repeat = mail.submit("ann")
+        assert (repeat.state(), repeat.done()) == ("running", False)
+        with pytest.raises(TimeoutError):
+            repeat.result(timeout_s=0)
+        result = threads.submit(repeat.result)
+        leave.set()
+        assert result.result(30) is None
+    assert bank.send.call_count == 1
+
+
+def test_a_call_that_waits_for_its_own_key_fails():
+    bank.send.side_effect = lambda user: mail.submit(user).result()
+    with pytest.raises(jobd.JobFailed, match="waits for itself"):
+        mail.submit("ann").result()
+
+
+@jobd.job(durable=True, retry={"max_attempts": 2})
+def notify():
+    mail.submit("ann")  # a call with a key is detached, so it needs no wait
+    extend.submit([]).result()
+    bank.ship()
+
+
+def test_a_durable_function_replays_its_calls_with_keys():
+    bank.ship.side_effect = [OSError, None]
+    notify.submit().result()
+    assert (bank.send.call_count, bank.note.call_count) == (1, 1)
