@@ -11,6 +11,7 @@ Use this module only on the host's thread, because the packer reuses its buffer.
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Sequence
 from functools import partial
 from typing import Any, Final, Protocol, TypeAlias
@@ -96,8 +97,17 @@ def _packed(handles: Handles, value: Any) -> msgpack.ExtType:
         raise OverflowError("Integer value out of range")
     data = handles.pack(value)
     if data is None:
-        raise TypeError(f"can not serialize {type(value).__name__!r} object")
+        raise TypeError(f"can not serialize {type(value).__name__!r} object; {_conversion(value)}")
     return msgpack.ExtType(_HANDLE, data)
+
+
+def _conversion(value: Any) -> str:
+    """Say how to turn a value into one that can be sent."""
+    if hasattr(value, "tolist"):  # an array, a tensor or a NumPy number
+        return "convert it with .tolist()"
+    if dataclasses.is_dataclass(value):
+        return "convert it with dataclasses.asdict()"
+    return "send numbers, strings or bytes, or lists and dicts of these"
 
 
 def _unpacked(blobs: tuple[Blob, ...], handles: Handles | None, code: int, data: bytes) -> Any:
