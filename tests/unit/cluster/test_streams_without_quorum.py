@@ -102,8 +102,9 @@ def test_a_client_continues_at_the_next_node(doors):
 
 
 @pytest.mark.slow
+@pytest.mark.slow
 def test_a_client_without_another_node_raises_the_reason(doors):
-    client = Client(doors[0].address, token=doors[0].token, timeout_s=0.3)
+    client = Client(doors[0].address, token=doors[0].token, timeout_s=3)  # with the handshake
     with client, pytest.raises(NoQuorum):
         next(client.events("late", after="0"))
 
