@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Container
 from typing import NamedTuple
 
 from actors.core.job.starter import runs_around, starter_of
@@ -23,10 +24,16 @@ class Row(NamedTuple):
 
 
 class Rows:
-    """Add the unfinished jobs first, and the jobs of each state from the newest to the oldest."""
+    """Add the unfinished jobs first, and the jobs of each state from the newest to the oldest.
 
-    def __init__(self, view: View, *, folds_successes: bool, folds_maps: bool) -> None:
+    The `unstarted` jobs have the state `running`, but still wait in their pool.
+    """
+
+    def __init__(
+        self, view: View, unstarted: Container[str], *, folds_successes: bool, folds_maps: bool
+    ) -> None:
         self._view = view
+        self._unstarted = unstarted
         self._folds_successes = folds_successes
         self._folds_maps = folds_maps
         self._rows: dict[str, Row] = {}
@@ -58,11 +65,14 @@ class Rows:
         Jobs that only wait leave half of their room to the finished jobs.
         """
         rows = sorted(self._rows.values(), key=lambda row: row.id, reverse=True)
-        running = [row for row in rows if row.state == "running"][:limit]
+        running = list(filter(self._runs, rows))[:limit]
         finished = [row for row in rows if row.state in TERMINAL]
-        waiting = [row for row in rows if row.state != "running" and row.state not in TERMINAL]
+        waiting = [row for row in rows if not self._runs(row) and row.state not in TERMINAL]
         room = limit - len(running)
         return [*running, *waiting[: room - min(len(finished), room // 2)], *finished][:limit]
+
+    def _runs(self, row: Row) -> bool:
+        return row.state == "running" and row.id not in self._unstarted
 
     def _definition_of(self, job: Job) -> str:
         if not job.run:

@@ -6,6 +6,7 @@ It reads each group of states by itself, so that thousands of jobs in one can't 
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Collection
 from contextlib import aclosing
 from typing import Final, get_args
 
@@ -25,6 +26,7 @@ from jobd.api.history.callers import own_steps
 from jobd.api.history.past_jobs import past_job_view
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
 from jobd.api.jobs.jobs import as_listed
+from jobd.api.jobs.pools import jobs_waiting_in_pools
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.view_builders.jobs import job_view
@@ -66,7 +68,7 @@ async def get_job_overview(call: Call[OverviewQuery, None]) -> Reply:
     """
     query, view, as_of = call.query, call.gateway.view, call.gateway.view.revision
     singles = (query.state, query.name, query.q, query.id_prefix, query.run, query.step)
-    reading = _Reading(call, folds_successes=not any(singles))
+    reading = _Reading(call, await jobs_waiting_in_pools(call.gateway), folds=not any(singles))
     wanted = set(query.state) or _STATES
     groups = [states for group in _GROUPS if (states := sorted(wanted.intersection(group)))]
     for states in groups:
@@ -98,11 +100,14 @@ async def get_job_overview(call: Call[OverviewQuery, None]) -> Reply:
 class _Reading:
     """The rows of one request, and the number of matching jobs in each state."""
 
-    def __init__(self, call: Call[OverviewQuery, None], *, folds_successes: bool) -> None:
+    def __init__(
+        self, call: Call[OverviewQuery, None], unstarted: Collection[str], *, folds: bool
+    ) -> None:
         self._gateway, self._query, self._now_ms = call.gateway, call.query, call.clock()
         self.rows = Rows(
-            call.gateway.view, folds_successes=folds_successes, folds_maps=call.query.fold_maps
+            call.gateway.view, unstarted, folds_successes=folds, folds_maps=call.query.fold_maps
         )
+        self._unstarted = len(unstarted)
         self.total = Counter[str]()
         self.past: dict[str, EndedJob] = {}
         self.is_counted = True
@@ -135,7 +140,7 @@ class _Reading:
         narrowing = (query.type, query.label, query.name, query.q, query.id_prefix, query.run)
         is_indexed = not any((*narrowing, query.step, query.since, query.until))
         if is_indexed and not query.fold_maps and states != ["succeeded"]:
-            most = query.limit
+            most = query.limit + (self._unstarted if states == ["running"] else 0)
         found, is_cut = Counter[str](), False
         matching = matching_jobs(self._gateway, replace(query, state=states), self._now_ms)
         async with aclosing(matching) as jobs:

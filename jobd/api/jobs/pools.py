@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, TypeVar
@@ -66,6 +67,16 @@ async def waits_in(gateway: Gateway, pool: str, job_id: str = "") -> list[PoolWa
     """Return the attempts that wait in a pool: those of one job, or of all."""
     report = next((each for each in gateway.pools() if each.name == pool), None)
     return (report and await _waits(gateway, report, job_id)) or []
+
+
+async def jobs_waiting_in_pools(gateway: Gateway) -> dict[str, str]:
+    """Return the jobs whose attempts all wait in a pool, each with the pool's reason."""
+    waits: list[PoolWait] = []
+    for report in gateway.pools():
+        if report.room is not None and report.room.waiting:
+            waits += await _waits(gateway, report, "") or []
+    counts, view = Counter(wait.job for wait in waits), gateway.view
+    return {e.job: e.message for e in waits if counts[e.job] >= view.count(keys.attempts_of(e.job))}
 
 
 async def with_pool_waits(gateway: Gateway, jobs: Sequence[_Job]) -> list[_Job]:

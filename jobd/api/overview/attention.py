@@ -90,7 +90,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += [each async for each in live.of_consumers(gateway, now_ms)]
     items += await _of_deletions(gateway, from_ms)
     items += gateway.retention.bulky()
-    items += [*gates, *live.of_pools(gateway)]
+    items += [*gates, *live.of_pools(gateway), *await live.of_pool_waits(gateway)]
     try:
         items += [each async for each in live.of_maps(gateway, now_ms, from_ms)]
     except Unavailable:

@@ -28,11 +28,13 @@ from jobd.api.gateway.gateway import Gateway
 from jobd.api.jobs.job_details import explanation_of
 from jobd.api.jobs.job_filter import JobList, matching_jobs
 from jobd.api.jobs.maps import find_map
+from jobd.api.jobs.pools import jobs_waiting_in_pools
 from jobd.api.streams.topics import all_topics
 from jobd.api.view_builders.runs import run_view
 
 _NAMES: Final = 20  # explaining a job and counting a map are slow
 _NEVER_STARTS: Final = ("no_node", "executor", "pool_unknown", "pool_unfit", BEHIND_WAITERS)
+_FITS_NO_MACHINE: Final = "no Ray node has"  # the gateways of all releases say so
 
 
 async def newest_jobs(gateway: Gateway, query: JobList, now_ms: int) -> list[tuple[str, Job]]:
@@ -171,6 +173,18 @@ async def of_queue(
                     key, display_name(job), "cannot start", never[0], job.since_ms, "warning"
                 )
         await asyncio.sleep(0)
+
+
+async def of_pool_waits(gateway: Gateway) -> list[Item]:
+    """Return the oldest job of each name that no machine of its pool can fit."""
+    oldest: dict[str, Item] = {}
+    for job_id, why in sorted((await jobs_waiting_in_pools(gateway)).items()):
+        key = keys.job(job_id)
+        if why.startswith(_FITS_NO_MACHINE) and (entry := gateway.view.get(key)) is not None:
+            job = entry.record
+            item = Item(key, display_name(job), "cannot start", why, job.since_ms, "warning")
+            oldest.setdefault(job.name, item)
+    return list(oldest.values())[:_NAMES]
 
 
 async def of_maps(gateway: Gateway, now_ms: int, from_ms: int) -> AsyncIterator[Item]:

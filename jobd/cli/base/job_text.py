@@ -15,6 +15,11 @@ def display_name(job: dict[str, Any]) -> str:
     return str(job.get("display_name") or job["name"])
 
 
+def shown_state(job: dict[str, Any]) -> str:
+    """Return a job's state for people. For the API, a job that waits in its pool is running."""
+    return "waiting" if job.get("pool_wait") else str(job["state"])
+
+
 def sentence(job: dict[str, Any]) -> str:
     """Return how a job stands, given the job or its explanation."""
     if job.get("sentence"):

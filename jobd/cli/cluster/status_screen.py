@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from actors.core.text.placement_advice import KEEPS_ITS_WORK
+from actors.limits import LIST_ITEMS
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.details import facts, next_step, prose, sections, warnings
@@ -35,6 +37,7 @@ class Overview(NamedTuple):
     nodes: list[_Item]
     gpus: list[_Item]
     upcoming: list[_Item]
+    in_pools: int = 0  # the jobs that count as running, but still wait in a pool
 
 
 def read_overview(client: Client) -> Overview:
@@ -46,13 +49,24 @@ def read_overview(client: Client) -> Overview:
         nodes=if_available(client, Ops.list_nodes()).get("items", []),
         gpus=if_available(client, Ops.list_gpus()).get("items", []),
         upcoming=if_available(client, Ops.list_upcoming(limit=1)).get("items", []),
+        in_pools=_waiting_in_pools(client),
     )
+
+
+def _waiting_in_pools(client: Client) -> int:
+    if not any(pool["waiting"] for pool in if_available(client, Ops.list_pools()).get("items", ())):
+        return 0
+    newest = if_available(client, Ops.list_jobs(state="running", limit=LIST_ITEMS))
+    return sum(bool(job["pool_wait"]) for job in newest.get("items", ()))
 
 
 def status_screen(status: _Item, overview: Overview) -> list[str]:
     """Return the screen."""
     user = overview.user and f"signed in as {overview.user}"
-    jobs = tally({state: status["jobs"].get(state, 0) for state in _UNFINISHED})
+    counts = Counter({state: status["jobs"].get(state, 0) for state in _UNFINISHED})
+    unstarted = min(overview.in_pools, counts["running"])
+    counts.update(running=-unstarted, waiting=unstarted)
+    jobs = tally(counts)
     upcoming = [f"{fire['schedule']} {relative(fire['due_at'])}" for fire in overview.upcoming]
     problems = sections(
         warnings(_own_problems(status, overview.attention)), _attention(overview.attention)

@@ -11,13 +11,14 @@ import signal
 import sys
 import threading
 import time
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, Final, NamedTuple
 
 import click
 
+from actors.limits import LIST_ITEMS
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import coloured, is_screen
@@ -58,6 +59,7 @@ class _Page(NamedTuple):
     running: list[dict[str, Any]]
     failed: list[dict[str, Any]]
     seen_s: float
+    in_pools: int = 0  # the jobs that wait in a pool
 
 
 class _Rates:
@@ -113,19 +115,25 @@ def _live(client: Client, screen: Screen) -> None:
 
 def _look(client: Client, status: dict[str, Any]) -> _Page:
     running = client.persist(Ops.list_jobs(state="running", limit=50))["items"]
+    in_pools = 0
+    if any(job.get("pool_wait") for job in running):  # those jobs are newer than the started ones
+        handed = client.persist(Ops.list_jobs(state="running", limit=LIST_ITEMS))["items"]
+        running = [job for job in handed if not job["pool_wait"]]
+        in_pools = len(handed) - len(running)
     failed = client.persist(Ops.list_jobs(state="failed", limit=FAILURES))["items"]
     for job in running:
         if job["tasks"] > 1:
             job["task_states"] = client.persist(Ops.get_job(job["id"])).get("task_states")
     nodes = client.persist(Ops.list_nodes())["items"]
     gpus = client.persist(Ops.list_gpus())["items"]
-    return _Page(status, nodes, gpus, running, failed, time.monotonic())
+    return _Page(status, nodes, gpus, running, failed, time.monotonic(), in_pools)
 
 
 def _draw(page: _Page, rates: dict[str, float], rows: int, title: Cell) -> list[str]:
     up = [node for node in page.nodes if node["state"] == "up"]
     slots = _slots(sum(node["slots_total"] for node in up), sum(node["slots_free"] for node in up))
-    queue = "   ".join(f"{page.status['jobs'].get(state, 0)} {state}" for state in _QUEUED)
+    counts = Counter(page.status["jobs"]) + Counter(waiting=page.in_pools)
+    queue = "   ".join(f"{counts[state]} {state}" for state in _QUEUED)
     lines = [_heading(page), "", f"slots   {slots}", f"queue   {queue}"]
     if rates:
         lines.append("rate    " + "   ".join(f"{rates[kind]:.1f}/s {kind}" for kind in rates))

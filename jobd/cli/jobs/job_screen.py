@@ -32,7 +32,14 @@ from jobd.cli.base.drawing.words import (
 )
 from jobd.cli.base.ending import retry_line
 from jobd.cli.base.failed_records import how_to_repeat_records
-from jobd.cli.base.job_text import cause_text, display_name, other_date, priority_text, starter_text
+from jobd.cli.base.job_text import (
+    cause_text,
+    display_name,
+    other_date,
+    priority_text,
+    shown_state,
+    starter_text,
+)
 from jobd.cli.base.output import because
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.screen_reads import if_available, last_lines, usable_id, usual_node_of
@@ -90,19 +97,19 @@ def _run_of(session: Session, job: _Job) -> dict[str, Any]:
 
 def _heading(session: Session, job: _Job, run: dict[str, Any], why: dict[str, Any]) -> list[str]:
     title = f"{run['pipeline']}/{job['step']}" if run and job["step"] else display_name(job)
-    causes = [cause_text(job), job.get("pool_wait", ""), *map(because, why.get("reasons", ()))]
+    causes = [cause_text(job), *map(because, why.get("reasons", ()))]
     for node in why.get("nodes", ()):
         if not node.get("irrelevant"):
             causes += [f"{node['name']}: {because(reason)}" for reason in node["reasons"]]
     standing = _standing(session, job)
     if job["finished_at"] and len(causes[0]) <= _SHORT_CAUSE_CHARS:
         standing = joined(standing, causes.pop(0), by=": ")
-    first = summary(job["state"], title, standing)
+    first = summary(shown_state(job), title, standing)
     return [*first, *prose(f"  {cause}" for cause in dict.fromkeys(causes) if cause)]
 
 
 def _standing(session: Session, job: _Job) -> str:
-    state, place, duration = job["state"], session.place_of(job), took(job)
+    state, place, duration = shown_state(job), session.place_of(job), took(job)
     where = f" on {place}" if place else ""
     if job["finished_at"]:
         verb = "was cancelled" if state == "cancelled" else state

@@ -8,7 +8,7 @@ from typing import Any, Final
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Layout
 from jobd.cli.base.drawing.words import dim, joined, mark, relative, short, state_label, took
-from jobd.cli.base.job_text import cause_text, priority_text
+from jobd.cli.base.job_text import cause_text, priority_text, shown_state
 from jobd.cli.base.output import age, item_lines
 from jobd.cli.base.screen_reads import JobTitles
 from jobd.cli.base.session import Session
@@ -84,7 +84,7 @@ def _folded(job: dict[str, Any]) -> str:
 def _state(job: dict[str, Any]) -> str:
     times = f" ×{job['jobs']:,}" if _folded(job) else ""
     is_warned = job["state"] == "succeeded" and (job.get("warned") or shown_notices(job))
-    return (mark("warning", "succeeded") if is_warned else state_label(job["state"])) + times
+    return (mark("warning", "succeeded") if is_warned else state_label(shown_state(job))) + times
 
 
 def _detail(job: dict[str, Any]) -> str:

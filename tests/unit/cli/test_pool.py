@@ -8,6 +8,7 @@ import re
 import pytest
 from msgspec.structs import replace
 
+from actors.backends.ray_gateway.cluster import why_waiting
 from tests.unit.cli.pools import BIG, lease
 
 
@@ -102,3 +103,31 @@ def test_an_unknown_pool_is_not_found(jobctl):
 def test_an_empty_list_of_output_files_points_to_the_artifacts(jobctl):
     jobctl("job", "create", "train", "--pool", "big", "--", "true")
     assert "`jobctl job files train`" in jobctl("job", "artifacts", "train").err
+
+
+def test_lists_and_counts_do_not_call_a_waiting_job_running(served, jobctl, monkeypatch):
+    create = ("job", "create", "--pool", "big", "--name")
+    ids = [jobctl(*create, name, "--", "true").text.strip() for name in ("old", "new", "huge")]
+    _, waiting, unfit = (served.do(served.node.start, job_id) for job_id in ids)
+    served.node.pool_waits[waiting] = why_waiting({"GPU": 1}, [{"GPU": 1}])
+    served.node.pool_waits[unfit] = why_waiting({"GPU": 2}, [{"GPU": 1}])
+
+    monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
+    monkeypatch.setenv("NO_COLOR", "1")
+    rows = [row.split()[1:4] for row in jobctl("ps").text.splitlines()[1:]]
+    assert [(name, state) for name, _, state in rows] == [
+        ("old", "running"),
+        ("huge", "waiting"),
+        ("new", "waiting"),
+    ]
+    shown = served.ask("GET", "/api/v1/jobs/overview?limit=1").json
+    assert ([job["name"] for job in shown["items"]], shown["more"]) == (["old"], 2)
+
+    served.node.job_counts = {"running": 3}
+    status = " ".join(jobctl("status").text.split())
+    assert "1 running, 2 waiting" in status
+    assert re.findall(r"(\w+) \w+ cannot start", status) == ["huge"]
+
+    screen = jobctl("get", "new").text
+    assert "new is waiting, and was submitted" in screen
+    assert (screen.count("waiting for a Ray worker"), "running" in screen) == (1, False)

@@ -219,6 +219,7 @@ class MemoryNode:
         self.cards: tuple[Card, ...] = ()
         self.gpu_meter = GpuMeter()
         self.pools: dict[str, PoolRoom] = {}
+        self.job_counts: dict[str, int] = {}  # for its status
         self.pool_waits: dict[str, str] = {}  # by attempt
         self._events: list[Event] = []
         self._tails = EventTails()
@@ -336,7 +337,7 @@ class MemoryNode:
             revision=self.state.revision,
             slots_total=2,
             slots_free=2,
-            jobs={},
+            jobs=self.job_counts,
             storage={},
             read_only=self._read_only(),
         )

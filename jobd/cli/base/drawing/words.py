@@ -75,7 +75,7 @@ def took(work: Mapping[str, Any]) -> str:
     start, end = work.get("started_at"), work.get("finished_at")
     if start and end:
         return span(_unix_s(end) - _unix_s(start))
-    if start and work.get("state") == "running":
+    if start and work.get("state") == "running" and not work.get("pool_wait"):
         return span(time.time() - _unix_s(start))
     return ""
 
