@@ -17,7 +17,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.unreceived import Line, unreceived_notice
 from actors.core.files.workspace_update import LOCAL_STATE
 from actors.core.text.sizes import size_text
-from actors.core.text.workspace_refusals import FRESH_FOLDER, workspace_refusal
+from actors.core.text.workspace_refusals import workspace_refusal, workspace_remedy
 from actors.errors import Conflict, Forbidden, InvalidInput, NotFound
 from actors.folders.resuming import Version
 from actors.model.ids import make_id
@@ -124,7 +124,7 @@ def _local_workspace(spec: Any, start: Path, seen: Mapping[str, Version]) -> Loc
         is_own = project and isinstance(given, dict) and project.is_for(given.get("id"))
         return project if is_own else None
     if why := workspace_refusal(spec):
-        raise InvalidInput(why, remedy=FRESH_FOLDER)
+        raise InvalidInput(why, remedy=workspace_remedy(spec.get("type")))
     local = at(given)
     if project and project.folder != local.folder:
         raise InvalidInput(

@@ -63,6 +63,7 @@ from actors.core.text.workspace_refusals import (
     NOT_IN_DEFINITIONS,
     ONLY_COMMANDS,
     overruled_checkpoint,
+    workspace_remedy,
 )
 from actors.errors import InvalidSpec, TooLarge
 from actors.limits import CODE_BYTES, DURATION_MS, ENV_BYTES, SPEC_BYTES
@@ -85,7 +86,7 @@ _OWNERS: Final = {
 _ELSEWHERE: Final = {
     type_: JOB_HINTS
     | {k: f"{k} belongs to type {_OWNERS[k]}, not {type_}" for k in _ALL.keys() - keys.keys()}
-    | {"workspace": f"{ONLY_COMMANDS}; {FRESH_FOLDER}"}
+    | {"workspace": f"{ONLY_COMMANDS}; {workspace_remedy(type_)}"}
     | JOB_TYPES[type_].hints
     for type_, keys in _KEYS.items()
 }

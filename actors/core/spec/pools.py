@@ -1,6 +1,7 @@
 """Refuse the keys of a job that its pool can't honour, and drop those that are only hints.
 
-The job's type tells the kind of pool, so this needs no knowledge of the nodes' configuration.
+Only one kind of pool runs each type of job, so this needs no knowledge of the nodes' configuration.
+The named pool may be of another kind, so the messages speak of the type.
 """
 
 from __future__ import annotations
@@ -54,7 +55,7 @@ _REFUSED: Final = {
         "volumes": "a volume stays on one node, so use a dataset",
     },
     "kubernetes": {
-        "build": PUSH_INSTEAD,
+        "build": f"for Kubernetes, {PUSH_INSTEAD}; for Ray, run a command with a `project`",
         "devices": "a Pod gets devices from the plugins of its cluster",
         "limits": "a Pod can't set them",
         "network": "a Pod uses the network of its cluster",
@@ -107,7 +108,7 @@ def take_pool(written: Values, values: Values, type_: str, problems: Problems) -
         runs = ", and ".join(each.description for each in KINDS.values())
         problems.add(("placement", "pool"), f"a job of type {type_} can't run in a pool: {runs}")
         return
-    refusal = f"a job in a {KINDS[kind].title} pool does not support"
+    refusal = f"a {type_} job in a pool does not support"
     for key, why in (_IN_ANY_POOL | _REFUSED[kind]).items():
         if _at(written, key) is not None and _at(written, key) is not False:
             problems.add(tuple(key.split(".")), f"{refusal} {key}: {why}")

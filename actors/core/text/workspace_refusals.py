@@ -8,6 +8,10 @@ from typing import Any, Final
 from actors.model.notice import Notice
 
 FRESH_FOLDER: Final = "to give each job a fresh folder, use `project` (--project) instead"
+_RESUMED_CONTAINER: Final = (
+    "a container keeps its folder with `checkpoint: {folder: true}` (--resumable), and a later run "
+    "continues there with --resume JOB; send your code in `files` (--send) or `build` (--build)"
+)
 ONLY_COMMANDS: Final = "only a command can use a workspace, and no container or other type of job"
 NOT_IN_DEFINITIONS: Final = (
     "only a job that you submit yourself can use a workspace, and no schedule, trigger, saved job, "
@@ -34,6 +38,11 @@ def workspace_refusal(job: Mapping[str, Any]) -> str:
     if job.get("cwd") or checkpoint.get("folder") is False:
         return "a job in a workspace always works there, so it can't have another folder"
     return ""
+
+
+def workspace_remedy(job_type: object) -> str:
+    """Return what a job of some type can use instead of a workspace."""
+    return _RESUMED_CONTAINER if job_type == "container" else FRESH_FOLDER
 
 
 def overruled_checkpoint(job: Mapping[str, Any]) -> Notice | None:

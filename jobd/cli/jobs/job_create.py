@@ -159,6 +159,7 @@ def _start(
 ) -> None:
     """Submit a spec. If jobctl stays with the job, exit as the job does."""
     spec = typed.spec
+    _check_pool(session.client, request, typed)
     if volumes := [*options["volumes"], *options["docker_keys"].get("volumes", ())]:
         placement = {"node": options["node"], "pool": options["pool"]}
         warn_of_local_volumes(session, {"volumes": volumes, "placement": placement})
@@ -211,6 +212,13 @@ def _start(
     arrival = get_artifacts(client, ended, before)
     stay = stay._replace(typed=typed, arrival=arrival)
     raise SystemExit(_finish(client, request, ended, stay, is_run=is_run))
+
+
+def _check_pool(client: Client, request: Request, typed: TypedLine) -> None:
+    if isinstance(spec := typed.spec, dict) and (spec.get("placement") or {}).get("pool"):
+        from jobd.cli.jobs.advice.pool_line import check_pool
+
+        check_pool(client, typed, spec, request.resume)
 
 
 def _warnings_of(made: dict[str, Any], request: Request) -> Iterator[dict[str, Any]]:

@@ -91,7 +91,8 @@ def _port() -> Kind:
 
 
 _NO_PROJECT: Final = (
-    "a container has the packages of its image; leave out the image to get those of the project, "
+    "a container has the packages of its image, so send the folder in `files` (--send) instead; to "
+    "get the project's packages, leave out the image, "
     'or see "Add packages to an image" in the manual'
 )
 _FORM: Final = {

@@ -19,16 +19,31 @@ class Kind(NamedTuple):
 
     title: str
     job_types: tuple[str, ...]
+    conversion: tuple[str, str]  # another type, and how its jobs become fit for this kind
 
     @property
     def description(self) -> str:
         """A clause that says what it runs."""
         return f"{self.title} pools run {' and '.join(self.job_types)} jobs"
 
+    def remedy(self, job_type: str) -> str:
+        """Say what to do with a job whose type it doesn't run."""
+        converted, how = self.conversion
+        others = [kind.title for kind in KINDS.values() if job_type in kind.job_types]
+        return how if job_type == converted else " or a ".join(["use a node", *others]) + " pool"
+
 
 KINDS: Final[dict[str, Kind]] = {
-    "ray": Kind("Ray", ("command", "python")),
-    "kubernetes": Kind("Kubernetes", ("container",)),
+    "ray": Kind(
+        "Ray",
+        ("command", "python"),
+        ("container", "leave out the `image`, and get its packages from a `project`"),
+    ),
+    "kubernetes": Kind(
+        "Kubernetes",
+        ("container",),
+        ("command", "give it an `image`, and send its code in `files`"),
+    ),
 }
 
 

@@ -27,9 +27,9 @@ class TypedLine(NamedTuple):
             before = _without(before, "--send", (".", "./"))
         return jobctl_line(*self.verb, *flags, *before, *self.command, *after)
 
-    def without(self, flag: str) -> TypedLine:
-        """Return the line without a flag and its value."""
-        before, after = (_without(part, flag) for part in self._around_command())
+    def without(self, flag: str, values: Sequence[str] = ()) -> TypedLine:
+        """Return the line without a flag and its value. With `values`, its other uses stay."""
+        before, after = (_without(part, flag, values) for part in self._around_command())
         return self._replace(arguments=[*before, *self.command, *after])
 
     def with_command(self, command: Sequence[str]) -> TypedLine:

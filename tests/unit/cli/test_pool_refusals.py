@@ -1,0 +1,126 @@
+"""A pool refuses a line once, by its real kind, and the line that it prints is accepted."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+
+import pytest
+from msgspec.structs import replace
+
+from tests.unit.cli.pools import BIG, lease
+
+TRAIN = "-- python train.py"
+KUBERNETES = {
+    "a workspace": (
+        f"--gpu 1 --workspace . --get model/ {TRAIN}",
+        f"--image IMAGE --send . --resumable --gpu 1 --get model/ {TRAIN}",
+    ),
+    "a project": (f"--project . --extra gpu {TRAIN}", f"--image IMAGE --send . {TRAIN}"),
+    "a project and an image": (f"--project . --image x {TRAIN}", f"--send . --image x {TRAIN}"),
+    "a workspace and an image": (
+        f"--workspace . --image x --resumable {TRAIN}",
+        f"--send . --image x --resumable {TRAIN}",
+    ),
+    "a project in another folder": (
+        f"--project sub {TRAIN}",
+        f"""--image IMAGE --set 'files=[{{"source": "sub", "target": "."}}]' {TRAIN}""",
+    ),
+    "a plain command": (f"--send train.py {TRAIN}", f"--image IMAGE --send train.py {TRAIN}"),
+    "a build": (
+        "--build . --build-arg V=1 --get model/",
+        "--image IMAGE --send . --get model/",
+    ),
+}
+RAY = {
+    "a workspace": (f"--workspace . --gpu 1 {TRAIN}", f"--project . --resumable --gpu 1 {TRAIN}"),
+    "a build": (f"--build . --get model/ {TRAIN}", f"--project . --get model/ {TRAIN}"),
+    "a build without a command": ("--build .", "--project . -- COMMAND"),
+    "an image": (f"--image x --send . {TRAIN}", f"--project . {TRAIN}"),
+    "an image and a project": (f"--image x --project . {TRAIN}", f"--project . {TRAIN}"),
+    "an image without a project": (f"--image x --send sub {TRAIN}", f"--send sub {TRAIN}"),
+    "Docker's usual line": (f"-v .:/app -w /app --image x {TRAIN}", f"--project . {TRAIN}"),
+}
+CASES = {
+    f"{kind}: {name}": (kind, *lines)
+    for kind, table in (("kubernetes", KUBERNETES), ("ray", RAY))
+    for name, lines in table.items()
+}
+
+
+@pytest.fixture(autouse=True)
+def project(served, tmp_path, monkeypatch):
+    (folder := tmp_path / "speech" / "sub").mkdir(parents=True)
+    for each in (folder, folder.parent):
+        (each / "train.py").write_text("print(1)")
+        (each / "Dockerfile").write_text("FROM busybox")
+    (folder.parent / "requirements.txt").write_text("")
+    monkeypatch.chdir(folder.parent)
+    lease(served, served.node.name)
+
+
+def printed_line(refused):
+    assert refused.code == 78, refused.err
+    (line,) = re.findall(r"jobctl (run [^`]*)`", " ".join(refused.err.split()))
+    return line
+
+
+@pytest.mark.parametrize(("kind", "typed", "better"), CASES.values(), ids=CASES)
+def test_the_printed_line_is_accepted(served, jobctl, kind, typed, better):
+    served.node.pools["big"] = replace(BIG, kind=kind)
+    refused = jobctl("run", "--pool", "big", "-d", *shlex.split(typed))
+    assert re.findall("Ray|Kubernetes", refused.err) == [kind.title()]
+    line = printed_line(refused)
+    assert line.replace(" --pool big -d", "") == f"run {better}"
+    made = jobctl(*shlex.split(line), code=0)
+    assert json.loads(jobctl("job", "get", made.text.strip(), "-o", "json").out)["pool"] == "big"
+
+
+def test_a_build_is_refused_with_the_line_that_pushes_its_image(served, jobctl):
+    served.node.pools["big"] = replace(BIG, kind="kubernetes")
+    flags = ("--build", "sub", "--build-arg", "V=1", "--target", "gpu", "--dockerfile", "Other")
+    said = " ".join(jobctl("run", "--pool", "big", *flags).err.split())
+    assert "`docker build --push -t IMAGE -f sub/Other --target gpu --build-arg V=1 sub && " in said
+
+
+@pytest.mark.parametrize("kind", ["ray", "kubernetes"])
+def test_a_workspaces_run_continues_from_its_artifacts(served, jobctl, kind):
+    served.node.pools["big"] = replace(BIG, kind=kind)
+    flags = shlex.split(f"--name train --gpu 1 --workspace . --get model/ {TRAIN}")
+    jobctl("cancel", jobctl("run", "-d", *flags, code=0).text.strip(), code=0)
+    line = printed_line(jobctl("run", "--pool", "big", "--resume", "train", "--project", "."))
+    assert "--resume " not in line
+    assert re.search(f"--from-job \\w+ --gpu 1 --get model/ .*{TRAIN}$", line)
+
+
+@pytest.mark.parametrize(
+    ("kind", "keys", "advice"),
+    [
+        ("kubernetes", {"type": "python", "code": "1"}, "use a node or a Ray pool"),
+        ("kubernetes", {"shell": "date"}, "give it an `image`, and send its code in `files`"),
+        (
+            "kubernetes",
+            {"type": "container", "image": "x", "project": "."},
+            "send the folder in `files`",
+        ),
+        (
+            "ray",
+            {"type": "container", "image": "x"},
+            "leave out the `image`, and get its packages from a `project`",
+        ),
+    ],
+)
+def test_a_spec_gets_advice_in_its_own_words(served, jobctl, tmp_path, kind, keys, advice):
+    served.node.pools["big"] = replace(BIG, kind=kind)
+    spec = {"name": "j", "placement": {"pool": "big"}, "trigger": {"every": "1h"}} | keys
+    (file := tmp_path / "job.json").write_text(json.dumps(spec))
+    for verb in (("apply",), ("run", "-d")):
+        assert advice in " ".join(jobctl(*verb, "-f", str(file)).err.split())
+
+
+@pytest.mark.parametrize("image", ["--image=x", "--build=."])
+def test_a_container_in_a_workspace_is_told_how_to_keep_its_folder(jobctl, image):
+    said = " ".join(jobctl("run", "-d", "--workspace", ".", image, "--", "true").err.split())
+    assert "--project" not in said
+    assert "--resumable" in said and "--resume" in said.replace("--resumable", "")
