@@ -123,6 +123,9 @@ def takes_slot(spec: JobSpec) -> bool:
 class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
     """A pool as its holder sees it. Of its `used` slots, `waiting` attempts have not started yet.
 
+    `ahead` applies separately to those that are `waiting_for_gpus` and to the others, so that a
+    queue for the GPUs doesn't leave the CPUs idle.
+
     In `largest`, 0 is any amount. With a `problem`, the pool takes no attempts, and `detail` gives
     the cause and the remedy. `version` is that of its engine.
     """
@@ -137,18 +140,29 @@ class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
     problem: str = ""
     detail: str = ""
     version: str = ""
+    waiting_for_gpus: int = 0
 
     @property
     def free(self) -> int:
         """How many more attempts may be handed over now."""
-        room = min(self.slots - self.used, self.ahead - self.waiting)
+        room = min(self.slots - self.used, sum(map(self._may_wait, (False, True))))
         return 0 if self.problem else max(room, 0)
+
+    def _may_wait(self, has_gpus: bool) -> int:
+        waiting = self.waiting_for_gpus if has_gpus else self.waiting - self.waiting_for_gpus
+        return max(self.ahead - waiting, 0)
+
+    def less(self, spec: JobSpec, slots: int) -> PoolRoom:
+        """Return the room that is left after one more attempt."""
+        for_gpus = self.waiting_for_gpus + (0 if spec.gpu is None else slots)
+        return replace(
+            self, used=self.used + slots, waiting=self.waiting + slots, waiting_for_gpus=for_gpus
+        )
 
     def never_runs(self, spec: JobSpec) -> list[Reason]:
         """Return why a job would wait even if the pool were empty."""
         if (kind := KINDS.get(self.kind)) is not None and spec.type not in kind.job_types:
-            remedy = "; give it an `image` (--image)" if "container" in kind.job_types else ""
-            text = f"the job has type {spec.type}, but {kind.description}{remedy}"
+            text = f"the job has type {spec.type}, but {kind.description}; {kind.remedy(spec.type)}"
             return [Reason("type", text, True)]
         asked, most = spec.resources, self.largest
         beyond = [
@@ -169,7 +183,7 @@ class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
             reasons.append(Reason("problem", self.detail, False))
         elif self.used >= self.slots:
             reasons.append(Reason("slots", f"all {self.slots} slots are in use", False))
-        elif self.waiting >= self.ahead:
+        elif not self._may_wait(spec.gpu is not None):
             text = f"it already has as many waiting attempts as `ahead` allows ({self.ahead})"
             reasons.append(Reason("ahead", text, False))
         return reasons
@@ -248,9 +262,7 @@ class NodeRoom(NamedTuple):
     def less(self, spec: JobSpec, gpus: Collection[GpuGrant], slots: int = 1) -> NodeRoom:
         """Return the room that is left after one more attempt."""
         if (name := spec.placement.pool) is not None:
-            pool = self.pools[name]
-            pool = replace(pool, used=pool.used + slots, waiting=pool.waiting + slots)
-            return self._replace(pools={**self.pools, name: pool})
+            return self._replace(pools={**self.pools, name: self.pools[name].less(spec, slots)})
         now, own = self.capacity, self.own_slots
         if used := own.get(spec.type):
             own, slots = {**own, spec.type: Slots(used.total, used.free - slots)}, 0

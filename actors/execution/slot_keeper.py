@@ -244,4 +244,6 @@ class SlotKeeper(StoreActor):
 def taken_by(spec: JobSpec, gpus: tuple[GpuGrant, ...]) -> Taken:
     """Return the room that an attempt or a claim takes."""
     kind = gpu_worker_kind(spec) if gpus else ""
-    return Taken(spec.resources, gpus, spec.executor, spec.placement.pool, takes_slot(spec), kind)
+    pool = spec.placement.pool
+    has_pool_gpus = pool is not None and spec.gpu is not None
+    return Taken(spec.resources, gpus, spec.executor, pool, takes_slot(spec), kind, has_pool_gpus)

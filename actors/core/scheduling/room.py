@@ -48,6 +48,7 @@ class Taken(msgspec.Struct, frozen=True):
     pool: str | None = None  # then it takes a slot of that pool, and nothing of the node
     slots: int = 1
     worker_kind: str = ""  # of the worker that keeps its GPUs afterwards
+    has_pool_gpus: bool = False
 
 
 def is_usable(worker: GpuWorker, cards: Iterable[Card]) -> bool:

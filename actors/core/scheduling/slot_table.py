@@ -50,7 +50,8 @@ class SlotTable:
         self._add_actor = add_actor
         self._local: dict[str, Taken] = {}  # the reservations of the holders that are in no pool
         self._pools: dict[str, PoolRoom] = {}  # as they were offered, without their attempts
-        self._unstarted: defaultdict[str, set[str]] = defaultdict(set)  # holders, by pool
+        # The holders that wait in a pool, by that pool and by whether they need GPUs.
+        self._unstarted: defaultdict[tuple[str, bool], set[str]] = defaultdict(set)
         self._of_job: dict[str, dict[str, int]] = {}
         self._used = Counter[str]()  # by pool's or offer's executor; "": the shared slots
 
@@ -93,7 +94,10 @@ class SlotTable:
         """The pools that the node holds, with their attempts counted."""
         return {
             name: replace(
-                pool, used=self._used[pool_executor(name)], waiting=len(self._unstarted[name])
+                pool,
+                used=self._used[pool_executor(name)],
+                waiting=len(self._unstarted[name, False]) + len(self._unstarted[name, True]),
+                waiting_for_gpus=len(self._unstarted[name, True]),
             )
             for name, pool in self._pools.items()
         }
@@ -112,8 +116,8 @@ class SlotTable:
 
     def started(self, attempt: str) -> None:
         """Note that an attempt no longer waits in its pool."""
-        if attempt in self._held and (pool := self._held[attempt][1].pool) is not None:
-            self._unstarted[pool].discard(attempt)
+        if attempt in self._held and (taken := self._held[attempt][1]).pool is not None:
+            self._unstarted[taken.pool, taken.has_pool_gpus].discard(attempt)
 
     @property
     def offers(self) -> Mapping[str, Offer]:
@@ -157,7 +161,7 @@ class SlotTable:
         if taken.pool is None:
             self._local[holder] = taken
         else:
-            self._unstarted[taken.pool].add(holder)
+            self._unstarted[taken.pool, taken.has_pool_gpus].add(holder)
         if job_id:
             self._of_job.setdefault(job_id, {})[holder] = slot
 

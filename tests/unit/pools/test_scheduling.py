@@ -185,3 +185,19 @@ def test_slot_actors_are_added_on_demand_and_used_again():
         node.pool.end(first(node.submit()))
         node.settle()
     assert [row.address for row in node.host.inspect() if "slot" in row.address] == ["/slot/0"]
+
+
+@pytest.mark.parametrize("is_restarted", [False, True])
+@pytest.mark.parametrize(("many", "other"), [(GpuRequest(1), None), (None, GpuRequest(1))])
+def test_ahead_counts_attempts_with_and_without_gpus_separately(many, other, is_restarted):
+    node = Holder(ahead=2)
+    sweep = [node.submit(gpu=many) for _ in range(3)]
+    if is_restarted:
+        node.restart()
+    others = [node.submit(gpu=other) for _ in range(3)]
+    assert set(node.pool.launches) == set(map(first, sweep[:2] + others[:2]))
+    assert "`ahead` allows (2)" in node.reasons(sweep[2])["pool_full"]
+
+    node.pool.start(first(sweep[0]))
+    node.settle()
+    assert set(node.pool.launches) == set(map(first, sweep + others[:2]))
