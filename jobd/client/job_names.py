@@ -9,13 +9,12 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from actors import limits
+from actors.model.labels import SWEEP, SWEEP_ID, SWEPT, swept_values
 from jobd.client.definition_names import visible_definitions
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, all_items
 
 SCRIPT_SUFFIXES: Final = ("py", "sh", "js", "cjs", "mjs", "ts", "cts", "mts", "rb", "pl", "jl", "R")
-SWEEP: Final = "sweep"
-SWEEP_ID: Final = "jobd.sweep"  # identifies a sweep whose label `sweep` is the user's own
 _PAGE: Final = 200
 _DEFINED_CAUSES: Final = ("schedule", "backfill", "event", "webhook", "hook", "request")
 
@@ -43,7 +42,7 @@ class Named(NamedTuple):
 def filters_for(name: str) -> dict[str, Any]:
     """Return the filters that find the jobs with a name, or with a display name."""
     plain, *values = re.split(r"(?<=.) (?=[\w.-]+=)", name)
-    return {"name": plain, "label": [f"{SWEEP}.{each}" for each in values] or None}
+    return {"name": plain, "label": [SWEPT + each for each in values] or None}
 
 
 def folder_of(job: Job) -> str:
@@ -140,9 +139,11 @@ def _nearest(senders: set[str], folders: list[str]) -> set[str]:
 def sweep_label(job: Job) -> str:
     """Return the label that all jobs of a job's sweep have, as NAME=VALUE, or "" for no sweep."""
     labels = job.get("labels", {})
-    if not any(label.startswith(f"{SWEEP}.") for label in labels):
+    if not (swept_values(labels) or SWEEP_ID in labels):
         return ""
-    return next((f"{key}={labels[key]}" for key in (SWEEP_ID, SWEEP) if key in labels), "")
+    if labels.get(SWEEP_ID) not in (None, labels.get(SWEEP)):
+        return f"{SWEEP_ID}={labels[SWEEP_ID]}"
+    return f"{SWEEP}={labels[SWEEP]}" if SWEEP in labels else ""
 
 
 def sweep_filter(job: Job, name: str) -> list[str]:
@@ -151,13 +152,22 @@ def sweep_filter(job: Job, name: str) -> list[str]:
 
 
 def jobs_of_sweep(job: Job, name: str) -> Flow[list[Job]]:
-    """Return the jobs of a job's sweep that fit a name, oldest first. A retry replaces its job."""
+    """Return the jobs of a job's sweep that fit a name, oldest first.
+
+    A retry replaces its job, unless that has succeeded and the retry may have tried other values.
+    """
     label = sweep_label(job)
     listed = Ops.list_jobs(name=job["name"], label=sweep_filter(job, name), limit=limits.LIST_ITEMS)
     jobs = [each for each in (yield from all_items(listed)) if sweep_label(each) == label]
-    repeated = {each["retry_of"] for each in jobs}
-    repeated |= {each["cause"]["id"] for each in jobs if each["cause"]}
-    return [each for each in reversed(jobs) if each["id"] not in repeated]
+    names = {name for each in jobs for name in swept_values(each["labels"])}
+    with_all_values = [each for each in jobs if swept_values(each["labels"]).keys() == names]
+    unsuccessful = {each["id"] for each in jobs if each["state"] != "succeeded"}
+    replaced = _repeated_by(with_all_values) | (_repeated_by(jobs) & unsuccessful)
+    return [each for each in reversed(jobs) if each["id"] not in replaced]
+
+
+def _repeated_by(jobs: list[Job]) -> set[str]:
+    return {job["retry_of"] for job in jobs} | {job["cause"]["id"] for job in jobs if job["cause"]}
 
 
 def without_namesake_steps(

@@ -261,6 +261,7 @@ def retry_job(
     resume: bool = False,
     older_copy: bool = False,
     latest: Callable[[], JobSpec] | None = None,
+    edit: Callable[[JobSpec], JobSpec] | None = None,
 ) -> Txn | None:
     """Return the transaction that runs a finished job again at once, as a new job.
 
@@ -269,7 +270,7 @@ def retry_job(
     check at(job) ensures that the copy is of the job that the client saw. `cause` is the job that
     made the request, or None for a person. Raises Conflict for a batch or a server.
 
-    `latest` returns the spec to use instead of the old job's.
+    `latest` returns the spec to use instead of the old job's. `edit` then changes either spec.
     """
     old, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
     if old is None or spec is None or old.record.state not in TERMINAL:
@@ -285,6 +286,8 @@ def retry_job(
         check_inputs(view, job_id, old.record, sent)
     resumed = resumed_spec(view, job_id) if resume and not latest else None
     again = resumed or msgspec.structs.replace(cache.refreshing(again), trigger=Trigger())
+    if edit is not None:
+        again = edit(again)
     txn = accept(
         view,
         repeated_run(view, old.record, again) if old.record.workspace else again,

@@ -100,7 +100,7 @@ def resumed_spec(view: View, old_id: str) -> JobSpec | None:
 def with_old_files(view: View, old_id: str, spec: JobSpec) -> JobSpec:
     """Return a spec that keeps a resumed job's working directory, and the artifacts that it got.
 
-    Those artifacts may have expired by now. A resume that sends nothing also keeps the origin.
+    Those artifacts may have expired by now.
     """
     if (old := load_job(view, old_id)) is None:
         return spec
@@ -108,7 +108,7 @@ def with_old_files(view: View, old_id: str, spec: JobSpec) -> JobSpec:
         spec = replace(spec, checkpoint=replace(spec.checkpoint, folder=True))
     known = {replace(each, set=""): each for each in old.spec.files if each.job}
     files = tuple(known.get(each, each) for each in spec.files)
-    return replace(spec, files=files, origin=spec.origin or old.spec.origin)
+    return replace(spec, files=files)
 
 
 def with_updates(view: View, old_id: str, spec: JobSpec) -> JobSpec:

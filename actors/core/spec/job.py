@@ -69,6 +69,7 @@ from actors.errors import InvalidSpec, TooLarge
 from actors.limits import CODE_BYTES, DURATION_MS, ENV_BYTES, SPEC_BYTES
 from actors.model.codec import encode
 from actors.model.gpu import GpuRequest
+from actors.model.labels import COPY_OF, without_original
 from actors.model.notice import Notice
 from actors.model.resources import Resources
 from actors.model.spec import SAVE_GRACE_MS, Concurrency, JobSpec, NodeLost, Trigger
@@ -106,16 +107,18 @@ def parse_job(
     filename: str = "",
     warnings: list[SpecWarning] | None = None,
     shares_code: bool = False,
+    may_be_copy: bool = False,
 ) -> JobSpec:
     """Read a job spec from YAML or JSON text. A filename that ends in `.json` means JSON.
 
     Settings that are valid but probably mistakes are appended to `warnings`. Raises InvalidSpec
     with all problems and their positions, or TooLarge. `shares_code` says that the code of a
-    function will be stored outside its spec.
+    function will be stored outside its spec. With `may_be_copy`, a printed spec keeps the label
+    that names its job, and the caller must remove it.
     """
     written, reading = read_document(source, filename, AS_WRITTEN)
     job = with_implied_type(written)
-    spec = _accept(job, reading.problems, reading.place, now_ms)
+    spec = _accept(job, reading.problems, reading.place, now_ms, may_be_copy=may_be_copy)
     check_size(_without_shared_code(spec) if shares_code and not spec.trigger.defines else spec)
     if warnings is not None:
         holes = unfilled_in_job(job) if may_have_templates(source) else ()
@@ -178,6 +181,7 @@ def _accept(
     *,
     is_stored: bool = False,
     is_template: bool = False,
+    may_be_copy: bool = False,
 ) -> JobSpec:
     spec = None
     try:
@@ -196,6 +200,8 @@ def _accept(
         spec = None  # those that were found are enough
     problems.raise_if_any(place, "job")
     assert spec is not None, "without a problem there is a spec"
+    if COPY_OF in spec.labels and not may_be_copy:
+        return msgspec.structs.replace(spec, labels=without_original(spec.labels))
     return spec
 
 

@@ -44,6 +44,7 @@ from jobd.api.view_builders.jobs import revision_of
 
 Steering = Callable[[View, Work, int], Txn | None]  # a function of `actors.core.job.steering`
 Latest = Callable[[View, str, Job, JobSpec, Any], JobSpec]  # see `jobd/api/jobs/overrides.py`
+Edit = Callable[[View, JobSpec], JobSpec]  # likewise; its `repr` identifies the request
 
 
 class _Identity(msgspec.Struct, frozen=True):
@@ -139,6 +140,7 @@ class Jobs:
         older_copy: bool = False,
         latest: Latest | None = None,
         given_input: Any = None,
+        edit: Edit | None = None,
     ) -> Submitted:
         """Submit a finished job's spec, or with `latest` its current definition, as a new job.
 
@@ -149,6 +151,8 @@ class Jobs:
         asked = f"resume {job_id}" if resume else f"retry {job_id}"
         if older_copy:
             asked = f"older {asked}"
+        if edit is not None:
+            asked = f"{asked} with {edit!r}"
         body_hash = hash_key(f"{asked} latest {given_input!r}" if latest else asked)
 
         def make() -> tuple[JobSpec, Txn]:
@@ -171,6 +175,7 @@ class Jobs:
                 resume=resume,
                 older_copy=older_copy,
                 latest=current,
+                edit=partial(edit, self._state) if edit else None,
             )
             if txn is None:
                 raise Conflict(

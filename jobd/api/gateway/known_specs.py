@@ -115,7 +115,9 @@ class KnownSpecs:
 
         def parse() -> ReadSpec:
             warnings: list[SpecWarning] = []
-            spec = parse_job(body, now_ms=now_ms, warnings=warnings, shares_code=shares_code)
+            spec = parse_job(
+                body, now_ms=now_ms, warnings=warnings, shares_code=shares_code, may_be_copy=True
+            )
             has_priority = b'"priority"' in body and _is_given(_keys_of(body), "priority")
             return ReadSpec(spec, warnings, hashlib.sha256(body).hexdigest(), "", has_priority)
 

@@ -8,6 +8,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.job.copy import changed_copy
 from actors.core.job.input import whole, with_input
 from actors.core.job.latest import find_template
 from actors.core.job.run_changes import (
@@ -107,7 +108,7 @@ class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
                 remedy="Change both values in its spec.",
             )
         template = replace(template, files=self._files_over(template.files))
-        stand_in = template
+        stand_in = replace(template, workspace=None)  # only a retry has one
         if "registration" in template.backend:  # its code has no written form
             sent = self._files_over(())
             stand_in = replace(template, backend={"code": "0"}, module_digest="", files=sent)
@@ -152,6 +153,25 @@ def latest_spec(view: View, job_id: str, job: Job, spec: JobSpec, given: Any = N
         ) from None
     own_input = changed_input(edited, changes)
     return with_input(replace(changed, changes=changes), merged_input(template.input, own_input))
+
+
+class OtherArguments(msgspec.Struct, frozen=True):
+    """The `args` for a retry, and its `input` unless that is None."""
+
+    args: list[str]
+    input: Any = None
+
+    def __call__(self, view: View, spec: JobSpec) -> JobSpec:
+        """Return the retry's changed spec. Raises Conflict, InvalidInput, InvalidSpec."""
+        if spec.app_call is not None:
+            raise Conflict(
+                f"{spec.name} calls a deployed function, which takes no command-line arguments",
+                remedy="Change its input with --input instead.",
+            )
+        old = whole(view, spec)
+        new = with_input(FireBody(args=self.args).override(old), self.input)
+        changes = changes_of_repeat(old, new)
+        return changed_copy(old, replace(new, changes=changes and replace(changes, args=True)))
 
 
 def _body_of(spec: JobSpec, changes: RunChanges) -> FireBody:

@@ -16,6 +16,7 @@ from actors.core.spec.form import PROGRAM_KEYS
 from actors.core.spec.problems import shown
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.labels import SWEPT
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 from actors.model.spec_warning import SpecWarning
@@ -114,4 +115,4 @@ def _dropped_keys(old: JobSpec, new: JobSpec) -> list[str]:
 def _keys_of(spec: JobSpec) -> set[str]:
     written: dict[str, Any] = written_job(spec)
     inner = {f"{key}.{name}" for key in _NESTED for name in written.pop(key, ())}
-    return inner | written.keys()
+    return {key for key in inner if not key.startswith(f"labels.{SWEPT}")} | written.keys()

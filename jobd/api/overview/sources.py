@@ -10,6 +10,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from actors.core.job import whole
+from actors.core.job.copy import printed_labels
 from actors.core.job.deployed import as_named
 from actors.core.job.resume import resumed_spec
 from actors.core.job.shared_code import with_shared_code
@@ -18,6 +19,7 @@ from actors.model import keys
 from actors.model.spec import Trigger
 from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import check_present, view_of
+from jobd.api.jobs.copies import printed_source
 from jobd.api.jobs.written_job import written_job
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
@@ -51,7 +53,7 @@ async def get_job_source(call: Call[JobSourceQuery, None]) -> Reply:
     """Return the spec of a job as text.
 
     For a job in the history, the values of its environment variables are missing. With
-    `resume`, this is the spec from which a resume starts.
+    `resume`, this is the spec from which a resume starts. The labels of swept values are left out.
     """
     if call.query.resume:
         await check_present(call.gateway, call.path("id"))
@@ -60,9 +62,10 @@ async def get_job_source(call: Call[JobSourceQuery, None]) -> Reply:
     assert entry is not None, "a job has its spec"
     resumed = resumed_spec(view, call.path("id")) if call.query.resume else None
     spec = with_shared_code(view, resumed or entry.record)
-    if spec.source:
-        return Reply(Source(spec.source, entry.revision))
-    spec = whole(view, replace(spec, module_digest=""))
+    labels = printed_labels(spec, "" if resumed else call.path("id"))
+    if source := printed_source(spec, labels):
+        return Reply(Source(source, entry.revision))
+    spec = whole(view, replace(spec, module_digest="", labels=labels))
     spec = spec if resumed else as_named(spec)
     written, note = written_job(spec), ""
     if spec.environment and view is not call.gateway.view:

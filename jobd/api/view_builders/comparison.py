@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import hashlib
 import math
-import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from typing import Any, Final, Literal
 
-import msgspec
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.job.parameters import arguments, leaves, texts_by_name, words_in
 from actors.core.metrics.names import (
     better_end,
     importance,
@@ -23,15 +22,12 @@ from actors.core.metrics.names import (
 from actors.core.python.variables import FROM_PROJECT
 from actors.core.text.commits import commit_text
 from actors.errors import InvalidInput
+from actors.model.labels import SWEEP_ID, SWEPT
 from actors.model.origin import Origin
 from jobd.api.views.comparison_views import ComparedJob, Comparison
 
-_SWEPT: Final = "labels.sweep."
+_SWEPT: Final = f"labels.{SWEPT}"
 _COMMAND: Final = ("cmd", "shell", "command", "args")
-_WORD: Final = re.compile(r"""(?:"[^"]*"|'[^']*'|\S)+""")
-_FLAG: Final = re.compile(r"--?([A-Za-z][\w.-]*)")
-_ASSIGNMENT: Final = re.compile(r"-{0,2}([A-Za-z][\w.-]*)=(.*)", re.DOTALL)
-_DEPTH: Final = 4  # a deeper object is one value
 _TEXT_CHARS: Final = 60
 _MAIN_METRICS: Final = 3
 _PRIVATE_USE: Final = 0xE000  # Unicode assigns no characters here
@@ -41,15 +37,15 @@ def parameters_of(spec: dict[str, Any]) -> dict[str, str]:
     """Return the flags of a written spec's command, and its other values by their paths."""
     words: list[str] = []
     for part in filter(None, map(spec.get, _COMMAND)):
-        words += _WORD.findall(part) if isinstance(part, str) else map(str, part)
+        words += words_in(part) if isinstance(part, str) else map(str, part)
     rest = {key: value for key, value in spec.items() if key not in (*_COMMAND, "name")}
-    found: dict[str, list[str]] = {}
-    for name, value in (*_arguments(words), *_leaves(rest)):
-        text = value if isinstance(value, str) else msgspec.json.encode(value).decode()
-        found.setdefault(name, []).append(text)
+    named = list(arguments(words))
+    found = texts_by_name((*((flag or "command", text) for flag, text in named), *leaves(rest)))
     found.pop(f"environment.{FROM_PROJECT}", None)  # its hashes only mark the project's packages
-    found.pop("labels.jobd.sweep", None)  # it only tells apart the sweeps that share a label
-    return {name: " ".join(texts) for name, texts in found.items()}
+    found.pop(f"labels.{SWEEP_ID}", None)  # it only tells sweeps apart
+    # Before 0.9.0, a changed copy kept the labels of its original.
+    flags = texts_by_name((_SWEPT + flag, text) for flag, text in named)
+    return {name: flags.get(name, text) for name, text in found.items()}
 
 
 def origin_values(origin: Origin | None) -> dict[str, Any]:
@@ -63,31 +59,7 @@ def origin_values(origin: Origin | None) -> dict[str, Any]:
 
 def numbers_in(output: Any) -> dict[str, int | float | str]:
     """Return the numbers of an output by their paths. A bare number is called `output`."""
-    return {path or "output": each for path, each in _leaves(output) if type(each) in (int, float)}
-
-
-def _arguments(words: list[str]) -> Iterator[tuple[str, str]]:
-    """Name the values in `--lr 1`, `--lr=1` and `lr=1`. Other words belong to `command`."""
-    flag = ""
-    for word in words:
-        begun, assigned = _FLAG.fullmatch(word), _ASSIGNMENT.fullmatch(word)
-        if flag and (begun or assigned):
-            yield flag, "true"
-        if assigned:
-            yield assigned[1], assigned[2]
-        elif not begun:
-            yield flag or "command", word
-        flag = begun[1] if begun else ""
-    if flag:
-        yield flag, "true"
-
-
-def _leaves(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, Any]]:
-    if isinstance(value, dict) and len(path) < _DEPTH:
-        for key, each in value.items():
-            yield from _leaves(each, (*path, key))
-    else:
-        yield ".".join(path), value
+    return {path or "output": each for path, each in leaves(output) if type(each) in (int, float)}
 
 
 def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Comparison:

@@ -52,3 +52,18 @@ task_option = click.option(
     default=0,
     help="The index of the task, for a job with several tasks.",
 )
+
+
+class ArgumentsAfterDashes(click.Command):
+    """A command whose parameter `args` takes a job's arguments."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Refuse a stray word, which would silently replace the job's arguments."""
+        after = args[args.index("--") + 1 :] if "--" in args else []
+        left = super().parse_args(ctx, args)
+        if (
+            len(words := list(ctx.params.get("args") or ())) > len(after)
+            and not ctx.resilient_parsing
+        ):
+            ctx.fail(f"Got unexpected extra argument ({words[0]}). A job's arguments follow `--`.")
+        return left

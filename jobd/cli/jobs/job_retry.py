@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
-from actors.errors import JobdError
-from jobd.cli.base.failure import USAGE, Failure
+from actors.errors import InvalidInput, JobdError
+from jobd.cli.base.failure import USAGE, Failure, too_old
 from jobd.cli.base.output import note, note_warnings
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import Session
@@ -32,11 +32,14 @@ def retry(
     wait: bool,
     follow: bool,
     form: str,
+    args: tuple[str, ...],
 ) -> None:
     """Run a finished job again as a new job.
 
     The name of a schedule or a saved job means its newest finished job. You can give another name
     if exactly one finished job has it. If there are several, they are listed and nothing is run.
+
+    ARGS, after `--`, replace the job's arguments, or a container's `command`.
 
     The new job runs the files that were sent with the old job. To resume with your edits, or with
     other flags, use `jobctl run --resume JOB --send .`.
@@ -52,15 +55,14 @@ def retry(
         raise Failure(cause, exit_code=USAGE)
     if latest and file is not None:
         raise Failure("--latest can't be combined with -f", exit_code=USAGE)
+    if args and file is not None:
+        raise Failure("-f takes no arguments", remedy="Put them into the file.", exit_code=USAGE)
     if wait or follow:
         outlive_output()
-    if latest or (file is None and not inputs):
+    if latest or args or (file is None and not inputs):
         flags = {"resume": resume, "older_copy": older_copy, "latest": latest}
         given: dict[str, Any] = {key: True for key, is_on in flags.items() if is_on}
-        if inputs:
-            source = session.client.call(Ops.get_job_source(job_id))["source"]
-            given["body"] = {"input": as_single_job(source, inputs)["input"]}
-        made = session.client.call(Ops.retry_job(job_id, **given))
+        made = _repeat(session, job_id, given, inputs, args)
         whole = [warning | {"path": "$"} for warning in made.get("warnings", ())]
         note_warnings(None, whole)  # you have written none of its keys
     else:
@@ -77,6 +79,26 @@ def retry(
             note(f"jobctl: the job is interactive; connect with `jobctl job exec {new_id}`")
     purpose = resuming(job_id) if resume else repeating(job_id)
     after_job_start(session.client, made, wait=wait, follow=follow, form=form, purpose=purpose)
+
+
+def _repeat(
+    session: Session,
+    job_id: str,
+    flags: dict[str, Any],
+    inputs: tuple[str, ...],
+    args: tuple[str, ...],
+) -> dict[str, Any]:
+    """Let the node repeat a job, and return its response."""
+    body: dict[str, Any] = {"args": args} if args else {}
+    if inputs:
+        source = session.client.call(Ops.get_job_source(job_id))["source"]
+        body["input"] = as_single_job(source, inputs)["input"]
+    try:
+        return dict(session.client.call(Ops.retry_job(job_id, body=body, **flags)))
+    except InvalidInput as error:
+        if "unknown field `args`" in error.message:
+            raise too_old("retries with other arguments") from None
+        raise
 
 
 def _changed_spec(

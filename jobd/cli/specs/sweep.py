@@ -12,8 +12,8 @@ from itertools import product
 from typing import Any, Final
 
 from actors.limits import LIST_ITEMS
+from actors.model.labels import SWEEP, SWEEP_ID, SWEPT
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.client.job_names import SWEEP, SWEEP_ID
 
 Grid = dict[str, list[str]]
 
@@ -71,7 +71,7 @@ def expand(spec: dict[str, Any], grid: Grid, idempotency_key: str) -> list[dict[
     for combination in product(*grid.values()):
         values = dict(zip(grid, combination, strict=True))
         own = {k: _filled(spec[k], values, is_typed=k == "input") for k in _FILLED if k in spec}
-        labels = {SWEEP: sweep_id} | {f"{SWEEP}.{name}": each for name, each in values.items()}
+        labels = {SWEEP: sweep_id} | {SWEPT + name: each for name, each in values.items()}
         labels |= own.get("labels") or {}
         if labels[SWEEP] != sweep_id:
             labels[SWEEP_ID] = sweep_id

@@ -13,7 +13,7 @@ from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.complete import BY_KIND, DEFINITION
 from jobd.cli.base.failure import USAGE, Failure, too_old
 from jobd.cli.base.given_input import input_key, only_sets_keys, read_input
-from jobd.cli.base.options import follow_option, input_option, wait_option
+from jobd.cli.base.options import ArgumentsAfterDashes, follow_option, input_option, wait_option
 from jobd.cli.base.output import output_option
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
@@ -32,25 +32,12 @@ Candidate = tuple[str, dict[str, Any] | None]
 _FIRE: Final = {"trigger": Ops.fire_trigger, "schedule": Ops.fire_schedule}
 
 
-class _ArgumentsAfterDashes(click.Command):
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Refuse a stray word, which would silently replace the job's arguments."""
-        after = args[args.index("--") + 1 :] if "--" in args else []
-        left = super().parse_args(ctx, args)
-        if (
-            len(words := list(ctx.params.get("args") or ())) > len(after)
-            and not ctx.resilient_parsing
-        ):
-            ctx.fail(f"Got unexpected extra argument ({words[0]}). A job's arguments follow `--`.")
-        return left
-
-
 def start_command(verb: str, text: str, group: str = "") -> click.Command:
     """Return the command that starts a definition now, for a group or for the top level."""
 
     @click.command(
         verb,
-        cls=_ArgumentsAfterDashes,
+        cls=ArgumentsAfterDashes,
         help=f"{text}\n\nThe flags change only this run and its retries. ARGS, after `--`, replace "
         "a job's arguments, or a container's `command`. A pipeline takes only --input. The run's "
         "date and inputs are printed on stderr.",

@@ -17,7 +17,13 @@ from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.ending import naming_in_warnings
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.job_lookup import with_sweep
-from jobd.cli.base.options import follow_option, input_option, no_cache_option, wait_option
+from jobd.cli.base.options import (
+    ArgumentsAfterDashes,
+    follow_option,
+    input_option,
+    no_cache_option,
+    wait_option,
+)
 from jobd.cli.base.output import UNIT_MS, output_option, print_one
 from jobd.cli.base.session import Session, Target
 from jobd.cli.base.since import SINCE
@@ -152,6 +158,7 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
         (("job", "run"), input_option),
         *((("job", "run", "app"), each) for each in (wait_option, follow_option)),
         (("job", "run"), output_option),
+        (("job",), click.argument("args", nargs=-1, metavar="[-- ARGS…]")),
     ),
     "cancel": (
         (
@@ -240,7 +247,8 @@ def _command(verb: str, kind: str, text: str | None) -> click.Command:
         nargs=-1 if takes_several else 1,
         required=True,
     )
-    command = click.Command(verb, callback=perform, params=[argument], help=text)
+    cls = ArgumentsAfterDashes if verb == "retry" else click.Command
+    command = cls(verb, callback=perform, params=[argument], help=text)
     for kinds, option in _OPTIONS[verb]:
         if not kind or set(kinds) & _acted_on(verb, kind):
             option(command)
@@ -278,9 +286,11 @@ def _options_for(
     """Return the options that apply to a kind. Raises Failure if another option was given."""
     for option in ctx.command.params[1:]:
         name = str(option.name)
-        if kind not in applies[name] and ctx.get_parameter_source(name) != ParameterSource.DEFAULT:
+        is_argument = isinstance(option, click.Argument)
+        is_default = ctx.get_parameter_source(name) == ParameterSource.DEFAULT
+        if kind not in applies[name] and not is_default:
             raise Failure(
-                f"{option.opts[-1]} doesn't apply to {kind}s",
+                f"{'`-- ARGS`' if is_argument else option.opts[-1]} doesn't apply to {kind}s",
                 remedy=f"It applies to {' and '.join(f'{each}s' for each in applies[name])}.",
                 exit_code=USAGE,
             )

@@ -112,6 +112,29 @@ def test_a_sweep_is_ranked_and_drawn_in_one_chart(tab):
     expect(rates).to_have_text(["0.1", "0.9", "5"])
 
 
+def test_a_run_with_changes_shows_its_own_value_and_keeps_its_origin(tab):
+    labels = {"sweep": "near", "sweep.lr": "0.2"}
+    spec = {
+        "name": "fit",
+        "type": "command",
+        "shell": "lr=0.2 ; echo val_loss=$lr",
+        "labels": labels,
+    }
+    old = tab.node.call("POST", "/jobs", spec, {"JobD-Origin": "folder=/src/vision"})["id"]
+    tab.node.ended(old)
+    tab.log_in(f"/job?id={old}")
+    tab.press("Run with changes")
+    expect(tab.editor).to_contain_text(old)
+    tab.write(tab.node.call("GET", f"/jobs/{old}/source")["source"].replace("lr=0.2", "lr=0.1"))
+    tab.button("Run job").click()
+    tab.sees("val_loss=0.1")
+    tab.sees("/src/vision")
+    expect(tab.main.locator("h1")).to_have_text("fit")
+    tab.link("Compare its jobs").click()
+    expect(tab.row("best")).to_contain_text("0.1")
+    expect(tab.main).not_to_contain_text("origin")
+
+
 def test_an_unknown_result_is_marked_only_by_a_sort_and_drawn_by_epoch(tab):
     for name, loss, dice in (("overfitted", 0.05, 0.61), ("sound", 0.3, 0.84)):
         shell = f"printf 'Epoch %s/3 train_loss={loss} val_dice={dice}\\n' 1 2 3"
