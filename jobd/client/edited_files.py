@@ -51,10 +51,10 @@ class _Comparison:
         edits: dict[Copy, set[Path]] = {}
         for copy, sending in placed.items():
             own = sending.edited_texts()
-            if copy.key != "code":
+            if not _is_script(copy, sending):
                 own |= self._edits_in(_source_of(copy, placed), copy.digest)
             for earlier, paths in edits.items():
-                if paths and copy.key == "files":
+                if paths and copy.key == "files" and not sending.is_large_script:
                     replaced = self._replaced(paths, placed[earlier], sending)
                     paths -= replaced - _needing_a_build(earlier, placed[earlier])
             edits[copy] = own
@@ -72,6 +72,11 @@ class _Comparison:
             if (stored := self.listing(digest)) is not None:
                 return frozenset(edits_in(source, stored))
         return frozenset()
+
+
+def _is_script(copy: Copy, sending: Sending) -> bool:
+    """Return whether a copy is a job's code, which may be a bundle of its local files."""
+    return copy.key == "code" or sending.is_large_script
 
 
 def _needing_a_build(copy: Copy, sending: Sending) -> set[Path]:
@@ -147,9 +152,11 @@ def warn_of_stored_copies(call: Call, spec: dict[str, Any], start: Path) -> None
             if sending := recorded if is_recorded else beside:
                 placed[copy] = sending
         for copy, edited in comparison.edits(placed).items():
-            if paths := edited if copy.key != "files" else set(_unsent(edited, job, start)):
+            is_script = _is_script(copy, placed[copy])
+            is_replaceable = copy.key == "files" and not is_script
+            if paths := set(_unsent(edited, job, start)) if is_replaceable else edited:
                 text = f"the spec has a stored copy of {copy.label}, but yours differs"
-                text += "" if placed[copy].name or copy.key == "code" else f" in {_some(paths)}"
+                text += "" if placed[copy].name or is_script else f" in {_some(paths)}"
                 remedy = f"to send your files, {_correction(copy, placed[copy], start)}"
                 report_once(Notice("stored_copy_differs", text, remedy))
         return job
@@ -189,6 +196,9 @@ def _unsent(paths: set[Path], job: dict[str, Any], start: Path) -> Iterator[Path
 
 def _correction(copy: Copy, sending: Sending, start: Path) -> str:
     """Say how to change a spec, so that the files at a path take the place of their copy."""
+    if sending.is_large_script:
+        deletion = f"delete the entry of `files` with `source: {copy.label}`"
+        return f"{deletion}, and write `module: {sending.path}`"
     stored_key, path_key = {
         "files": ("set", "source"),
         "build": ("set", "context"),

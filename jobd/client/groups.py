@@ -8,7 +8,7 @@ from typing import TypeAlias, TypeVar
 
 from jobd.api.views.group_views import GroupDetail, GroupMoved, GroupPage, GroupView, Redriven
 from jobd.client.endpoints import Ops
-from jobd.client.flow import Items, pages
+from jobd.client.flow import Flow, Items, pages
 from jobd.client.json_value import json_of
 from jobd.client.operation import Operation
 from jobd.client.verb import Section, listing, verb
@@ -51,9 +51,13 @@ class Groups(Section[C]):
         return Ops.skip_records(topic, group, body=body).into(GroupMoved)
 
     @verb
-    def redrive(self, topic: str, group: str) -> Operation[Redriven]:
+    def redrive(self, topic: str, group: str) -> Flow[Redriven]:
         """Send a group's dead letters to its trigger again, once each. Raises NotFound."""
-        return Ops.redrive_group(topic, group).into(Redriven)
+        from jobd.client.started_files import compare_redriven
+
+        redriven: Redriven = yield Ops.redrive_group(topic, group).into(Redriven)
+        yield from compare_redriven(topic, group)
+        return redriven
 
     @verb
     def commit(self, token: str, offset: int | None = None) -> Operation[None]:

@@ -1,4 +1,4 @@
-"""Warn if saved work names its machine only inside a shell script that is sent with it.
+"""Warn if saved work names its machine only inside a script that is sent as a file.
 
 Nodes place a job by its spec and never read its files, so in a cluster such work gets no usual
 node.
@@ -20,6 +20,7 @@ from actors.model.notice import Notice
 from actors.model.unpinned import Unpinned
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call
+from jobd.files.large_script import large_modules
 from jobd.files.local_paths import has_project, jobs_in
 from jobd.files.sources import located
 from jobd.notices import ignoring, report_once
@@ -38,17 +39,21 @@ def warn_of_scripts(spec: Any, start: Path, syntax: Syntax, call: Call) -> None:
     from actors.core.spec.machine_signs import is_fan_out, is_unplaced_job, sign_in
 
     unplaced = [job for job in jobs_in(spec) if is_unplaced_job(job) and not is_fan_out(job)]
-    if any(map(sign_in, unplaced)):  # so all of its commands get a usual node
+    stored = (job | {"code": ""} if large_modules(job) else job for job in unplaced)
+    if any(map(sign_in, stored)):  # so all of its commands get a usual node
         return
     for job in unplaced:
-        if job["type"] != "command":
-            continue
-        for name, file in _named_files(job, spec, start):
-            if sign := sign_in({"type": "command", "shell": _shell_code(file)}):
+        for name, keys in _scripts(job, spec, start):
+            if sign := sign_in(keys):
                 if _has_usual_node(kind, spec.get("name"), call):
                     return
+                script = (
+                    "a sent script"
+                    if job["type"] == "command"
+                    else "a script that is sent as a file"
+                )
                 problem = (
-                    f"{name} names {sign}, but a sent script doesn't keep its job on one machine, "
+                    f"{name} names {sign}, but {script} doesn't keep its job on one machine, "
                     "so the job can run on any node"
                 )
                 unpinned = Unpinned(problem, kind, "NAME", is_example=False)
@@ -56,6 +61,22 @@ def warn_of_scripts(spec: Any, start: Path, syntax: Syntax, call: Call) -> None:
                 with ignoring(spec), ignoring(job):
                     report_once(Notice("machine_in_script", problem, remedy))
                 return
+
+
+def _scripts(
+    job: dict[str, Any], spec: dict[str, Any], start: Path
+) -> Iterator[tuple[str, dict[str, Any]]]:
+    """Yield the name of each script that is sent as a file, and a job that has its text inline."""
+    module = job.get("module")
+    if job["type"] == "command":
+        for name, file in _named_files(job, spec, start):
+            yield name, {"type": "command", "shell": _shell_code(file)}
+    elif large_modules(job):
+        yield module or "the code", job
+    elif job["type"] == "python" and "code" not in job:
+        for file, target in located(job, start):
+            if target == module:
+                yield target, job | {"code": _start_of(file)}
 
 
 def _has_usual_node(kind: str, name: Any, call: Call) -> bool:
@@ -103,8 +124,12 @@ def _shell_code(file: Path) -> str:
     """Return the start of a shell script, or "" for any other path."""
     first_line = interpreter_line(file).decode("ascii", "replace")
     is_shell_script = file.suffix in SHELL_SUFFIXES or mentions_shell(first_line, _SHELLS)
+    return _start_of(file) if is_shell_script else ""
+
+
+def _start_of(file: Path) -> str:
     with suppress(OSError):
-        if is_shell_script and file.is_file():
+        if file.is_file():
             with file.open(encoding="utf-8", errors="replace") as opened:
                 return opened.read(_READ_CHARS)
     return ""

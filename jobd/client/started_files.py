@@ -36,15 +36,31 @@ def compare_started(
         yield Work(lambda call: _compare(call, kind, id_, occasion, is_outdated))
 
 
+def compare_redriven(topic: str, group: str) -> Flow[None]:
+    """Like `compare_started`, for the trigger that processes a group's dead letters again."""
+    if has_sent_files():
+        yield Work(lambda call: _compare_consumer(call, topic, group))
+
+
+def _compare_consumer(call: Call, topic: str, group: str) -> None:
+    with suppress(JobdError):
+        if trigger := call(Ops.get_group(topic, group))["trigger"]:
+            _warn(call, call(Ops.get_trigger(trigger)), "start", is_outdated=False)
+
+
 def _compare(call: Call, kind: str, id_: str, occasion: Occasion, is_outdated: bool) -> None:
     with suppress(JobdError):  # the work has begun, and the token may be narrow
         work = _started(call, kind, id_)
         is_outdated |= occasion == "retry" and bool(work.get("outdated"))
-        if has_copies(work.get("spec")):
-            from jobd.client.edited_files import warn_of_edits
+        _warn(call, work, occasion, is_outdated=is_outdated)
 
-            origin = (work.get("origin") or {}).get("folder", "")
-            warn_of_edits(call, work["spec"], origin, occasion, is_outdated=is_outdated)
+
+def _warn(call: Call, work: dict[str, Any], occasion: Occasion, *, is_outdated: bool) -> None:
+    if has_copies(work.get("spec")):
+        from jobd.client.edited_files import warn_of_edits
+
+        origin = (work.get("origin") or {}).get("folder", "")
+        warn_of_edits(call, work["spec"], origin, occasion, is_outdated=is_outdated)
 
 
 def _started(call: Call, kind: str, id_: str) -> Any:

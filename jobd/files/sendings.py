@@ -42,6 +42,7 @@ class Sending(msgspec.Struct, frozen=True):
     project: str = ""  # the project whose code this is
     marks: str = ""  # of the values that the project has added to the spec
     is_saved: bool = False  # it was sent with a definition
+    is_large_script: bool = False  # its set replaces the job's `code`, and `path` is the module
 
     def edited_texts(self) -> set[Path]:
         """Return those of the `texts` that have changed."""
@@ -97,9 +98,14 @@ def _sendings_of(
     own: dict[str, Any], whole: dict[str, Any], start: Path, sources: Sequence[tuple[str, Source]]
 ) -> Iterator[Sending]:
     inherited = set(copies_in(own))
+    code = code_copy(own)
+    modules = _read_modules.get(code.digest) if code else None
+    made = {digest for digest, source in sources if source.is_temporary}
     for copy in copies_in(whole):
         if files := _read_modules.get(copy.digest):
             yield _sending(copy, files[0], texts=_texts(files))
+        elif modules and copy.digest in made and copy.label == own["module"]:
+            yield _sending(copy, modules[0], texts=_texts(modules), is_large_script=True)
         elif copy not in inherited and (source := _source_of(copy, sources)):
             of_project = _project_keys(own, whole, start, source.path)
             yield _sending(copy, source.path, name=source.name, **of_project)

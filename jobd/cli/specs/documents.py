@@ -305,7 +305,9 @@ def findings(document: Document) -> tuple[Sequence[Problem], Sequence[SpecWarnin
 
     local = {*relative_paths(values), *_local_cwds(values)}
     local |= {each.path for each in problems if each.message == UNREAD_ENV_FILE}
-    if (named := with_module_names(values)) != values:  # the second parse checks the others
+    if (
+        named := with_module_names(values, document.folder)
+    ) != values:  # the second parse checks the others
         local |= {each.path for each in problems if each.path.endswith(".module")}
     if others := [each for each in problems if each.path not in local]:
         return others, ()

@@ -74,15 +74,15 @@ def _with_files(spec: dict[str, Any], start: Path, shared: Any = None) -> dict[s
     return spec
 
 
-def with_module_names(spec: dict[str, Any]) -> dict[str, Any]:
-    """Return a spec in which each local module with an absolute path has only its file's name."""
+def with_module_names(spec: dict[str, Any], start: Path) -> dict[str, Any]:
+    """Return a spec in which each local module has only its file's name, whatever its path is."""
 
     def change(job: dict[str, Any]) -> dict[str, Any]:
+        if isinstance(short_form := job.get("js"), str):  # of a hook
+            return job | {"js": change({"module": short_form})["module"]}
         module = job.get("module")
-        is_absolute = isinstance(module, str) and Path(module).is_absolute()
-        if not is_absolute or "code" in job or not os.path.isfile(job["module"]):  # noqa: PTH113
-            return job
-        return job | {"module": Path(job["module"]).name}
+        file = local_module(module, start) if isinstance(module, str) else None
+        return job | {"module": file.name} if file and "code" not in job else job
 
     named: dict[str, Any] = map_jobs(spec, change)
     return named

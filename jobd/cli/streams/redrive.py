@@ -8,10 +8,11 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CONFLICT, Failure
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.jobs.starting import stay_with_job
+from jobd.cli.jobs.starting import run_check, stay_with_job
 from jobd.cli.verbs.started import NewWork, Started
 from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
+from jobd.client.started_files import compare_redriven
 
 
 def start_redrive(client: Client, topic: str, group: str) -> int:
@@ -19,6 +20,7 @@ def start_redrive(client: Client, topic: str, group: str) -> int:
     answer = client.call(Ops.redrive_group(topic, group))
     count: int = answer["records"]
     say_outcome(f"{count} record{'' if count == 1 else 's'} of {answer['dead_letters']} to process")
+    run_check(client, compare_redriven(topic, group))
     return count
 
 

@@ -43,7 +43,7 @@ def with_paths(text: str, name: str) -> str:
 
 
 def _with_paths(job: dict[str, Any], sendings: Sendings) -> dict[str, Any]:
-    job = _with_project(job, sendings)
+    job = _with_large_script(_with_project(job, sendings), sendings)
     if (copy := build_copy(job)) and (sending := sendings.of(copy)):
         build = {key: value for key, value in job["build"].items() if key != "set"}
         job = job | {"build": build | {"context": sending.path}}
@@ -65,6 +65,16 @@ def _with_module(job: dict[str, Any], sendings: Sendings) -> dict[str, Any]:
     own = without_script_needs(job) if job.get("type") == "python" else job
     dropped = {"code", "modules", *(key for key in ("dependencies", "python") if not own.get(key))}
     return {key: value for key, value in own.items() if key not in dropped} | {"module": str(file)}
+
+
+def _with_large_script(job: dict[str, Any], sendings: Sendings) -> dict[str, Any]:
+    """Replace the file set that holds a large script by the script's path."""
+    for entry in job.get("files") or ():
+        if (copy := entry_copy(entry)) and (sent := sendings.of(copy)) and sent.is_large_script:
+            others = [other for other in job["files"] if other is not entry]
+            kept = {key: value for key, value in job.items() if key not in ("files", "modules")}
+            return kept | {"module": sent.path} | ({"files": others} if others else {})
+    return job
 
 
 def _with_wasm_module(job: dict[str, Any]) -> dict[str, Any]:

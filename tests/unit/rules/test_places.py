@@ -477,6 +477,19 @@ def test_a_path_in_a_sent_script_gets_a_warning_unless_the_work_stays(make, save
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("type_", "module"), [("js", "poll.js"), ("python", "poll.py")])
+@pytest.mark.parametrize("size_bytes", [0, 50_000])
+def test_a_script_that_is_too_large_to_keep_its_node_gets_a_warning(
+    make, type_, module, size_bytes
+):
+    cluster = make("pc")
+    Path(module).write_text(f"url = 'http://127.0.0.1/'\npadding = '{'x' * size_bytes}'\n")
+    told = cluster.save({"name": "work", "type": type_, "module": module} | HOURLY)
+    runs_on = cluster.served.api("GET", "/schedules/work").json["runs_on"]
+    assert ("[machine_in_script]" in told) == bool(size_bytes) == (not runs_on["usual_node"])
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["job", "pipeline"])
 def test_an_older_command_that_has_succeeded_on_several_nodes_keeps_spreading(make, kind):
     cluster = make("lone node")

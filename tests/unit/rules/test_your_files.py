@@ -21,6 +21,7 @@ import yaml
 
 from actors.core.files.listing import digest_of, read_listing
 from actors.core.spec.job_types import JOB_TYPES
+from actors.limits import SPEC_BYTES
 from actors.model.codec import SCHEMA
 from jobd.client import Client
 from jobd.files.received import Received
@@ -488,3 +489,95 @@ def test_a_recommended_retry_never_repeats_a_changed_definition(desk, kind):
     ran = desk.ok("retry", failed, "--latest")
     assert desk.version_of(ran, kind) == NEW
     assert_warning(ran, False)
+
+
+# A script's size and folder change nothing.
+PADDINGS = {"small": "", "large": f"// {'x' * SPEC_BYTES}\n"}
+
+
+def save_script(desk, size, module="poll.ts", kind="saved job"):
+    """Save a script that imports a file beside it, and return that file."""
+    (script := Path(module)).parent.mkdir(exist_ok=True)
+    script.write_text(f"import {{n}} from './lib.ts'\nexport const run = () => n\n{PADDINGS[size]}")
+    (imported := script.with_name("lib.ts")).write_text("export const n = 1")
+    job = {"type": "js", "module": module}
+    spec = job | {"trigger": KINDS[kind]} if KINDS[kind] else {"jobs": {"a": job}}
+    Path("work.json").write_text(json.dumps({"name": "work"} | spec))
+    assert_warning(desk.ok("validate", "-f", "work.json"), False)
+    desk.ok("apply", "-f", "work.json")
+    return imported
+
+
+@pytest.mark.parametrize("size", PADDINGS)
+@pytest.mark.parametrize(
+    ("module", "kind"),
+    [
+        ("poll.ts", "saved job"),
+        ("src/poll.ts", "schedule"),
+        ("./src/poll.ts", "pipeline"),
+        ("../src/poll.ts", "saved job"),
+    ],
+)
+def test_a_saved_script_is_compared_and_printed_by_its_path(desk, size, module, kind):
+    imported = save_script(desk, size, module, kind)
+    assert_warning(started := desk.start(), False)
+    printed = yaml.safe_load(desk.print_spec())
+    job = printed["jobs"]["a"] if kind == "pipeline" else printed
+    assert job["module"] == str(Path(module).resolve())
+    assert job.keys().isdisjoint({"code", "modules", "files"})
+    assert "unchanged" in desk.ok("apply", "-f", desk.printed).text
+
+    imported.write_text("export const n = 2")
+    assert_warning(desk.ok("retry", desk.fail(started)), True, "lib.ts")
+    desk.fail(started)
+    assert_warning(desk.start(), True, "lib.ts")
+    desk.fail(started)
+    desk.ok("apply", "-f", "work.json")
+    assert_warning(desk.start(), False)
+
+
+@pytest.mark.parametrize("size", PADDINGS)
+def test_the_remedy_for_a_stored_script_works(desk, size):
+    imported = save_script(desk, size, "src/poll.ts")
+    spec = yaml.safe_load(desk.served.api("GET", "/triggers/work/source").json["source"])
+    Path("stored.json").write_text(json.dumps(spec | {"trigger": "manual"}))
+    imported.write_text("export const n = 2")
+    assert_warning(ran := desk.ok("apply", "-f", "stored.json"), True, "poll.ts")
+    deleted = {"small": "`code`", "large": "the entry of `files`"}[size]
+    assert f"delete {deleted}" in ran.err
+    assert f"write `module: {Path('src/poll.ts').resolve()}`" in ran.err
+
+
+@pytest.mark.parametrize("size", PADDINGS)
+def test_a_redrive_says_that_your_script_differs(desk, size, caplog):
+    imported = save_script(desk, size, kind="consumer")
+    assert_warning(desk.ok("stream", "redrive", "orders", "work"), False)
+    imported.write_text("export const n = 2")
+    for flags in ([], ["--wait"]):
+        assert_warning(desk.ok("stream", "redrive", "orders", "work", *flags), True, "lib.ts")
+    with desk.client() as client:
+        client.groups.redrive("orders", "work")
+    assert "lib.ts" in caplog.text
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [
+        {"on": "tick", "js": "src/poll.ts"},
+        {"on": "tick", "job": {"name": "work", "type": "js", "module": "src/poll.ts"}},
+        {"type": "python", "module": "./src/poll.py"},
+        {"type": "wasm", "module": "../project/tool.wasm"},
+    ],
+)
+def test_any_module_may_be_in_another_folder(desk, spec):
+    Path("src").mkdir()
+    for name in ("poll.ts", "poll.py"):
+        Path("src", name).write_text("1")
+    Path("work.json").write_text(json.dumps({"name": "work"} | spec))
+    desk.ok("validate", "-f", "work.json")
+    desk.ok("apply", "-f", "work.json")
+
+
+def test_a_missing_script_is_explained(desk):
+    Path("work.json").write_text(json.dumps({"name": "work", "type": "js", "module": "src/a.ts"}))
+    assert "the path of an existing file" in desk.jobctl("validate", "-f", "work.json", code=78).err

@@ -13,7 +13,9 @@ from actors.errors import NotFound
 from actors.model.ids import MODULE_RE
 from actors.model.type_keys import ScriptKeys
 
-_MODULE: Final = text(MODULE_RE.pattern, "a module's name")
+_MODULE: Final = text(
+    MODULE_RE.pattern, "a module's name, or in jobctl the path of an existing file"
+)
 _IMPORTED: Final = text(r"[\w./-]{1,256}", "a path such as lib/dates.js")
 _FORM: Final = {
     "module": Field(
