@@ -14,6 +14,8 @@ import json
 import random
 from collections import Counter
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from contextvars import Context
 from typing import Any, NamedTuple
 
 from actors.core.store.level import level_of
@@ -84,6 +86,7 @@ class EditedCluster(FaultyCluster):
         assert self.run_until(lambda: level_of(self.monitor.truth) == SCHEMA, 10)
         self.dice = random.Random(f"{seed}/edits")
         self.waiting = 0
+        self.requests = ExitStack()  # those of a dead node must end in their own context
         self.filters: dict[str, list[Setting]] = {name: [] for name in _KEYS}
         self.pauses = {name: [Setting(False, 0, 0)] for name in _KEYS}
         self.end_s = 0.0
@@ -132,7 +135,9 @@ class EditedCluster(FaultyCluster):
                     self.host.call_later(_AGAIN_S, check_node)
 
             headers = {"content-type": "application/json"}
-            process.door.loop.start(process.door.answer(operation, params, text, headers), answered)
+            request, context = process.door.answer(operation, params, text, headers), Context()
+            process.door.loop.start(request, answered, context=context)
+            self.requests.callback(context.run, request.close)
             self.host.call_later(_AGAIN_S, check_node)
 
         send(0)
@@ -256,4 +261,5 @@ def run_edits(seed: int, fault: str = "") -> Outcome:
         cluster.run_for(_FAULT_S + _BUSY_S)
         cluster.check()
 
-    return cluster.outcome(seed, *broken_by(run), _EVENTS)
+    with cluster.requests:
+        return cluster.outcome(seed, *broken_by(run), _EVENTS)

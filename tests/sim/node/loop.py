@@ -30,14 +30,16 @@ class SimLoop:
             if inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED:
                 coroutine.close()
 
-    def start(self, coroutine: Coroutine[Any, Any, Any], done: Callable[[Any], None]) -> None:
+    def start(
+        self, coroutine: Coroutine[Any, Any, Any], done: Callable[[Any], None], **how: Any
+    ) -> None:
         """Run a coroutine; `done` gets its result, or the exception that ended it."""
 
         def ended(task: asyncio.Task[Any]) -> None:
             error = task.exception()
             done(error if error is not None else task.result())
 
-        self.create_task(coroutine).add_done_callback(ended)
+        self.create_task(coroutine, **how).add_done_callback(ended)
 
     # -- the loop
 
