@@ -79,8 +79,9 @@ def test_an_image_stays_for_its_definition_or_is_replaced_aloud(engine, node, tm
     project(tmp_path, f"RUN {RANDOM} >>/made", base=PUBLISHED)
     monthly.define(spec if "jobs" in spec else spec | {"trigger": {"cron": "0 3 29 2 *"}})
     first, notices = monthly.run()
+    images = set(engine.images())
     monthly.wait_for_weeks()
-    assert PUBLISHED in engine.images()
+    assert set(engine.images()) == images
     assert monthly.run() == (first, {}) == (first, notices)
 
     monthly.prune()

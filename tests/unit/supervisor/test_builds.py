@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.build_records import BuildRecords
+from actors.backends.build_records import BuildRecord, BuildRecords
 from actors.backends.job_supervisor.containers.build_contexts import Contexts
 from actors.backends.job_supervisor.containers.build_files import _registry_for_login
 from actors.backends.job_supervisor.containers.docker.build_process import log_lines, output_of
@@ -19,6 +19,7 @@ from actors.backends.job_supervisor.containers.problems import CannotStartError,
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.launch import Build, Container
 from actors.core.text.dockerfile import Dockerfile
+from actors.model.build import lasting_name
 
 
 @pytest.mark.slow
@@ -157,5 +158,15 @@ def test_only_the_latest_jobs_keep_their_image(tmp_path):
     records.note_use("old", "a")
     os.utime(tmp_path / "built-jobs/old", (0, 0))
     records.note_use("new", "b")
-    records.tidy(bool)
+    records.tidy(bool, ())
     assert list(map(records.image_of_job, ("old", "new"))) == ["", "b"]
+
+
+def test_the_record_of_a_removed_image_stays_only_for_a_definition(tmp_path):
+    records, names = BuildRecords(tmp_path / "images"), [lasting_name(each) for each in "ab"]
+    for name in names:
+        records.put(name, BuildRecord("gone"))
+    for file in (tmp_path / "builds").iterdir():
+        os.utime(file, (0, 0))
+    records.tidy(lambda image_id: False, [names[0], "other:b"])
+    assert list(map(records.of_name, names)) == [BuildRecord("gone"), None]
