@@ -9,8 +9,10 @@ from typing import Final
 from weakref import WeakValueDictionary
 
 from actors.backends.ray_gateway.cluster import Cluster, Resources, demand_of, why_waiting
-from actors.backends.ray_gateway.record import Archive, Record
+from actors.backends.ray_gateway.record import Record
+from actors.backends.ray_gateway.shared_files import Spliced, shared_digest
 from actors.backends.ray_gateway.start_permits import StartPermits
+from actors.backends.ray_gateway.storage import Archive, Blob
 from actors.backends.ray_gateway.wire import Channel, Launch
 from actors.limits import POOL_SLOTS, RAY_SILENT_S
 
@@ -124,12 +126,23 @@ class Attempts:
         """Wait for an attempt's files, so that its task won't hold a GPU while they travel."""
         if (archive := record.archive) is None:
             return ""
-        if not archive.is_settled.is_set():
-            record.wait_for("its files are being sent to the Ray cluster")
-            await archive.is_settled.wait()
-        if record.launch and record.launch.get("state") and not archive.error:
-            record.keep_state(archive.blob)  # for a holder that adopts it before its first save
-        return archive.error
+        if error := await _arrival(record, archive):
+            return error
+        record.files = archive.blob
+        if record.launch and record.launch.get("state"):
+            if digest := shared_digest(archive.blob):
+                error = await self._add_shared_files(record, archive.blob, digest)
+            if not error:  # for a holder that adopts it before its first save
+                record.keep_state(record.files)
+        return error
+
+    async def _add_shared_files(self, record: Record, own: Blob, digest: str) -> str:
+        for _ in range(2):  # they come from the folder of any job, which may have been deleted
+            shared = self.archive(digest)
+            if not (error := await _arrival(record, shared)):
+                record.files = whole = Spliced(own, shared)
+                return "" if whole.fits else "the node that has taken the pool over lacks its files"
+        return error
 
     async def explain_waits(self) -> None:
         """Keep saying what the attempts in Ray's queue wait for."""
@@ -147,3 +160,12 @@ class Attempts:
                     nodes, look_at = await self._cluster.nodes(), time.monotonic() + _NODES_S
                 if record.launch is not None:
                     record.wait_for(why_waiting(demand, nodes))
+
+
+async def _arrival(record: Record, archive: Archive) -> str:
+    """Wait for an archive that an attempt needs, and return its error."""
+    record.archive = archive
+    if not archive.is_settled.is_set():
+        record.wait_for("its files are being sent to the Ray cluster")
+        await archive.is_settled.wait()
+    return archive.error

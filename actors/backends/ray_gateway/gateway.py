@@ -22,10 +22,11 @@ from actors.backends.ray_gateway.cluster import Cluster
 from actors.backends.ray_gateway.record import Record
 from actors.backends.ray_gateway.reporter import Reporter
 from actors.backends.ray_gateway.start_permits import StartPermits
-from actors.backends.ray_gateway.storage import Blob
+from actors.backends.ray_gateway.storage import Blob, Contents
 from actors.backends.ray_gateway.wire import (
     ESSENTIAL_KEYS,
     PROTOCOL,
+    SHARED_FILES,
     Channel,
     Failed,
     Launch,
@@ -138,7 +139,7 @@ class Gateway:
             protocol=PROTOCOL,
             version=self._version,
             keys=keys,
-            understands=ESSENTIAL_KEYS,
+            understands=(*ESSENTIAL_KEYS, SHARED_FILES),
         )
         helpers = [asyncio.create_task(holder.run()), asyncio.create_task(watchdog.run())]
         try:
@@ -222,19 +223,24 @@ class Gateway:
         while (message := (await channel.receive())[0])["op"] == "want":
             if message["digest"] not in archives_of(launch):
                 raise ValueError("the archive belongs to another attempt")
-            archive = record.archive = self.attempts.archive(message["digest"])
-            subject = names.get(archive.digest, "its files are")
-            record.wait_for(f"{subject} being sent to its Ray worker")
-            if self._holder is not None:
-                _ask_for_files(self._holder.channel, record)
-            await _either(archive.is_settled, record.has_ended)
-            if archive.error and record.end is None:
-                record.abandon(reason="spawn", obstacle="files", detail=archive.error)
-            await channel.send("size", size_bytes=archive.blob.size)
-            await _send(channel, archive.blob)
-        record.is_receiving_files, record.archive = False, None
+            digest, files = message["digest"], record.files
+            record.wait_for(f"{names.get(digest, 'its files are')} being sent to its Ray worker")
+            if digest != launch["files"]:
+                files = await self._dataset(record, digest)
+            await channel.send("size", size_bytes=files.size)
+            await _send(channel, files)
+        record.is_receiving_files, record.archive, record.files = False, None, Blob()
         channel.post("go")
         record.take(message, b"")  # `ready`, or its end
+
+    async def _dataset(self, record: Record, digest: str) -> Blob:
+        archive = record.archive = self.attempts.archive(digest)
+        if self._holder is not None:
+            _ask_for_files(self._holder.channel, record)
+        await _either(archive.is_settled, record.has_ended)
+        if archive.error and record.end is None:
+            record.abandon(reason="spawn", obstacle="files", detail=archive.error)
+        return archive.blob
 
 
 async def _either(*events: asyncio.Event) -> None:
@@ -250,7 +256,7 @@ def _ask_for_files(channel: Channel, record: Record) -> None:
         channel.post("want", key=record.key, digest=record.archive.digest)
 
 
-async def _send(channel: Channel, blob: Blob) -> None:
+async def _send(channel: Channel, blob: Contents) -> None:
     for piece in blob.pieces():
         await channel.send("piece", piece)
     channel.post("done")

@@ -13,19 +13,9 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
-from actors.backends.ray_gateway.storage import Blob, KeptLog
+from actors.backends.ray_gateway.storage import Archive, Blob, Contents, KeptLog
 from actors.backends.ray_gateway.wire import Channel, Launch, Message
 from actors.limits import RAY_SILENT_S
-
-
-class Archive:
-    """The files of attempts, which all attempts with the same files share."""
-
-    def __init__(self, digest: str) -> None:
-        self.digest = digest
-        self.blob = Blob()
-        self.error = ""
-        self.is_settled = asyncio.Event()  # it has arrived, or has an error
 
 
 class Record:
@@ -46,7 +36,9 @@ class Record:
         self.output = Blob()
         self.artifacts = Blob()
         self.folder = Blob()  # the files that its job has written in its working directory
-        self.states = [Blob()]  # the latest whole copy of its saved state, and the changes since
+        # The latest whole copy of its saved state, and the changes since.
+        self.states: list[Contents] = [Blob()]
+        self.files: Contents = Blob()  # with which it starts
         self.copies = 0
         self.has_last_copy = False  # which its job has left when it ended
         self.note = ""  # why there is no newer copy
@@ -116,12 +108,12 @@ class Record:
                     self.finish(**end)
         self._changed(self)
 
-    def keep_state(self, copy: Blob, *, is_change: bool = False) -> None:
+    def keep_state(self, copy: Contents, *, is_change: bool = False) -> None:
         """Replace the copy of its saved state. The first copy is that with which it starts."""
         self.states, self.copies = [*self.states, copy] if is_change else [copy], self.copies + 1
         self._changed(self)
 
-    def state(self, number: int) -> Blob:
+    def state(self, number: int) -> Contents:
         """Return a copy by its number, or the whole copy that has replaced it."""
         return self.states[max(0, len(self.states) - 1 - (self.copies - number))]
 
@@ -174,5 +166,6 @@ class Record:
     def finish(self, **end: object) -> None:
         """Record its end."""
         self.end, self.launch, self.input, self.archive = end, None, b"", None
+        self.files = Blob()
         self.has_ended.set()
         self._changed(self)

@@ -6,6 +6,7 @@ is in no directory of the head, and nothing remains when the gateway ends.
 
 from __future__ import annotations
 
+import asyncio
 import errno
 import os
 import struct
@@ -13,7 +14,7 @@ import tempfile
 import weakref
 from bisect import bisect_right
 from collections.abc import Iterator
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, Protocol
 
 from actors.backends.ray_gateway.wire import PIECE_BYTES
 from actors.limits import RAY_GATEWAY_FREE_BYTES
@@ -43,6 +44,15 @@ class _File:
         return os.pread(self._fd, size, offset)
 
 
+class Contents(Protocol):
+    """Bytes that the gateway can send."""
+
+    size: int
+
+    def pieces(self) -> Iterator[bytes]:
+        """Yield all of them."""
+
+
 class Blob:
     """Bytes that are written once, in order. After an `error` it keeps nothing."""
 
@@ -65,13 +75,27 @@ class Blob:
                 self.size, self.error, self._file = 0, error.strerror or str(error), _File()
             self._tail = b""
 
-    def pieces(self) -> Iterator[bytes]:
-        """Yield all its bytes."""
+    def read(self, start: int, end: int) -> bytes:
+        """Return the bytes that it has between two positions."""
         filed = self.size - len(self._tail)
-        for offset in range(0, filed, PIECE_BYTES):
-            yield self._file.read(offset, min(PIECE_BYTES, filed - offset))
-        if self._tail:
-            yield self._tail
+        head = self._file.read(start, min(end, filed) - start) if start < filed else b""
+        return head + self._tail[max(0, start - filed) : max(0, end - filed)]
+
+    def pieces(self, start: int = 0, end: int | None = None) -> Iterator[bytes]:
+        """Yield all its bytes, or those between two positions."""
+        end = self.size if end is None else end
+        for offset in range(start, end, PIECE_BYTES):
+            yield self.read(offset, min(offset + PIECE_BYTES, end))
+
+
+class Archive:
+    """The files of attempts, which all attempts with the same files share."""
+
+    def __init__(self, digest: str) -> None:
+        self.digest = digest
+        self.blob = Blob()
+        self.error = ""
+        self.is_settled = asyncio.Event()  # it has arrived, or has an error
 
 
 class Piece(NamedTuple):

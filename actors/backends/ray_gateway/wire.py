@@ -39,6 +39,7 @@ INSTALLER: Final = 3  # a keeper's stream for the output of an installation
 NOT_A_FILE: Final = -1  # the `output_bytes` of an attempt whose $JOBD_OUTPUT is no regular file
 # The additions to a launch that a gateway must not ignore. Its `welcome` lists those that it knows.
 ESSENTIAL_KEYS: Final = ("secret_files", "datasets", "state", "packages")
+SHARED_FILES: Final = "shared_files"  # is in that list too if it can read an `Outline`
 _LENGTHS: Final = struct.Struct(">II")
 _FRAME_BYTES: Final = 2 * ENVELOPE_BYTES  # a launch grows when it is written as JSON
 

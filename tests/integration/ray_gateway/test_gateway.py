@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
+import os
 import random
 import shutil
 import signal
@@ -18,9 +20,11 @@ import pytest
 
 from actors.backends.job_supervisor.pools import copying
 from actors.backends.job_supervisor.pools.pooled import Stop
+from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE
 from actors.backends.job_supervisor.pools.ray.locator import new_identity
 from actors.backends.ray_gateway import CERTIFICATE, wire
 from actors.backends.ray_gateway.wire import Channel, pinning
+from actors.backends.sent_files import SentFiles, commit, stamps_in
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES, LEFT_FOLDER
 from actors.core.python import groups
@@ -134,7 +138,7 @@ def test_a_deep_tree_is_packed_and_deleted(gateway, holder, tmp_path):
 
 WRITES = (
     "mkdir -p .venv ckpt; echo >.venv/lib; echo >a.pyc; echo >>edited; echo saved >ckpt/last; "
-    "ln -s ckpt/last best; echo >>key; "
+    "ln -s ckpt/last best; echo >>key; mkdir hub; touch hub/CACHEDIR.TAG hub/blob; "
 )
 WRITTEN = ["best", "ckpt/last", "edited"]
 
@@ -328,6 +332,76 @@ def test_a_new_holder_gets_the_checkpoint_of_an_attempt_that_has_not_saved_yet(g
     new.pool.signal(key, signal.SIGUSR1)
     assert new.end_of(key).reason == "lost"
     assert (tmp_path / "new/model").read_text() == "step 7\n"
+
+
+def resumable(top, script, data, sent_s, **pool):
+    """Return the launch of a job whose folder has the sent file `data`, and a save."""
+    (top / "checkpoint").mkdir(parents=True)
+    (top / "files").mkdir()
+    for name, content in (("data", data), ("code", b"code\n")):
+        (top / "files" / name).write_bytes(content)
+        os.utime(top / "files" / name, (sent_s, sent_s))
+    stamps = stamps_in(top / "files", lambda name: f"{name} {hash(data)}", lambda: None)
+    commit(top, SentFiles(dict(stamps)))
+    (top / "files/cost").write_text(f"{top.name}\n")
+    places = {"checkpoint": f"{top}/checkpoint", "folder": f"{top}/files"}
+    return shell(script, **places, pool=InPool(**pool))
+
+
+@pytest.mark.parametrize("continues", [False, True])
+def test_resumable_jobs_share_their_sent_files(holder, tmp_path, monkeypatch, continues):
+    traffic, data = count_traffic(monkeypatch), random.Random(continues).randbytes(1_000_001)
+    script = (
+        "echo $(sha256sum <data) $(stat -c %Y data) $(cat cost); echo saved >>cost; "
+        f"cp -p code old; echo edit >code; touch -r old code; until [ -e {tmp_path}/go ]; "
+        "do sleep 0.05; done"
+    )
+    tops = {sent_s: tmp_path / str(sent_s) for sent_s in (1000, 2000, 3000)}
+    keys = {
+        sent_s: holder.attach(resumable(top, script, data, sent_s, continues=continues))
+        for sent_s, top in tops.items()
+    }
+    for sent_s, key in keys.items():
+        seen = f"{hashlib.sha256(data).hexdigest()} - {sent_s} {sent_s}"
+        assert holder.line_of(key).decode() == seen
+    (tmp_path / "go").touch()
+    for sent_s, key in keys.items():
+        assert holder.end_of(key).artifacts_error == ""
+        kept = [(tops[sent_s] / "files" / name).read_bytes() for name in ("data", "code", "cost")]
+        assert kept == [data, b"edit\n", b"%d\nsaved\n" % sent_s]
+        assert (holder.spool(key) / HAS_LAST_STATE).exists()
+    assert len(data) < sum(traffic) < 1.2 * len(data)
+
+
+def count_traffic(monkeypatch):
+    """Return a list that gets the size of each frame's data to or from a holder."""
+    sizes, post, receive = [], Channel.post, Channel.receive
+
+    def posting(channel, op, data=b"", **fields):
+        sizes.append(len(data))
+        post(channel, op, data, **fields)
+
+    async def receiving(channel):
+        message, data = await receive(channel)
+        sizes.append(len(data))
+        return message, data
+
+    monkeypatch.setattr(Channel, "post", posting)
+    monkeypatch.setattr(Channel, "receive", receiving)
+    return sizes
+
+
+def test_a_new_holder_gets_the_shared_files_with_the_last_save(gateway, tmp_path):
+    script = "trap 'echo saved >>cost; exit' USR1; echo ready; sleep 600 & wait"
+    old = gateway.hold()
+    old.line_of(key := old.attach(resumable(tmp_path / "old", script, b"adopted", 1000)))
+    new = gateway.hold()
+    launch = resumable(tmp_path / "new", script, b"adopted", 2000, is_adopted=True)
+    new.attach(launch, key, may_start=False)
+    new.pool.signal(key, signal.SIGUSR1)
+    assert new.end_of(key).artifacts_error == ""
+    kept = {path.name: path.read_bytes() for path in (tmp_path / "new/files").iterdir()}
+    assert kept == {"data": b"adopted", "code": b"code\n", "cost": b"old\nsaved\n"}
 
 
 def test_a_keeper_passes_on_sigterm(holder):

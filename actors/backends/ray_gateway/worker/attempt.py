@@ -360,8 +360,7 @@ class Attempt:
         """Return why the saved state can't be sent, or an empty text."""
         try:
             if self._home.state is not None:
-                await self._home.state.draft()
-                await self._home.state.keep(is_last=True)
+                await self._home.state.send_last()
         except OSError as error:
             return str(error)
         return ""

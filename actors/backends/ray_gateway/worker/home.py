@@ -81,6 +81,8 @@ class Home:
             await dataset.place(channel, work, self.in_use)
         for target, value in launch.get("secret_files", {}).items():
             self._write_secret(target, value)
+        if self.state is not None:
+            await self.state.note_start()
         if not launch["cwd"] and (self.terms or launch["artifacts"]):
             self._written = await asyncio.to_thread(WrittenFiles, work)
         if archives_of(launch):
@@ -126,7 +128,7 @@ class Home:
         outcome = Outcome(ran_ms, exit_code, was_stopped, patterns, has_unmatched)
         if self._written is None or not is_searched(self.terms, outcome):
             return ""
-        sizes = await asyncio.to_thread(self._written.sizes)
+        sizes = await asyncio.to_thread(self._written.sizes, patterns)
         if not is_worth_returning(sizes, outcome):
             return ""
         if not (problem := size_problem(self.terms, sum(sizes.values()))):

@@ -24,9 +24,28 @@ class SavedState:
         self._channel = channel
         self._folders = {name: home / name for name in state["folders"]}
         self._sent: Stamps = {}  # the files that the gateway's copy is known to have
+        self._at_start: dict[str, int] = {}
         self._drafted: Stamps = {}
         self._chain: list[int] = []  # the sizes of its changes
         self._change: int | None = None  # the size of the draft, unless it is whole
+
+    async def note_start(self) -> None:
+        """Note the files with which the job starts, because the gateway has them already."""
+        self._sent = await self.look()
+        self._at_start = await asyncio.to_thread(self._change_times)
+
+    def _change_times(self) -> dict[str, int]:
+        """Unlike its time of modification, a job can't restore this time of a file."""
+        files = list_state(self._folders, self.left_out)
+        return {each.member.name: each.source.lstat().st_ctime_ns for each in files}
+
+    async def send_last(self) -> None:
+        """Send all files but those that the job, which has ended, has never touched."""
+        now = await asyncio.to_thread(self._change_times)
+        untouched = dict(now.items() & self._at_start.items())
+        self._sent = {name: stamp for name, stamp in self._sent.items() if name in untouched}
+        await self.draft(Cut(await self.look()) if self._sent else None)
+        await self.keep(is_last=True)
 
     def start_over(self) -> None:
         """Send all files with the next copy."""

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from actors.core.files.caches import Caches
 from actors.core.files.pool_folder import is_replaceable
 
 
@@ -17,9 +18,11 @@ class WrittenFiles:
         self._top = top
         self._given = dict(self._stamps())
 
-    def sizes(self) -> dict[str, int]:
-        """Return the size of each written file or link. A folder that can't be read counts too."""
-        return {path: stamp[0] for path, stamp in self._stamps() if self._given.get(path) != stamp}
+    def sizes(self, artifacts: Sequence[str]) -> dict[str, int]:
+        """Return the size of each written file outside caches. An unreadable folder counts too."""
+        sizes = {path: stamp[0] for path, stamp in self._stamps() if self._given.get(path) != stamp}
+        caches = Caches(sizes, self._given, artifacts)
+        return {path: size for path, size in sizes.items() if not caches.around(path)}
 
     def _stamps(self) -> Iterator[tuple[str, tuple[int, int]]]:
         is_there = self._top.is_dir() and not self._top.is_symlink()  # the job may have removed it

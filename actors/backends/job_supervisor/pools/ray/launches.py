@@ -15,6 +15,7 @@ from actors.backends.chunk_store import ChunkReader
 from actors.backends.job_supervisor.environment import JOB_DEFAULTS
 from actors.backends.job_supervisor.pools.held_state import HeldState
 from actors.backends.job_supervisor.pools.port import Handover
+from actors.backends.job_supervisor.pools.ray.state_upload import SHARED, StateUpload
 from actors.backends.job_supervisor.spool import attempt_of
 from actors.backends.job_supervisor.work_files import archive_of, entries_of
 from actors.backends.ray_gateway import wire
@@ -22,9 +23,7 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, read_listing
 from actors.core.supervisor.launch import InPool, Work
 from actors.errors import NotFound
-from actors.folders.archives import TAR_END
 from actors.folders.dataset_writing import dataset_archive
-from actors.folders.state_archive import WORK, state_pieces
 from actors.limits import LOG_ATTEMPT_BYTES, OUTPUT_BYTES
 
 _WORK: Final = f"{CONTAINER_WORK}/"
@@ -44,7 +43,7 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
     datasets = [cast("wire.Dataset", msgspec.structs.asdict(dataset)) for dataset in pool.datasets]
     folder = attempt_of(Path(launch.folder or launch.checkpoint).parent.name) or key
     files, state = digest, None
-    if launch.checkpoint:  # saved state belongs to one attempt, so its files aren't shared
+    if launch.checkpoint:  # saved state belongs to one attempt
         files, state = f"state of {key}", _state(handover, pool)
     return {
         "argv": list(launch.argv),
@@ -86,7 +85,7 @@ def _state(handover: Handover, pool: InPool) -> wire.State:
     }
 
 
-def files_of(handover: Handover, digest: str) -> Iterator[bytes | memoryview]:
+def files_of(handover: Handover, digest: str, *, may_share: bool) -> Iterator[bytes | memoryview]:
     """Yield the archive that the gateway asks for. Raises OSError and JobdError."""
     launch = handover.launch
     work, pool = launch.work, launch.pool or InPool()
@@ -94,9 +93,9 @@ def files_of(handover: Handover, digest: str) -> Iterator[bytes | memoryview]:
         read = ChunkReader(Path(work.chunks)).read
         yield from dataset_archive(read_listing(digest, read), read)
     elif launch.checkpoint:
-        yield from state_pieces(HeldState(handover).files())
-        entries = [replace(e, path=f"{WORK}/{e.path}") for e in _entries(work)] if work else []
-        yield from archive_of(work, entries) if work else [TAR_END]
+        upload = StateUpload(handover, _entries(work) if work else ())
+        is_shared = digest.startswith(SHARED)
+        yield from upload.shared_part(digest) if is_shared else upload.own_part(may_share=may_share)
     elif work is not None:
         yield from archive_of(work, _entries(work))
     else:

@@ -38,6 +38,7 @@ from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.ray_gateway.wire import (
     ESSENTIAL_KEYS,
     NOT_A_FILE,
+    SHARED_FILES,
     Channel,
     Message,
     Watchdog,
@@ -78,6 +79,7 @@ class Link:
         self._instance = instance
         self._known = frozenset(welcome["keys"])
         self._unknown_keys = set(ESSENTIAL_KEYS) - set(welcome.get("understands", ()))
+        self._may_share = SHARED_FILES in welcome.get("understands", ())
         self._dial = dial
         self._events = events
         self._attached: dict[str, Handover] = {}  # until they are forgotten
@@ -106,6 +108,8 @@ class Link:
             if any(map(launch.get, self._unknown_keys)):
                 self._events.ended(key, End("spawn", _OLD_GATEWAY))
                 return
+            if key not in self._known:
+                self._numbers[key] = range(2, 2)  # the first copy is the one that this node sends
         elif key not in self._known:
             self._events.missing(key, _MISSING)
         self._attached[key] = handover
@@ -187,7 +191,8 @@ class Link:
             channel = await self._dial("put", digest=digest)
             breaks = self._broken_uploads.get(key, [])
             try:
-                await _send_files(channel, in_pieces(files_of(handover, digest)), breaks)
+                files = files_of(handover, digest, may_share=self._may_share)
+                await _send_files(channel, in_pieces(files), breaks)
                 await channel.receive()
             except OSError as error:  # the gateway also hangs up if it has no room or no more need
                 if key in self._attached:
@@ -213,9 +218,10 @@ class Link:
         while key in self._newer_states and state.folders:
             is_last = self._newer_states.pop(key)
             try:
-                for number in self._numbers[key] or [self._numbers[key].stop - 1]:
+                numbers = self._numbers[key] or [self._numbers[key].stop - 1]
+                for number in numbers:
                     await self._download(key, "state", state.receiving, number)
-                    await state.replace(is_last=self._newer_states.get(key, is_last))
+                    await state.replace(is_last=is_last and number == numbers[-1])
                     if number in (rest := self._numbers.get(key, range(0))):
                         self._numbers[key] = range(number + 1, rest.stop)
             except BaseException:
