@@ -29,7 +29,7 @@ from actors.core.job.files.leftovers import (
     stranded_notice,
 )
 from actors.core.job.files.moves import awaited_by
-from actors.core.job.files.saves import unsaved_after
+from actors.core.job.files.saves import may_have_earlier_saves, unsaved_after
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.kept_files.artifacts import (
     carries_artifacts,
@@ -424,8 +424,8 @@ class AttemptFolders:
             return None
         if spec.is_resumable and not has_own_folder(spec):  # it saves to its `cwd`
             return None
-        lacks_folder = ending.lacks_state or ending.reason == CHECKPOINT_GONE
-        if lacks_folder or awaited_by(self._view, attempt):
+        may_lack_saves = ending.lacks_state and may_have_earlier_saves(self._view, attempt)
+        if may_lack_saves or ending.reason == CHECKPOINT_GONE or awaited_by(self._view, attempt):
             return None
         folder, n = self.job_folder_of(attempt), keys.attempt_parts(attempt)[2]
         files = self._search(Selection(folder, _ALL, checkpoint=folder), Selection(folder, _ALL))

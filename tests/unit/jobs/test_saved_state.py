@@ -43,7 +43,12 @@ from actors.core.job.files.moves import (
     where_earlier,
     workspace_move,
 )
-from actors.core.job.files.saves import are_cheap, has_only_sent_files, has_saved
+from actors.core.job.files.saves import (
+    are_cheap,
+    has_only_sent_files,
+    has_saved,
+    may_have_earlier_saves,
+)
 from actors.core.job.work import load_job
 from actors.core.store.txn import Txn
 from actors.errors import Conflict
@@ -639,6 +644,22 @@ def test_whether_a_job_has_saved_or_has_only_its_sent_files(records, has_saves, 
     state = store(records)
     work = load_job(state, JOB)
     assert (has_saved(state, work), has_only_sent_files(state, work)) == (has_saves, is_recreatable)
+
+
+@table(
+    {
+        "a first attempt": (FAILURE, 1, False),
+        "a resume": (resumable_failure(resumes=OTHER), 1, True),
+        "a regular copy": (FAILURE | with_copies(copy()), 1, True),
+        "the attempt before saved nothing": (TYPO, 2, False),
+        "the attempt before has saved": (resumable_failure(left=Leftovers()), 2, True),
+        "the attempt before wasn't reported": (TYPO, 3, True),
+        "no attempt was reported": (FAILURE, 2, True),
+        "its job is gone": ({}, 1, True),
+    }
+)
+def test_whether_another_node_may_have_a_save(records, n, expected):
+    assert may_have_earlier_saves(store(records), keys.attempt(JOB, 0, n)) is expected
 
 
 @table(

@@ -61,6 +61,19 @@ def has_saved(view: View, job: Work) -> bool:
     return any(_unsaved(view, job, index) is None for index in range(job.spec.tasks))
 
 
+def may_have_earlier_saves(view: View, attempt: str) -> bool:
+    """Return whether a task may have saves that another node got, before or during an attempt."""
+    job_id, index, n = keys.attempt_parts(attempt)
+    if (task := load(view, job_id, index)) is None:
+        return True
+    if custody_of(view, directory_of(job_id, task.job)).copies.kept:
+        return True
+    if n == 1:
+        return bool(task.job.resumes)
+    left = task.record.left
+    return left is None or left.unsaved is None or left.unsaved.attempt != n - 1
+
+
 def has_only_sent_files(view: View, job: Work) -> bool:
     """Return whether a new run would recreate all the job folders of a job."""
     custody = custody_of(view, directory_of(job.job_id, job.job))
