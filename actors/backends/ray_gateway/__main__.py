@@ -5,14 +5,19 @@ from __future__ import annotations
 import asyncio
 import os
 import resource
+import signal
 import sys
 import tempfile
+import threading
+import time
+from contextlib import suppress
 from pathlib import Path
 
 from actors.backends.ray_gateway import ROOT
 from actors.backends.ray_gateway.gateway import Gateway
 from actors.backends.ray_gateway.ray_cluster import RayCluster
 from actors.backends.ray_gateway.start_permits import StartPermits
+from actors.backends.ray_gateway.worker.family import parent_and_session
 from actors.limits import RAY_SILENT_S
 
 
@@ -38,10 +43,31 @@ async def _serve(cluster: RayCluster, port: int) -> None:
     sys.stdout.write(f"The gateway exits, because {why}.\n")
 
 
+def _outlive_supervisor() -> None:
+    """Live as long as the head's raylet, and not only as long as the supervisor of this Ray job.
+
+    Ray may kill that supervisor when the head lacks memory, and then kills its process group.
+    `ray job stop` still finds the gateway among the supervisor's descendants.
+    """
+
+    def watch(raylet: int) -> None:
+        while parent_and_session(raylet) is not None:
+            time.sleep(1)
+        os.kill(os.getpid(), signal.SIGKILL)
+
+    pid = os.getpid()
+    with suppress(OSError):  # without a raylet above it, it ends with its supervisor
+        while Path(f"/proc/{pid}/comm").read_text() != "raylet\n":
+            pid, _ = parent_and_session(pid) or (0, 0)
+        os.setsid()
+        threading.Thread(target=watch, args=(pid,), daemon=True).start()
+
+
 def main(port: int) -> None:
     """Serve until the gateway is retired or unused."""
     _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    _outlive_supervisor()
     asyncio.run(_serve(RayCluster(port), port))
 
 

@@ -8,17 +8,21 @@ from collections.abc import Callable, Sequence
 from typing import Final
 from weakref import WeakValueDictionary
 
+from actors.backends.notice_lines import marked_line
 from actors.backends.ray_gateway.cluster import Cluster, Resources, demand_of, why_waiting
 from actors.backends.ray_gateway.record import Record
+from actors.backends.ray_gateway.scales import Scales
 from actors.backends.ray_gateway.shared_files import Spliced, shared_digest
 from actors.backends.ray_gateway.start_permits import StartPermits
 from actors.backends.ray_gateway.storage import Archive, Blob
-from actors.backends.ray_gateway.wire import Channel, Launch
+from actors.backends.ray_gateway.wire import STDERR, Channel, Launch, Message
+from actors.core.supervisor.pools.ray_memory import KILLED_WITH_OTHERS
 from actors.limits import POOL_SLOTS, RAY_SILENT_S
 
 _TASKS: Final = 3  # for one attempt, if Ray loses them before they have claimed it
 _RECORDS: Final = 2 * POOL_SLOTS  # ended attempts stay for a moment after their slots are free
 _EXPLAIN_S: Final = 0.5  # most attempts start sooner, and need no explanation
+_WEIGHING_S: Final = 1.0  # for the keepers on a machine to report the sizes of their jobs
 _NODES_S: Final = 5.0  # between two looks at the cluster's nodes
 # The jobs of an earlier gateway may run on until their keepers notice its end. So an unknown
 # attempt is reported as lost, and retried, only when this gateway is this old.
@@ -38,6 +42,7 @@ class Attempts:
     ) -> None:
         self.records: dict[str, Record] = {}
         self.archives: WeakValueDictionary[str, Archive] = WeakValueDictionary()  # by digest
+        self.scales = Scales()
         self._cluster = cluster
         self._permits = permits
         self._changed = changed
@@ -116,11 +121,25 @@ class Attempts:
             self._queued.pop(record.key, None)
         if record.end is None and record.may_run and end["reason"] == "lost":
             await record.evict(grace_s)
+        elif record.end is None and record.may_run and end["reason"] == "oom":
+            end = await self._after_lack_of_memory(record, grace_s) or end
         if record.end is None and record.eviction is not None:
             record.finish(**record.eviction | (end if end["detail"] else {}))
         elif record.end is None:
             is_unstarted = not record.may_run and end["reason"] != "spawn"
             record.abandon(**(end | _NOT_STARTED if is_unstarted else end))
+
+    async def _after_lack_of_memory(self, record: Record, grace_s: float) -> Message | None:
+        """Stop a job whose task Ray has killed. Return another end if it wasn't the largest."""
+        assert record.keeper is not None, "it may run"
+        await asyncio.sleep(_WEIGHING_S)  # its keeper has noticed, and is stopping it
+        if self.scales.blames(record.key):
+            record.keeper.post("kill", reason="oom", grace_s=0)
+        await record.evict(grace_s)
+        if record.end is not None or self.scales.blames(record.key) is not False:
+            return None
+        record.log.append(STDERR, marked_line(KILLED_WITH_OTHERS))
+        return {"reason": "lost", "detail": KILLED_WITH_OTHERS.text}
 
     async def _files_error(self, record: Record) -> str:
         """Wait for an attempt's files, so that its task won't hold a GPU while they travel."""

@@ -210,7 +210,10 @@ class Gateway:
                 record.wait_for("its dependencies are being installed on its Ray worker")
             del launch, given, claimed  # the gateway has no further use for the secrets
             while record.end is None and record.eviction is None:
-                record.take(*await channel.receive())
+                message, data = await channel.receive()
+                if message["op"] == "weighed":
+                    self.attempts.scales.note(record.key, message)
+                record.take(message, data)
                 await asyncio.sleep(0)
         finally:
             record.has_keeper_left.set()

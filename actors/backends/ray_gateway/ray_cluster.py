@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import Sequence
 from contextlib import suppress
+from pathlib import Path
 
 import ray  # type: ignore[import-not-found]
 
 from actors.backends.ray_gateway.cluster import Resources
 from actors.backends.ray_gateway.wire import Message
+from actors.backends.ray_gateway.worker import RayFacts
 from actors.backends.ray_gateway.worker.task import run_attempt
+from actors.core.supervisor.pools.ray_memory import RAY_DEFAULTS
 
 
 class RayCluster:
@@ -22,7 +26,8 @@ class RayCluster:
         self._address = (ray.util.get_node_ip_address(), port)
         self._nodes: Sequence[Resources] = ()
         # Retries are JobD's. Ray would replace its worker process after each task that had a GPU.
-        self._task = ray.remote(max_retries=0, max_calls=0)(run_attempt)
+        self._task = ray.remote(max_retries=0, max_calls=0)(_run)
+        self._config = _memory_config()
 
     async def run(self, key: str, ticket: str, demand: Resources, folder: str) -> Message:
         """Run one task, whose arguments contain nothing of the job."""
@@ -33,7 +38,7 @@ class RayCluster:
                 num_cpus=demand["CPU"],
                 num_gpus=demand.get("GPU"),
                 memory=demand.get("memory"),
-            ).remote(*self._address, key, ticket, folder)
+            ).remote(*self._address, key, ticket, folder, self._config)
         except ValueError as error:
             return {"reason": "spawn", "detail": f"Ray refuses its resources: {error}"}
         try:
@@ -58,6 +63,33 @@ class RayCluster:
             nodes = await asyncio.to_thread(ray.nodes)
             self._nodes = [node["Resources"] for node in nodes if node["Alive"]]
         return self._nodes
+
+
+def _memory_config() -> dict[str, str] | None:
+    """Return the memory settings among the head's `--system-config`, which has no public API."""
+    try:
+        config = ray._private.state.state.get_system_config()
+    except (AttributeError, ValueError, ray.exceptions.RayError):
+        return None
+    return {name: config[name] for name in RAY_DEFAULTS if name in config}
+
+
+def _run(
+    host: str, port: int, key: str, ticket: str, folder: str, config: dict[str, str] | None
+) -> str:
+    """The task. Its process has the variables with which Ray was started on that worker."""
+    settings = None
+    with suppress(OSError, ValueError):
+        is_isolated = (
+            "/ray-node" in Path("/proc/self/cgroup").read_text()
+        )  # Ray then has other limits
+        if config is not None and not is_isolated:
+            settings = {
+                name: float(config.get(name, os.environ.get(f"RAY_{name}", default)))
+                for name, default in RAY_DEFAULTS.items()
+            }
+    facts = RayFacts(ray.get_runtime_context().gcs_address, settings)
+    return run_attempt(host, port, key, ticket, folder, facts)
 
 
 def _summary(error: Exception) -> str:

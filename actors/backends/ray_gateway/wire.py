@@ -8,7 +8,7 @@ the message. The first message says what a connection is for:
 | `hold` | the holder | `attach` `kill` `signal` `forget` `wants` `retire` | `welcome`, reports |
 | `put` | the holder | the files of attempts, as `piece`s and `done` | `done` |
 | `get` | the holder | | an attempt's files, as `piece`s and `done` |
-| `claim` | a keeper | `started` `wrote`, its files, `ended` | `launch`, and orders |
+| `claim` | a keeper | `started` `wrote` `weighed`, files, `ended` | `launch`, and orders |
 
 A keeper whose launch has files first gets each archive: it sends `want`, and receives `size`,
 `piece`s and `done`. Then it sends `ready`, and starts nothing before it has received `go`. It sends

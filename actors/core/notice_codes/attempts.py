@@ -20,6 +20,14 @@ _ANY_PROCESS: Final = {
         "Some files of the job's folder or checkpoint weren't copied out of its pool, so "
         "neither a download nor the next attempt gets them."
     ),
+    "killed_for_neighbor": (
+        "Ray killed the job's task although another job had used up the machine's memory. The "
+        "attempt counts as lost, so the job's `node_lost` policy applies."
+    ),
+    "ray_driver_holds_gpu": (
+        "The job connects to its Ray cluster with `RAY_ADDRESS=auto`, but also reserves GPUs, "
+        "which its Ray tasks then can't get."
+    ),
 }
 _PYTHON: Final = {
     "other_python_version": (

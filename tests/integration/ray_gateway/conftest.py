@@ -32,7 +32,12 @@ from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Configure
 from tests.integration.node_process import until
 
-_VARIABLES = {"PYTHONPATH": ".", "HF_TOKEN": "x", "HF_HOME": "/models"}
+_VARIABLES = {
+    "PYTHONPATH": ".",
+    "HF_TOKEN": "x",
+    "HF_HOME": "/models",
+    "RAY_AUTH_TOKEN": "f00d" * 8,
+}
 _NUMBERS = itertools.count(1)
 
 

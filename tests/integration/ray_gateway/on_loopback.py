@@ -13,6 +13,7 @@ import sys
 
 from actors.backends.ray_gateway import ROOT, attempts, gateway, storage
 from actors.backends.ray_gateway.start_permits import StartPermits
+from actors.backends.ray_gateway.worker import RayFacts
 from actors.backends.ray_gateway.worker.task import Keeper
 
 
@@ -28,8 +29,11 @@ class Threads:
         if demand["CPU"] == 13:
             return {"reason": "lost", "detail": "its Ray node was lost"}
         keeper = self.idle.pop() if self.idle else Keeper()
-        detail = await asyncio.to_thread(keeper.run, "127.0.0.1", self.port, key, ticket, folder)
+        asked = "127.0.0.1", self.port, key, ticket, folder, RayFacts("head:6379")
+        detail = await asyncio.to_thread(keeper.run, *asked)
         self.idle += [keeper] * (not keeper.has_ended)
+        if demand["CPU"] == 12:
+            return {"reason": "oom", "detail": "Ray killed it"}
         return {"reason": "lost", "detail": detail}
 
     async def nodes(self):

@@ -38,6 +38,7 @@ from tests.support.parts import need
 from tests.support.small_disk import shrink_disk
 
 DAEMON = "setsid sh -c 'echo $$; exec sleep 600' &"  # it leaves the job's group and session
+TELLS_TOKEN = 'printf "$RAY_ADDRESS ${#RAY_AUTH_TOKEN} $RAY_AUTH_TOKEN f00"'
 
 
 @pytest.mark.parametrize(
@@ -47,6 +48,9 @@ DAEMON = "setsid sh -c 'echo $$; exec sleep 600' &"  # it leaves the job's group
         (shell("kill -USR1 $$"), {"reason": "signal", "detail": "ended by SIGUSR1"}, b""),
         (shell("umask; ulimit -n", umask=0o27, nofile=50), {}, b"0027\n50\n"),
         (shell("echo $HF_HOME $HF_TOKEN"), {}, b"/models\n"),
+        (shell("echo $RAY_ADDRESS $RAY_AUTH_TOKEN"), {}, b"\n"),
+        (shell(TELLS_TOKEN, environment={"RAY_ADDRESS": "auto"}), {}, b"head:6379 32 *** f00"),
+        (shell(TELLS_TOKEN, environment={"RAY_ADDRESS": "other:1"}), {}, b"other:1 0  f00"),
         (shell("sleep 600", timeout_ms=50), {"reason": "timeout", "signal": 15}, b""),
         (shell("sleep 600", idle_timeout_ms=50), {"reason": "idle_timeout"}, b""),
         (shell("true", nofile=2**40), {"reason": "spawn"}, b""),

@@ -3,8 +3,18 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Final, NamedTuple
 
 from actors.backends.ray_gateway import ROOT
+
+KEEPER_NAME: Final = "jobd-keeper"  # an argument of the first process of a keeper's session
+
+
+class RayFacts(NamedTuple):
+    """What only Ray can tell a keeper."""
+
+    address: str = ""  # of the cluster, as the worker reaches it
+    memory_settings: dict[str, float] | None = None  # None if they aren't known
 
 
 def python_command(interpreter: str, module: str) -> list[str]:

@@ -11,6 +11,7 @@ import errno
 import json
 import os
 import signal
+import socket
 import stat
 import subprocess
 import sys
@@ -47,12 +48,16 @@ from actors.backends.ray_gateway.wire import (
     Python,
     cancel,
 )
-from actors.backends.ray_gateway.worker import cache_folder, own_packages, python_command
+from actors.backends.ray_gateway.worker import RayFacts, cache_folder, own_packages, python_command
 from actors.backends.ray_gateway.worker.home import Home
-from actors.backends.ray_gateway.worker.process import Process
+from actors.backends.ray_gateway.worker.memory import guard, weigh
+from actors.backends.ray_gateway.worker.process import STREAMS, Process
+from actors.backends.ray_gateway.worker.ray_access import RayAccess
 from actors.backends.regular_copies import copy_regularly
 from actors.core.python.variables import CONVERT
 from actors.core.supervisor.machine_variables import machine_variables
+from actors.core.supervisor.pools.ray_memory import Weight
+from actors.core.text.sizes import size_text
 from actors.folders.environments import moved_warnings
 from actors.folders.uv_program import find_uv
 from actors.limits import PYTHON_INSTALL_S
@@ -83,15 +88,19 @@ class Attempt:
         home: Path,
         devices: dict[str, str],
         threads: dict[str, str],
+        facts: RayFacts,
     ) -> None:
         self._channel = channel
         self._launch = launch
         self._home = Home(channel, launch, home)
+        self._access = RayAccess(launch, facts.address)
+        self._memory_settings = facts.memory_settings
         self._environment = {
             **base_environment(os.environ),
             **machine_variables(os.environ),
             **threads,
             **launch["environment"],
+            **self._access.variables,
             **devices,
         }
         self._process: Process | None = None
@@ -116,8 +125,19 @@ class Attempt:
 
     def evict(self) -> None:
         """Stop the job with its grace period, because its Ray worker is going away."""
+        if self._process and not self._cause:  # Ray may have killed the worker for lack of memory
+            self._report_weight(weigh())
         cause = {"reason": "lost", "detail": "its Ray worker was stopped"}
         self._stop(self._launch["kill_grace_s"], cause)
+
+    def _report_weight(self, weight: Weight) -> None:
+        self._channel.post("weighed", machine=socket.gethostname(), weight=weight)
+
+    def _give_way(self, weight: Weight) -> None:
+        size = size_text(weight.own_bytes)
+        why = f"its Ray node ran out of memory, and it was the largest job there, with {size}"
+        self._stop(0, {"reason": "oom", "detail": why})
+        self._report_weight(weight)
 
     async def _prepare(self, given: bytes) -> None:
         try:
@@ -171,15 +191,19 @@ class Attempt:
             return
         self._channel.post("started")
         started_at = time.monotonic()
-        for warning in moved:
+        for warning in (*moved, *self._access.notices):
             await self._wrote(STDERR, marked_line(warning))
         helpers = [asyncio.create_task(self._enforce_limits())]
         if (state := self._home.state) is not None and state.every_s:
             helpers.append(asyncio.create_task(copy_regularly(state, state.every_s)))
+        if self._memory_settings is not None:
+            helpers.append(asyncio.create_task(guard(self._memory_settings, self._give_way)))
         try:
             await process.wait(self._wrote)
         finally:
             await cancel(*helpers)
+        for stream in STREAMS:
+            await self._wrote(stream, b"")
         end, ran_ms = self._end_of(process), int((time.monotonic() - started_at) * 1000)
         end["state_error"] = await self._send_state()
         if not self._cause and (damage := await self._home.dataset_damage()):
@@ -303,7 +327,8 @@ class Attempt:
 
     async def _wrote(self, stream: int, data: bytes) -> None:
         self._heard_at, self._last_output = time.monotonic(), (self._last_output + data)[-4096:]
-        await self._channel.send("wrote", data, stream=stream)
+        if data := self._access.masked(stream, data):
+            await self._channel.send("wrote", data, stream=stream)
 
     async def _enforce_limits(self) -> None:
         launch, never = self._launch, float("inf")

@@ -9,28 +9,44 @@ from contextlib import suppress
 from pathlib import Path
 
 
+def parent_and_session(pid: int) -> tuple[int, int] | None:
+    """Return these ids of a process, or None if it has ended."""
+    with suppress(OSError, ValueError):
+        state, parent, _, session = (
+            Path(f"/proc/{pid}/stat").read_bytes().rsplit(b")")[-1].split()[:4]
+        )
+        return None if state == b"Z" else (int(parent), int(session))
+    return None
+
+
+class Processes:
+    """The processes that run at this moment. `sessions` has the parent of each of their members."""
+
+    def __init__(self) -> None:
+        self.sessions: dict[int, dict[int, int]] = defaultdict(dict)
+        self._children: dict[int, list[int]] = defaultdict(list)
+        for pid in (int(path.name) for path in Path("/proc").iterdir() if path.name.isdecimal()):
+            if (found := parent_and_session(pid)) is not None:
+                parent, session = found
+                self._children[parent].append(pid)
+                self.sessions[session][pid] = parent
+
+    def family(self, session: int) -> list[int]:
+        """Return a session's processes and their descendants, each after its parent."""
+        parents = self.sessions.get(session, {})
+        found = [pid for pid, parent in parents.items() if parent not in parents]
+        for pid in found:  # the list grows meanwhile
+            found += self._children[pid]
+        return list(dict.fromkeys(found))
+
+
 def signal_family(session: int, number: int, spared: Collection[int] = ()) -> bool:
     """Signal a session's processes and their descendants. Return whether there were any.
 
     Parents come first, or a shell could outlive its child and go on to its next command.
     """
-    children: dict[int, list[int]] = defaultdict(list)
-    parents: dict[int, int] = {}  # of the session's processes
-    for path in Path("/proc").iterdir():
-        with suppress(OSError, ValueError):  # it is no process, or has just ended
-            pid = int(path.name)
-            state, parent, _, its_session = (
-                (path / "stat").read_bytes().rsplit(b")")[-1].split()[:4]
-            )
-            if state != b"Z":
-                children[int(parent)].append(pid)
-                if int(its_session) == session:
-                    parents[pid] = int(parent)
-    found = [pid for pid, parent in parents.items() if parent not in parents]
-    for pid in found:  # the list grows meanwhile
-        found += children[pid]
     is_any = False
-    for pid in dict.fromkeys(pid for pid in found if pid not in spared):
+    for pid in (pid for pid in Processes().family(session) if pid not in spared):
         with suppress(OSError):
             os.kill(pid, number)
             is_any = True

@@ -22,6 +22,7 @@ from typing import Final
 
 from actors.backends.ray_gateway import CERTIFICATE, ROOT
 from actors.backends.ray_gateway.wire import connect, pinning
+from actors.backends.ray_gateway.worker import RayFacts
 from actors.backends.ray_gateway.worker.attempt import Attempt
 from actors.backends.ray_gateway.worker.process import pipe_reader
 
@@ -31,7 +32,7 @@ _PR_SET_NO_NEW_PRIVS: Final = 38
 
 async def _run(tls: ssl.SSLContext, request: bytes, leaving: asyncio.Event) -> str:
     """Run one attempt. Return why it was lost, or an empty text."""
-    host, port, key, ticket, home, devices, threads = json.loads(request)
+    host, port, key, ticket, home, devices, threads, facts = json.loads(request)
     try:
         channel = await connect(host, port, tls)
     except OSError as error:
@@ -43,7 +44,9 @@ async def _run(tls: ssl.SSLContext, request: bytes, leaving: asyncio.Event) -> s
         channel.limit_unacknowledged_time()
         channel.post("claim", key=key, ticket=ticket)
         message, given = await channel.receive()
-        attempt = Attempt(channel, message["launch"], Path(home), devices, threads)
+        attempt = Attempt(
+            channel, message["launch"], Path(home), devices, threads, RayFacts(*facts)
+        )
         evicting = asyncio.create_task(_evict(attempt, leaving))
         try:
             await attempt.run(given)

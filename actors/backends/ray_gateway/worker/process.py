@@ -22,7 +22,7 @@ from actors.backends.ray_gateway.worker.family import signal_family
 from actors.core.supervisor.stop_plan import StopRequest
 
 _KILL_AGAIN_S: Final = 0.05
-_STREAMS: Final = (1, 2)
+STREAMS: Final = (1, 2)
 
 Wrote = Callable[[int, bytes], Awaitable[None]]
 
@@ -105,7 +105,7 @@ class Process:
 
     async def wait(self, wrote: Wrote) -> None:
         """Pass on its output until none of its processes is left. They don't outlive an error."""
-        pipes = zip(_STREAMS, (self._leader.stdout, self._leader.stderr), strict=True)
+        pipes = zip(STREAMS, (self._leader.stdout, self._leader.stderr), strict=True)
         copies = [asyncio.create_task(_copy(*pipe, wrote)) for pipe in pipes]
         try:
             await self._wait_for_all()

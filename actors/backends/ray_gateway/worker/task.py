@@ -18,12 +18,12 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
-from actors.backends.ray_gateway.worker import python_command
+from actors.backends.ray_gateway.worker import KEEPER_NAME, RayFacts, python_command
 from actors.backends.ray_gateway.worker.family import signal_family
 from actors.folders.removing import remove_tree
 
 # A worker process that exits kills its direct children. The shell takes that kill for the keeper.
-_SHIELD: Final = ("/bin/sh", "-c", '"$@"; exit', "jobd-keeper")
+_SHIELD: Final = ("/bin/sh", "-c", '"$@"; exit', KEEPER_NAME)
 _KEEPER: Final = "actors.backends.ray_gateway.worker.keeper"
 
 
@@ -38,7 +38,7 @@ class Keeper:
             start_new_session=True,
         )
 
-    def run(self, host: str, port: int, key: str, ticket: str, folder: str) -> str:
+    def run(self, host: str, port: int, key: str, ticket: str, folder: str, facts: RayFacts) -> str:
         """Return once nothing of an attempt is left, with the reason if it may have been lost."""
         requests, answers = self._process.stdin, self._process.stdout
         assert requests is not None, "it is a pipe"
@@ -50,9 +50,8 @@ class Keeper:
         answer = b""
         try:
             with suppress(BrokenPipeError):
-                requests.write(
-                    json.dumps([host, port, key, ticket, home, devices, threads]).encode() + b"\n"
-                )
+                request = [host, port, key, ticket, home, devices, threads, facts]
+                requests.write(json.dumps(request).encode() + b"\n")
                 requests.flush()
                 answer = answers.readline()
         except BaseException:  # Ray is ending this process, or cancels the task
@@ -93,8 +92,8 @@ def _new_home(folder: str) -> str:
 _keeper: Final = cache(Keeper)
 
 
-def run_attempt(host: str, port: int, key: str, ticket: str, folder: str) -> str:
+def run_attempt(host: str, port: int, key: str, ticket: str, folder: str, facts: RayFacts) -> str:
     """Claim an attempt from the gateway and run it. Returns the reason if it may have been lost."""
     if _keeper().has_ended:
         _keeper.cache_clear()
-    return _keeper().run(host, port, key, ticket, folder)
+    return _keeper().run(host, port, key, ticket, folder, facts)

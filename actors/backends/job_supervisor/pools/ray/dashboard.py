@@ -33,6 +33,12 @@ class RayJob(msgspec.Struct, frozen=True):
     submission_id: str | None = None
     message: str | None = None
     metadata: dict[str, str] | None = None
+    driver_exit_code: int | None = None
+
+    @property
+    def may_be_orphaned(self) -> bool:
+        """Whether it has failed without an exit of its program, which may then still be running."""
+        return self.status == "FAILED" and self.driver_exit_code is None
 
     @property
     def has_ended(self) -> bool:

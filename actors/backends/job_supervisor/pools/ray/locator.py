@@ -10,7 +10,9 @@ from __future__ import annotations
 import hashlib
 import hmac
 import os
+import socket
 import ssl
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from actors.backends.certificates import new_self_signed
@@ -21,7 +23,9 @@ from actors.backends.ray_gateway.wire import pinning
 from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.supervisor_protocol import Configure
 
-_COMMAND: Final = 'exec "$(command -v python || command -v python3)" -m actors.backends.ray_gateway'
+# The shell has to stay, because the first process of a group can't start a session of its own.
+_COMMAND: Final = '"$(command -v python || command -v python3)" -m actors.backends.ray_gateway'
+_PROBE_S: Final = 5.0
 
 
 class Found(NamedTuple):
@@ -63,6 +67,8 @@ class Locator:
         """Return the pool's gateway."""
         number, job = self._newest()
         if job is not None and job.has_ended:
+            if (orphan := self._orphan()) is not None:
+                return orphan
             submitted, self._submitted = self._submitted, ""
             if submitted and submitted == (job.metadata or {}).get("instance"):
                 raise self._did_not_start(job)
@@ -75,14 +81,27 @@ class Locator:
 
     def _newest(self) -> tuple[int, RayJob | None]:
         """Return the number and the job of the pool's latest gateway."""
-        numbered = {
+        numbered = self._numbered()
+        number = max(numbered, default=0)
+        self.name = f"{self._prefix}{number}"
+        return number, numbered.get(number)
+
+    def _numbered(self) -> dict[int, RayJob]:
+        return {
             int(suffix): job
             for name, job in self._dashboard.jobs().items()
             if name.startswith(self._prefix) and (suffix := name[len(self._prefix) :]).isdecimal()
         }
-        number = max(numbered, default=0)
-        self.name = f"{self._prefix}{number}"
-        return number, numbered.get(number)
+
+    def _orphan(self) -> Found | None:
+        """Return a gateway that has outlived its Ray job. It is replaced once it is empty."""
+        jobs = {number: job for number, job in self._numbered().items() if job.may_be_orphaned}
+        with suppress(ValueError, OSError, Problem):
+            found = self._found(jobs[max(jobs)].metadata or {})
+            with socket.create_connection((self.host, found.port), _PROBE_S) as plain:
+                found.tls.wrap_socket(plain).close()
+            return found._replace(is_current=False)
+        return None
 
     def reached(self) -> None:
         """Note that the gateway has started."""
@@ -102,7 +121,9 @@ class Locator:
             "salt": salt,
             "certificate": identity[CERTIFICATE],
         }
-        self._dashboard.submit(self.name, f"{_COMMAND} {self._port}", packed(identity), metadata)
+        self._dashboard.submit(
+            self.name, f"{_COMMAND} {self._port}; exit", packed(identity), metadata
+        )
 
     def _found(self, metadata: dict[str, str]) -> Found:
         try:

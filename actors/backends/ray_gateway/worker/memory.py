@@ -1,0 +1,105 @@
+"""Watch the memory of a Ray worker's machine as Ray does, and weigh the jobs on that machine.
+
+`actors/core/supervisor/pools/ray_memory.py` has the rules.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import socket
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from actors.backends.ray_gateway.worker import KEEPER_NAME
+from actors.backends.ray_gateway.worker.family import Processes
+from actors.core.supervisor.pools.ray_memory import Weight, is_greedy, limit_bytes
+
+_CGROUP: Final = Path("/sys/fs/cgroup")
+# For each version of control groups: the files with a container's limit, its use and its details.
+_CONTAINER_FILES: Final = (
+    ("memory.max", "memory.current", "memory.stat", ""),
+    (
+        "memory/memory.limit_in_bytes",
+        "memory/memory.usage_in_bytes",
+        "memory/memory.stat",
+        "total_",
+    ),
+)
+_FASTEST_BYTES_PER_S: Final = 8 * 1024**3  # at which a job is expected to grow
+_LOOK_S: Final = (0.01, 1.0)  # the shortest and the longest time between two looks
+_WEIGH_S: Final = 0.1  # between two weighings, which read about every process
+_TURN: Final = "\0jobd-memory"  # the socket of the keeper that is killing its job
+
+
+def _numbers(path: Path) -> dict[str, int]:
+    rows = map(str.split, path.read_text().splitlines())
+    return {row[0].rstrip(":"): int(row[1]) for row in rows}
+
+
+def _usage() -> tuple[int, int]:
+    """Return the used and the total bytes of the machine, or of its container. Caches are free."""
+    machine = _numbers(Path("/proc/meminfo"))
+    total_bytes = machine["MemTotal"] * 1024
+    for limit, use, details, prefix in _CONTAINER_FILES:
+        with suppress(OSError, ValueError, KeyError):  # another version, or no limit
+            if (most_bytes := int((_CGROUP / limit).read_text())) <= total_bytes:
+                parts = _numbers(_CGROUP / details)
+                cache_bytes = parts[f"{prefix}active_file"] + parts[f"{prefix}inactive_file"]
+                return int((_CGROUP / use).read_text()) - cache_bytes, most_bytes
+    return total_bytes - machine["MemAvailable"] * 1024, total_bytes
+
+
+def _size_of(pid: int) -> int:
+    with suppress(OSError, ValueError):
+        _, resident, shared, *_ = Path(f"/proc/{pid}/statm").read_text().split()
+        return (int(resident) - int(shared)) * os.sysconf("SC_PAGE_SIZE")
+    return 0
+
+
+def _is_keepers(session: int) -> bool:
+    with suppress(OSError):
+        return KEEPER_NAME.encode() in Path(f"/proc/{session}/cmdline").read_bytes().split(b"\0")
+    return False
+
+
+def weigh() -> Weight:
+    """Return the weight of this keeper's job."""
+    processes, own = Processes(), os.getsid(0)
+    sizes = {pid: _size_of(pid) for members in processes.sessions.values() for pid in members}
+    jobs = {
+        session: sum(sizes.pop(pid, 0) for pid in processes.family(session))
+        for session in (own, *filter(_is_keepers, processes.sessions.keys() - {own}))
+    }
+    return Weight(jobs.pop(own), max(jobs.values(), default=0), max(sizes.values(), default=0))
+
+
+def _spare_bytes(settings: Mapping[str, float]) -> int | None:
+    with suppress(OSError, KeyError):
+        used_bytes, total_bytes = _usage()
+        if (most_bytes := limit_bytes(settings, total_bytes)) is not None:
+            return most_bytes - used_bytes
+    return None
+
+
+async def guard(settings: Mapping[str, float], kill: Callable[[Weight], None]) -> None:
+    """Call `kill` if this keeper's job is about to make Ray act. Cancel it when the job is gone."""
+    while (spare_bytes := _spare_bytes(settings)) is not None:
+        pause_s = min(max(spare_bytes / _FASTEST_BYTES_PER_S, _LOOK_S[0]), _LOOK_S[1])
+        if spare_bytes <= 0:
+            pause_s = _WEIGH_S
+            if is_greedy(weight := weigh(), _usage()[1]):
+                await _kill_in_turn(settings, partial(kill, weight))
+        await asyncio.sleep(pause_s)
+
+
+async def _kill_in_turn(settings: Mapping[str, float], kill: Callable[[], None]) -> None:
+    """A dying job seems small before its memory is free, so no other keeper may act meanwhile."""
+    with suppress(OSError), socket.socket(socket.AF_UNIX) as turn:
+        turn.bind(_TURN)
+        if (_spare_bytes(settings) or 0) <= 0:
+            kill()
+            await asyncio.Event().wait()
