@@ -66,6 +66,10 @@ class Ray:
     def script(self, command: str, *arguments: str) -> str:
         return subprocess.check_output([SCRIPT, command, self.directory, *arguments], text=True)
 
+    def submit(self, *command: str) -> str:
+        """Run a command with `ray job submit`, and return its log."""
+        return self.script("run", "ray", "job", "submit", "--address", DASHBOARD, "--", *command)
+
     def settings(self) -> dict[str, Any]:
         gateway = f"127.0.0.1:{next(self._ports)}"
         return {"ray": {"address": DASHBOARD, "token": {"secret": "ray"}, "gateway": gateway}}

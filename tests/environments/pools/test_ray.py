@@ -148,6 +148,12 @@ class TestJobs(scenarios.Jobs):
         assert "needs `copy: true`" in node.ended(run("echo two > texts/part/a"))["detail"]
         assert node.written(succeeded(node, run("cat texts/link"))) == b"one\n"
 
+    def test_a_job_can_ask_for_the_clusters_address_and_token(self, node):
+        script = 'echo $RAY_ADDRESS $(cat "$RAY_AUTH_TOKEN_PATH")'
+        job = node.run(script, environment={"RAY_ADDRESS": "auto"}, resources={"gpu": 1})
+        assert node.written(succeeded(node, job)) == b"127.0.0.1:6379 ***\n"
+        assert [each["code"] for each in node.job(job)["notices"]] == ["ray_driver_holds_gpu"]
+
     def test_ray_never_sees_a_secret(self, node, ray):
         node.put_secret("api", "never-in-ray-4711")
         job = node.run("yes $KEY | head -20000", environment={"KEY": {"secret": "api"}})
@@ -192,6 +198,13 @@ class TestFaults(scenarios.Faults):
         (ray.shared / "right").touch()
         node.put_secret("ray", ray.secrets()["ray"])
         succeeded(node, job)
+
+    def test_a_job_whose_first_save_is_lost_has_no_checkpoint(self, node, ray):
+        script = f"echo saved >model; echo ready; {scenarios.FOREVER}"
+        job = node.run(script, checkpoint={"folder": True}, node_lost="fail")
+        node.await_line(job, b"ready")
+        ray.vanish()
+        assert (node.ended(job)["reason"], node.job(job)["has_saved"]) == ("node_lost", False)
 
     def test_a_new_gateway_replaces_a_dead_one(self, node, ray):
         running = node.run(f"echo ready; {scenarios.FOREVER}", resources={"cpu": 3})

@@ -1,0 +1,119 @@
+"""A job in a Ray pool gets what `ray job submit` would give it."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from pathlib import Path
+
+import pytest
+
+from tests.docs.pages import ROOT, files
+from tests.environments.pools.engine import started
+from tests.environments.pools.pool_node import PoolNode, pool_node
+from tests.environments.pools.ray_engine import Ray
+from tests.environments.recipes.reader import example
+from tests.environments.upgrade.releases import Installation, checkout_of
+from tests.integration.job_files.conftest import artifacts, kept_files, succeeded, upload
+from tests.integration.node_process import until
+from tests.support.jobctl import Laptop
+
+pytestmark = pytest.mark.timeout(900)
+
+GUIDE = "docs/guides/ray.md"
+GATEWAY = b"-m\0actors.backends.ray_gateway\0"
+TRAIN = b"mkdir ckpt; echo saved >ckpt/last.pt; sleep 600; mkdir model\n"
+RESUMABLE = {"checkpoint": {"folder": True}, "resources": {"gpu": 1}}
+
+
+@pytest.fixture(scope="module")
+def ray():
+    checkout_of("0.8.0")  # Ray's network has no package index
+    with started(Ray(cpus=2)) as engine:
+        yield engine
+
+
+@pytest.fixture(scope="module")
+def node(ray, tmp_path_factory):
+    with pool_node(tmp_path_factory.mktemp("node") / "data", ray) as running:
+        yield running
+
+
+def gateway_of(ray, node):
+    port = node.pool["ray"]["gateway"].rpartition(":")[2]
+    return ray.processes("cmdline", GATEWAY + port.encode())
+
+
+def test_a_job_that_times_out_leaves_its_saves(ray, node):
+    (folder := ray.shared / "timeout").mkdir()
+    (folder / "train.sh").write_bytes(TRAIN)
+    ray.submit("sh", "-c", f"cd {folder}; timeout 3 sh train.sh; rm train.sh")
+    left = {str(e.relative_to(folder)): e.read_bytes() for e in folder.rglob("*") if e.is_file()}
+    sent = [upload(node, {"train.sh": TRAIN})]
+    keys = {"artifacts": ["model/"], "timeout": "3s", "resources": {"gpu": 1}}
+    assert node.ended(job := node.run("sh train.sh", files=sent, **keys))["reason"] == "timeout"
+    assert kept_files(node, job) == left == {"ckpt/last.pt": b"saved\n"}
+
+
+def test_the_script_of_the_guide_uses_the_whole_cluster(ray, node, tmp_path):
+    for name, text in files((ROOT / GUIDE).read_text()).items():
+        (tmp_path / name).write_text(text)
+    plain = ray.submit("sh", "-c", f"cd {tmp_path} && python tune.py")
+    _, *words = shlex.split(example(GUIDE, "--env RAY_ADDRESS=auto"))
+    ran = Laptop(node, tmp_path)(*words, code=0)
+    results = [re.findall(r"(?m)^best.*", output) for output in (plain, ran.out.decode())]
+    assert results[0] == results[1] != []
+    assert "warning" not in ran.err
+
+
+def test_sixteen_resumable_jobs_send_their_files_once(ray, node):
+    def stored_bytes():
+        (pid,) = gateway_of(ray, node)
+        return int(re.search(r"wchar: (\d+)", Path(f"/proc/{pid}/io").read_text())[1])
+
+    sent, before = [upload(node, {"data": os.urandom(30_000_000)})], stored_bytes()
+    script = "wc -c <data >size"
+    jobs = [node.run(script, files=sent, artifacts=["size"], **RESUMABLE) for _ in range(16)]
+    for job in jobs:
+        assert artifacts(node, succeeded(node, job)) == {"size": b"30000000\n"}
+    print(f"the head has stored {stored_bytes() - before:,} bytes")
+    assert 30_000_000 < stored_bytes() - before < 60_000_000
+
+
+def test_ray_job_stop_ends_the_gateway(ray, node):
+    (old,) = gateway_of(ray, node)
+    (job,) = (e for e in ray.api("/api/jobs/") if e["status"] == "RUNNING" and e["submission_id"])
+    ray.script("run", "ray", "job", "stop", job["submission_id"])
+    until(lambda: old not in gateway_of(ray, node))
+    succeeded(node, node.run("true", idempotent=True))
+
+
+@pytest.mark.parametrize("keeps_supervisor", [True, False])
+def test_a_gateway_of_0_8_0_finishes_its_jobs(ray, tmp_path, keeps_supervisor):
+    installation = Installation(tmp_path / "python", checkout_of("0.8.0"))
+    node, gate = PoolNode(tmp_path / "data", ray, ray.settings()), tmp_path / "gate"
+    node.use_python(installation.python)
+    script = f"cp data model; echo ready; until [ -e {gate} ]; do sleep 0.1; done"
+    try:
+        node.start().put_secret("ray", ray.secrets()["ray"])
+        keys = {"files": [upload(node, {"data": b"weights"})], "artifacts": ["model"]}
+        jobs = [node.run(script, **keys, **RESUMABLE) for _ in range(3)]  # one has to wait
+        until(lambda: len({job for job, _ in node.starts()} & {*jobs}) == 2, 240)
+        gateway = gateway_of(ray, node)
+        node.stop()
+        if not keeps_supervisor:
+            node.kill_supervisor()
+        installation.install(ROOT)
+        keys["files"] = [upload(node.start(), {"data": b"weights"})]
+        jobs.append(node.run(script, **keys, **RESUMABLE))
+        unnamed = node.run(script, files=keys["files"], resources={"gpu": 1})
+        gate.touch()
+        for job in jobs:
+            assert artifacts(node, succeeded(node, job)) == {"model": b"weights"}
+            assert len(node.attempts(job)) == 1
+        notices = node.job(succeeded(node, unnamed))["notices"]
+        assert [each["code"] for each in notices] == ["files_left_in_pool"]
+        assert gateway_of(ray, node) == gateway
+    finally:
+        node.end()
