@@ -11,16 +11,10 @@ from typing import Final, NamedTuple
 
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import REPLACEABLE, is_bytecode_or_metadata
+from actors.core.supervisor.pools.folder_terms import FolderTerms
 from actors.core.text.sizes import size_text
 
 _REPLACEABLE: Final = Patterns(REPLACEABLE)
-
-
-class FolderTerms(NamedTuple):
-    """The holder's terms for the folder of an attempt that isn't resumable."""
-
-    costly_after_ms: int  # the work is costly once it has run for this long
-    share_bytes: int  # the holder's share for files; 0 if it has no limit
 
 
 class Outcome(NamedTuple):

@@ -13,7 +13,6 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.files.pool_folder import FolderTerms
 from actors.core.job.deployed import misfit
 from actors.core.job.end_causes import released_cause
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
@@ -39,6 +38,7 @@ from actors.core.spec.shebang import ignored_line_notice
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.launch import InPool, Launch, PoolDataset, SecretValues, Volume
+from actors.core.supervisor.pools.folder_terms import FolderTerms
 from actors.core.supervisor.supervisor_protocol import (
     NOT_STARTED,
     NOT_STARTED_IN_TIME,

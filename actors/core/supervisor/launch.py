@@ -10,8 +10,8 @@ from typing import Any, Final, Literal, NamedTuple
 
 import msgspec
 
-from actors.core.files.pool_folder import FolderTerms
 from actors.core.supervisor.container_rules import Injection
+from actors.core.supervisor.pools.folder_terms import FolderTerms
 from actors.model.gpu import GpuGrant
 
 LEAST_SHM_BYTES: Final = 2**30  # for a container without `shm_size`

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from actors.core.files.pool_folder import (
-    FolderTerms,
     Outcome,
     is_replaceable,
     is_searched,
     is_worth_returning,
     size_problem,
 )
+from actors.core.supervisor.pools.folder_terms import FolderTerms
 from tests.support.tables import table
 
 TERMS = FolderTerms(costly_after_ms=60_000, share_bytes=1024)

@@ -27,13 +27,13 @@ from actors.backends.ray_gateway.worker.saved_state import SavedState
 from actors.backends.ray_gateway.worker.written_files import WrittenFiles
 from actors.core.files.patterns import Patterns
 from actors.core.files.pool_folder import (
-    FolderTerms,
     Outcome,
     is_searched,
     is_worth_returning,
     size_problem,
 )
 from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULT_FILES, RESULTS
+from actors.core.supervisor.pools.folder_terms import FolderTerms
 from actors.folders.removing import remove_tree
 from actors.folders.state_archive import CHECKPOINT, WORK
 
