@@ -22,7 +22,9 @@ pytestmark = pytest.mark.timeout(900)
 LIMIT_BYTES, THRESHOLD = 4 * 2**30, 0.7
 CGROUPS = Path("/sys/fs/cgroup/memory")
 GATEWAY = b"-m\0actors.backends.ray_gateway"
-GREEDY = "import time; held = [(b'x' * 10**7, time.sleep(0.01)) for _ in range(300)]; time.sleep(600)"
+GREEDY = (
+    "import time; held = [(b'x' * 10**7, time.sleep(0.01)) for _ in range(300)]; time.sleep(600)"
+)
 PLAIN_TASKS = f"""
 import os, ray, sys, time
 
@@ -73,7 +75,7 @@ class SmallRay(Ray):
         pass
 
     def inside(self, *command: object) -> list[object]:
-        enter = f'echo $$ >{self.cgroup}/cgroup.procs && mount --bind {self.cgroup} {CGROUPS}'
+        enter = f"echo $$ >{self.cgroup}/cgroup.procs && mount --bind {self.cgroup} {CGROUPS}"
         return ["unshare", "--mount", "sh", "-c", f'{enter} && exec "$@"', "sh", *command]
 
     def script(self, command: str, *arguments: str) -> str:

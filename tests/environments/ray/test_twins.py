@@ -77,7 +77,6 @@ def test_sixteen_resumable_jobs_send_their_files_once(ray, node):
     jobs = [node.run(script, files=sent, artifacts=["size"], **RESUMABLE) for _ in range(16)]
     for job in jobs:
         assert artifacts(node, succeeded(node, job)) == {"size": b"30000000\n"}
-    print(f"the head has stored {stored_bytes() - before:,} bytes")
     assert 30_000_000 < stored_bytes() - before < 60_000_000
 
 
