@@ -42,7 +42,9 @@ def workspace_refusal(job: Mapping[str, Any]) -> str:
 
 def workspace_remedy(job_type: object) -> str:
     """Return what a job of some type can use instead of a workspace."""
-    return _RESUMED_CONTAINER if job_type == "container" else FRESH_FOLDER
+    if job_type in ("command", "python"):
+        return FRESH_FOLDER
+    return _RESUMED_CONTAINER if job_type == "container" else "remove `workspace`"
 
 
 def overruled_checkpoint(job: Mapping[str, Any]) -> Notice | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import shlex
+from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
@@ -122,5 +123,5 @@ def test_a_spec_gets_advice_in_its_own_words(served, jobctl, tmp_path, kind, key
 @pytest.mark.parametrize("image", ["--image=x", "--build=."])
 def test_a_container_in_a_workspace_is_told_how_to_keep_its_folder(jobctl, image):
     said = " ".join(jobctl("run", "-d", "--workspace", ".", image, "--", "true").err.split())
-    assert "--project" not in said
+    assert "--project" not in said and not Path(".jobd-workspace").exists()
     assert "--resumable" in said and "--resume" in said.replace("--resumable", "")

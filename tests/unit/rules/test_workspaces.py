@@ -313,7 +313,6 @@ def test_a_workspace_needs_every_node_to_be_upgraded():
         "--tasks 2",
         "--cache 1d",
         "--set checkpoint.copy_every=1h",
-        "--image alpine",
         "--pool ray",
         "-d --name nightly --every 1d",
     ],
@@ -342,7 +341,8 @@ def test_a_job_names_its_workspace_and_the_job_ahead_once(jobctl, served):
 def test_every_other_type_of_job_is_refused(served, job_type):
     code = {"container": {"image": "alpine"}, "wasm": {"module": "a.wasm"}}.get(job_type)
     spec = {"name": "j", "type": job_type, "workspace": {"id": ID}} | (code or {"code": "1"})
-    assert "--project" in str(served.api("POST", "/jobs", spec).json)
+    remedy = {"container": "--resumable", "python": "--project"}.get(job_type, "remove `workspace`")
+    assert remedy in str(served.api("POST", "/jobs", spec).json)
 
 
 @pytest.mark.slow
