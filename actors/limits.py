@@ -1025,6 +1025,9 @@ KUBERNETES_RESCUE_S: Final = 300
 # A finished Pod whose files can't be fetched stays this long, while JobD tries again. Then the
 # files are lost.
 KUBERNETES_FETCH_S: Final = 1800
+# How long a Pod waits for the kubelet's retries of a failed pull. Then the job uses the machine's
+# copy of a `latest` image, or fails.
+KUBERNETES_PULL_S: Final = 120
 # How often in a row a copy between a node and a pool may break midway. Then the copy has failed.
 POOL_COPY_TRIES: Final = 5
 # Logs of a pool's Pods that are followed at once. Further logs are polled.

@@ -66,6 +66,9 @@ _PYTHON: Final = {
     ),
 }
 _CONTAINERS: Final = {
+    "unpulled_image": (
+        "Kubernetes couldn't pull the job's `latest` image, so the job ran its machine's copy."
+    ),
     "uncollectable_artifact": (
         "An artifact's path is in a part of the container from which JobD can't copy files."
     ),

@@ -105,6 +105,7 @@ class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     waited_ms: int = 0  # since the job's submission; the engine doesn't have the cluster's clock
     definition: int | None = None  # the revision of the job's definition, unless it ran by hand
     login_secret: str = ""  # the name of the secret behind `login`
+    has_pull: bool = True  # the job chose `pull`, so a pool's default doesn't count
 
 
 class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

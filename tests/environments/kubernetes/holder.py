@@ -122,6 +122,9 @@ class Holder:
     def noted(self, key, text):
         self.notes[key].append(text)
 
+    def warned(self, key, notice):
+        self.noted(key, notice.line)
+
     def left_behind(self, key, text):
         self.noted(key, text)
 

@@ -147,6 +147,7 @@ def test_a_job_that_kills_its_sidecar_is_lost_and_can_still_be_stopped(holder):
     assert holder.end_of(ends).reason == "lost"
 
 
+@pytest.mark.limits(KUBERNETES_PULL_S=5)
 def test_a_job_that_cannot_start_fails_as_on_a_node(holder):
     keys = {
         "absent": holder.run("", container={"image": "nothing:test", "pull": "never"}),
@@ -163,6 +164,7 @@ def test_a_job_that_cannot_start_fails_as_on_a_node(holder):
     }, ends
 
 
+@pytest.mark.limits(KUBERNETES_PULL_S=5)
 def test_a_missing_sidecar_image_is_named_and_the_job_never_starts(hold):
     holder = hold(sidecar_image="127.0.0.1:5001/busybox:1")
     key = holder.run("echo ran")

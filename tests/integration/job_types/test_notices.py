@@ -69,6 +69,7 @@ OWN_TESTS = {
     "killed_for_neighbor": "integration/ray_gateway/test_memory.py",
     "memory_not_enforced": "unit/supervisor/test_cgroup.py",
     "not_kept_for_resume": "integration/containers/test_like_docker.py",
+    "unpulled_image": "environments/kubernetes/test_twins.py",
     "other_python_version": "integration/python/test_later_installations.py",
     "process_out_of_memory": "integration/supervisor/test_trees.py",
     "project_not_built": "integration/python/test_command_projects.py",

@@ -12,6 +12,7 @@ import yaml
 from actors.backends.job_supervisor.pools.kubernetes.holding import PERMISSIONS
 from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     Holder,
+    may_use_copy,
     pod_manifest,
     secret_manifest,
 )
@@ -120,6 +121,56 @@ def test_karpenter_spares_a_pod_unless_the_template_allows_an_eviction():
         settings = KubernetesSettings(pod_template={"metadata": {"annotations": given}})
         pod = pod_manifest(HOLDER, settings, "job/0/1", launch_of("true"))
         assert pod["metadata"]["annotations"][name] == expected
+
+
+def with_policy(container, policy):
+    return {"spec": {"containers": [{"name": container, "imagePullPolicy": policy}]}}
+
+
+def policies(spec):
+    """Return the policies of the lender, the init container, the job and the sidecar."""
+    return [each.get("imagePullPolicy") for each in spec["initContainers"] + spec["containers"]]
+
+
+OPEN = {"image": "a/train", "has_pull": False}
+SIDECAR_ONLY = [None, None, None, "IfNotPresent"]
+# The job's keys, the template, the policies, and whether a failed pull may use the machine's copy.
+PULLS = {
+    "nobody chooses": (OPEN, {}, SIDECAR_ONLY, True),
+    "the default needs no pull": (OPEN | {"image": "a/train:1"}, {}, SIDECAR_ONLY, False),
+    "the template chooses": (OPEN, with_policy("job", "Always"), [None, *["Always"] * 3], False),
+    "only for BusyBox": (OPEN, with_policy("jobd", "Never"), ["Never", *SIDECAR_ONLY[1:]], True),
+    "the job comes first": (
+        OPEN | {"has_pull": True},
+        with_policy("job", "Always"),
+        [None, *["IfNotPresent"] * 3],
+        False,
+    ),
+}
+
+
+@pytest.mark.parametrize("name", PULLS)
+def test_the_job_the_template_or_kubernetes_decides_about_pulls(name):
+    keys, template, expected, may_fall_back = PULLS[name]
+    assert policies(spec_of(template=template, container=keys)) == expected
+    container = launch_of("", container=keys).container
+    assert may_use_copy(KubernetesSettings(pod_template=template), container) is may_fall_back
+
+
+def test_the_pod_after_a_failed_pull_never_pulls_and_has_its_own_secret():
+    launch = launch_of("", container=OPEN, secrets=SecretValues({"A": "1"}))
+    names = set()
+    for failed_pull in ("", "not found"):
+        pod = pod_manifest(HOLDER, KubernetesSettings(), "job/0/1", launch, (), failed_pull)
+        secret = secret_manifest(Pod(Metadata(**metadata_of(pod))), launch)["metadata"]["name"]
+        assert f"'secretKeyRef': {{'name': '{secret}'" in str(pod)
+        names.add(secret)
+    assert len(names) == 2
+    assert policies(pod["spec"]) == [None, "Never", "Never", "Never"]
+
+
+def metadata_of(pod):
+    return {field: pod["metadata"][field] for field in ("name", "annotations")}
 
 
 def test_a_template_adds_to_the_pod_and_stays_unchanged():

@@ -55,25 +55,16 @@ def test_the_exit_code_of_a_disturbed_pod_does_not_count(pod, detail):
 
 
 @pytest.mark.parametrize(
-    ("reason", "message", "obstacle"),
+    ("reason", "message"),
     [
-        ("ErrImagePull", 'failed to resolve reference "a:1": a:1: not found', "image"),
-        ("ErrImagePull", "pull access denied, repository does not exist or may require", "image"),
-        ("ImagePullBackOff", "Back-off pulling image: 401 Unauthorized", "login"),
-        ("ErrImagePull", "no match for platform in manifest: not found", "processor"),
-        ("InvalidImageName", "couldn't parse image name", "image"),
-        ("ErrImagePull", "pull QPS exceeded", None),
-        ("ImagePullBackOff", 'Back-off pulling image "a:1"', None),
-        ("ImagePullBackOff", 'Back-off pulling image "a:1": "a:1": not found', "image"),
-        ("CreateContainerError", "open /run/crio/x: no such file or directory", None),
-        ("CreateContainerConfigError", "failed to sync secret cache", None),
+        ("CreateContainerError", "open /run/crio/x: no such file or directory"),
+        ("CreateContainerConfigError", "failed to sync secret cache"),
     ],
 )
-def test_a_job_fails_for_its_image_but_waits_for_a_busy_kubelet(reason, message, obstacle):
+def test_a_job_waits_for_a_busy_kubelet(reason, message):
     pod = pod_of({"waiting": {"reason": reason, "message": message}})
-    end = outcome.obstacle(pod)
-    assert (end and end.obstacle) == obstacle
-    assert message in (end.detail if end else outcome.waiting_text(pod))
+    assert outcome.obstacle(pod) is None
+    assert message in outcome.waiting_text(pod)
 
 
 @pytest.mark.parametrize(
@@ -136,16 +127,6 @@ def test_a_bad_program_ends_its_job_with_every_runtime(message, code):
 def test_an_eviction_for_the_pods_own_storage_is_a_failure(message, is_own_fault):
     end = outcome.loss(pod_of(exited(137), reason="Evicted", message=message))
     assert (end.reason, end.obstacle) == (("spawn", "disk") if is_own_fault else ("lost", ""))
-
-
-@pytest.mark.parametrize(
-    ("message", "obstacle"), [("429 Too Many Requests", "registry"), ("b:1: not found", "")]
-)
-def test_a_registry_that_fails_for_the_sidecar_is_named(message, obstacle):
-    pulling = {"waiting": {"reason": "ErrImagePull", "message": message}}
-    end = outcome.obstacle(pod_of({}, pulling))
-    assert (end.obstacle, "try again" in end.detail) == (obstacle, bool(obstacle))
-    assert "`sidecar_image`" in end.detail
 
 
 def test_the_cause_of_an_eviction_arrives_only_with_the_final_phase():

@@ -19,6 +19,7 @@ from typing import Final, NamedTuple, Protocol
 
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import CTRL_C, Configure, ExitReason, PoolProblem
+from actors.model.notice import Notice
 
 CTRL_C_KILL: Final = f"killed:{CTRL_C}"  # the `reason` of `Pool.kill` after Ctrl-C
 
@@ -114,6 +115,9 @@ class Events(Protocol):
 
     def noted(self, key: str, text: str) -> None:
         """Add a sentence of JobD's own to an attempt's log."""
+
+    def warned(self, key: str, notice: Notice) -> None:
+        """Give an attempt a warning."""
 
     def left_behind(self, key: str, text: str) -> None:
         """Warn that some of an attempt's files can't be copied out of the pool."""

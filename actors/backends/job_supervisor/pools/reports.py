@@ -10,6 +10,7 @@ from typing import Final
 from actors.backends.job_supervisor.loop_calls import LoopCalls
 from actors.backends.job_supervisor.pools.port import End, Events, working_for
 from actors.core.supervisor.supervisor_protocol import PoolProblem
+from actors.model.notice import Notice
 
 _WAITING_BYTES: Final = 4 * 1024 * 1024  # then the reporting thread waits for the loop
 _REPORT_BYTES: Final = 256  # counted for each report, in addition to its data
@@ -85,6 +86,10 @@ class Reports:
     def skipped(self, key: str, position: int, text: str) -> None:
         """Report a gap of unknown size in an attempt's log."""
         self._put(partial(self._guard, self._target.skipped, key, position, text))
+
+    def warned(self, key: str, notice: Notice) -> None:
+        """Report a warning about an attempt."""
+        self._put(partial(self._guard, self._target.warned, key, notice))
 
     def left_behind(self, key: str, text: str) -> None:
         """Report files that can't be copied out of the pool."""

@@ -248,11 +248,15 @@ class Pools:
         if (pooled := self._held.get(key)) is not None:
             pooled.attempt.log_note(text)
 
+    def warned(self, key: str, notice: Notice) -> None:
+        """Give an attempt a warning."""
+        if (pooled := self._held.get(key)) is not None:
+            pooled.attempt.warn(notice)
+
     def left_behind(self, key: str, text: str) -> None:
         """Warn that some of an attempt's files can't be copied out of the pool."""
-        if (pooled := self._held.get(key)) is not None:
-            remedy = "if you need these files, remove the cause and run the job again"
-            pooled.attempt.warn(Notice("files_left_in_pool", text, remedy))
+        remedy = "if you need these files, remove the cause and run the job again"
+        self.warned(key, Notice("files_left_in_pool", text, remedy))
 
     def ended(self, key: str, end: End) -> None:
         """Report how an attempt has ended."""

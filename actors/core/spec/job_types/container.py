@@ -179,7 +179,10 @@ _FORM: Final = {
         "the image's own",
     ),
     "pull": Field(
-        "pull", choice("always", "missing", "never"), "when to pull the image", "missing"
+        "pull",
+        choice("always", "missing", "never"),
+        "when to pull the image",
+        "missing; in a pool, Kubernetes decides",
     ),
     "registry_auth": Field(
         "registry_auth",
@@ -301,6 +304,7 @@ def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules
         shm_bytes=LEAST_SHM_BYTES if keys.shm_size is None else keys.shm_size,
         has_shm_size=keys.shm_size is not None,
         pull=keys.pull,
+        has_pull="pull" in context.spec.backend,
         login=login,
         login_secret=secret or "",
         name=context.spec.name,

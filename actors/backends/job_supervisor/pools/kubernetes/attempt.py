@@ -6,6 +6,7 @@ The task looks at the Pod and takes the next step, so any holder can continue at
     missing, never seen      create it with a scheduling gate, if this holder may start the attempt
     gated                    create its Secret, confirm the epoch, release it; an adopter deletes it
     waiting                  report why, and copy the files in; delete it if it can never start
+    its image has failed     delete it; perhaps create a second Pod that uses the machine's copy
     running                  follow its log, and pass on a kill
     its job has ended        read the rest of the log, fetch output and artifacts, report the result
     its files can't be read  keep the Pod, and try again for `KUBERNETES_FETCH_S`
@@ -13,9 +14,10 @@ The task looks at the Pod and takes the next step, so any holder can continue at
     deleted, evicted, gone   the attempt is lost; `witness.py` says whether its job never ran
 
 Invariants
-1. A Pod is created only by the handover that may start the attempt, and never after one was seen.
+1. A Pod is created only by the handover that may start the attempt.
 2. An attempt's end is reported only when its job can't run any more, or its node is lost.
-3. Only one Pod is ever released, even if a delayed request creates another after its deletion.
+3. A second Pod is released only if the job is known not to have run in the first, even if a delayed
+   request creates a Pod after a deletion.
 
 For invariant 3, the spool records the released Pod's UID. An adopter deletes a gated Pod only if
 that Pod is unchanged, and reports the attempt as lost.
@@ -40,12 +42,14 @@ from actors.backends.job_supervisor.pools.kubernetes.log import UNREAD_END, LogC
 from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     Holder,
     Json,
+    may_use_copy,
     pod_manifest,
     secret_manifest,
 )
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS, SIDECAR, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState, state_for_pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
+from actors.backends.job_supervisor.pools.kubernetes.pulls import FailedPull, Pulls, copy_notice
 from actors.backends.job_supervisor.pools.kubernetes.script import ROOT, TOP, mount_points
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
@@ -101,7 +105,8 @@ class PodAttempt:
         self._expire_at = NEVER  # then the kubelet has to stop the job
         self._ended_as: End | None = None  # if this task has ended the Pod
         self._seen: Pod | None = None
-        self._witness = Witness()
+        self._witness, self._pulls = Witness(), Pulls()
+        self._failed_pull = ""  # the error for which its first Pod is replaced
         self._waits_for = ""
         self._warnings_at = NEVER
         self._failing_since = NEVER
@@ -169,6 +174,8 @@ class PodAttempt:
         if self._may_create and not self._is_created:
             return await self._create()
         pod = await self._cluster.pods.find(self._key)
+        if self._is_replaced(pod):
+            return self._start_over() if pod is None else _LOOK_S
         if pod is None:
             return await self._lost(None)
         self._seen = pod
@@ -202,7 +209,9 @@ class PodAttempt:
             return End("spawn", f"its files can't be read: {error.strerror}", obstacle="files")
         if not self._waits_for:
             self._wait_for("its Pod is being created")
-        manifest = pod_manifest(cluster.holder, cluster.settings, self._key, self._launch, entries)
+        manifest = pod_manifest(
+            cluster.holder, cluster.settings, self._key, self._launch, entries, self._failed_pull
+        )
         obstacle = await self._submit(PODS, manifest)
         self._is_created = obstacle is None
         return _FIRST_PAUSE_S if obstacle is None else obstacle
@@ -224,6 +233,8 @@ class PodAttempt:
             return await self._give_up(pod, End("killed", kill_reason=self._stop.reason))
         if pod.is_gated and not self._is_released:
             return await self._release(pod)
+        if (failed := self._pulls.failure(pod, time.monotonic())) is not None:
+            return await self._give_up_pull(pod, failed)
         if (obstacle := outcome.obstacle(pod)) is not None:
             return await self._give_up(pod, obstacle)
         if not pod.spec.node_name:
@@ -259,7 +270,7 @@ class PodAttempt:
 
     def _commit_to(self, pod: Pod) -> End | None:
         """Record the only Pod that may be released, or return why this Pod may not (3)."""
-        record = Path(self._handover.directory, "pod")
+        record = Path(self._handover.directory, "second-pod" if pod.failed_pull else "pod")
         try:
             with suppress(FileExistsError):
                 record.symlink_to(pod.metadata.uid)  # a link is written in one step
@@ -304,6 +315,29 @@ class PodAttempt:
             self._ended_as = None
         return _LOOK_S
 
+    async def _give_up_pull(self, pod: Pod, failed: FailedPull) -> float:
+        """A Pod's policy can't change, so the machine's copy takes another Pod or attempt."""
+        container = self._launch.container
+        is_first = failed.cause and not pod.failed_pull
+        if not (is_first and container and may_use_copy(self._cluster.settings, container)):
+            return await self._give_up(pod, failed.end)
+        self._failed_pull = failed.cause
+        return await self._give_up(pod, End("lost", f"its image can't be pulled: {failed.cause}"))
+
+    def _is_replaced(self, pod: Pod | None) -> bool:
+        """Return whether this task has ended the first Pod in time, and will create a second."""
+        if not (self._failed_pull and self._ended_as and self._seen) or self._seen.failed_pull:
+            return False
+        if pod is not None and outcome.is_overdue(pod, self._cluster.api.now()):
+            return False
+        return self._may_create and self._stop is None and self._witness.never_ran
+
+    def _start_over(self) -> float:
+        self._is_created = self._is_released = self._has_files = False
+        self._ended_as = self._seen = None
+        self._witness, self._pulls = Witness(), Pulls()
+        return 0
+
     def _wait_for(self, text: str) -> None:
         if text != self._waits_for:
             self._waits_for = text
@@ -315,6 +349,8 @@ class PodAttempt:
         cluster = self._cluster
         ran_s = cluster.api.now() - started_at - 1  # the time of the start is rounded down
         cluster.events.started(self._key, int(max(0, ran_s) * 1000))
+        if pod.failed_pull:
+            cluster.events.warned(self._key, copy_notice(pod))
         self._log = PodLog(
             cluster.api, cluster.logs, cluster.events, self._handover, pod, started_at
         )
@@ -362,7 +398,8 @@ class PodAttempt:
     async def _collect(self, pod: Pod) -> End | float:
         sidecar = pod.container(SIDECAR).state
         if not sidecar.running and not sidecar.terminated:
-            return outcome.obstacle(pod) or NEVER
+            failed = self._pulls.failure(pod, time.monotonic())
+            return failed.end if failed else outcome.obstacle(pod) or _LOOK_S
         cause = state_error = output_error = ""
         if sidecar.running and self._state is not None:
             state_error = await self._state.fetch_last()

@@ -25,6 +25,7 @@ from actors.backends.job_supervisor.environment import JOB_DEFAULTS
 from actors.backends.job_supervisor.pools.kubernetes import script
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
     EPOCH_ANNOTATION,
+    FAILED_PULL_ANNOTATION,
     GATE,
     INIT,
     JOB,
@@ -39,7 +40,7 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
-from actors.core.text.image_names import registry_of
+from actors.core.text.image_names import is_latest, registry_of
 from actors.folders.state_archive import CHECKPOINT
 from actors.model.keys import ATTEMPTS
 
@@ -54,6 +55,7 @@ _USERS: Final = "/etc/passwd"
 _LENT: Final = {"/bin": "tools/bin", "/lib": "tools/lib", "/lib64": "tools/lib"}
 _NO_GPUS: Final = {"NVIDIA_VISIBLE_DEVICES": "void"}  # NVIDIA's images would see all of them
 _FOR_TOOLS: Final = {"PATH": "/bin", "LD_LIBRARY_PATH": "/lib", "LD_PRELOAD": ""} | _NO_GPUS
+_POLICY: Final = "imagePullPolicy"
 _PULL_POLICIES: Final = {"always": "Always", "missing": "IfNotPresent", "never": "Never"}
 _SIDECAR_RESOURCES: Final = {
     "requests": {"cpu": "10m", "memory": "16Mi"},
@@ -85,7 +87,7 @@ class Holder(NamedTuple):
         return _name(self.pool, self.cluster)
 
     def name_of(self, key: str) -> str:
-        """Return the name of an attempt's Pod and Secret."""
+        """Return the name of an attempt's Pod."""
         return f"jobd-{_name(key.removeprefix(ATTEMPTS), self.label)}"
 
 
@@ -95,15 +97,22 @@ def pod_manifest(
     key: str,
     launch: Launch,
     entries: Sequence[FileEntry] = (),
+    failed_pull: str = "",
 ) -> Json:
-    """Return the Pod of an attempt with these files. A scheduling gate keeps it from starting."""
+    """Return the Pod of an attempt with these files. A scheduling gate keeps it from starting.
+
+    After the `failed_pull` of an earlier Pod, it uses its machine's copy of the job's image.
+    """
     container = launch.container
     assert container is not None, "a Kubernetes pool runs only containers"
     name = holder.name_of(key)
     template = _merged({"metadata": _METADATA_DEFAULTS, "spec": _DEFAULTS}, settings.pod_template)
     given = {each["name"]: each for each in template["spec"].pop("containers", ())}
-    spec = _merged(template["spec"], _pod_spec(name, launch, container))
-    job = _merged(given.get(JOB, {}), _job(name, key, launch, container, entries))
+    secret = _secret_name(name, failed_pull)
+    spec = _merged(template["spec"], _pod_spec(secret, launch, container))
+    job = _merged(given.get(JOB, {}), _job(secret, key, launch, container, entries))
+    if policy := "Never" if failed_pull else _pull_policy(settings, container):
+        job[_POLICY] = policy
     user = _user_in(spec["securityContext"] | job.get("securityContext", {}))
     job = _merged(_confined(user), job)
     job.setdefault("lifecycle", {}).setdefault("preStop", _holding_back(launch))
@@ -125,6 +134,8 @@ def pod_manifest(
         "name": SIDECAR,
         "command": _literal(_guard(launch, records=bool(redirected))),
     }
+    if lenders:  # the job's container has just pulled, and must not run without its sidecar
+        guard[_POLICY] = policy or "IfNotPresent"
     spec["initContainers"] = [*spec.get("initContainers", ()), *lenders, init]
     spec["containers"] = [job | redirected, guard]
     own = {
@@ -135,10 +146,29 @@ def pod_manifest(
             EPOCH_ANNOTATION: str(holder.epoch),
             "jobd/name": container.name,
             **({SIGNPOST_ANNOTATION: signpost} if redirected else {}),
+            **({FAILED_PULL_ANNOTATION: failed_pull} if failed_pull else {}),
         },
     }
     metadata = _merged(template["metadata"], own)
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+
+
+def may_use_copy(settings: KubernetesSettings, container: Container) -> bool:
+    """Return whether only Kubernetes' default has a machine pull an image that it already has."""
+    return is_latest(container.image) and not _pull_policy(settings, container)
+
+
+def _pull_policy(settings: KubernetesSettings, container: Container) -> str:
+    """Return the policy that the job or the template sets, or "" for Kubernetes' default."""
+    if container.has_pull:
+        return _PULL_POLICIES[container.pull]
+    given = settings.pod_template.get("spec", {}).get("containers", ())
+    return next((each.get(_POLICY, "") for each in given if each["name"] == JOB), "")
+
+
+def _secret_name(pod_name: str, failed_pull: str) -> str:
+    """The Secret of a replaced Pod may still exist, and JobD has no permission to delete it."""
+    return f"{pod_name}-2" if failed_pull else pod_name
 
 
 def secret_manifest(pod: Pod, launch: Launch) -> Json | None:
@@ -160,14 +190,14 @@ def secret_manifest(pod: Pod, launch: Launch) -> Json | None:
     return {
         "apiVersion": "v1",
         "kind": "Secret",
-        "metadata": {"name": name, "ownerReferences": [owner]},
+        "metadata": {"name": _secret_name(name, pod.failed_pull), "ownerReferences": [owner]},
         "type": "kubernetes.io/dockerconfigjson" if login else "Opaque",
         "immutable": True,
         "data": {name: base64.b64encode(value).decode() for name, value in values.items()},
     }
 
 
-def _pod_spec(name: str, launch: Launch, container: Container) -> Json:
+def _pod_spec(secret_name: str, launch: Launch, container: Container) -> Json:
     ids = dict(zip(("runAsUser", "runAsGroup"), _ids(launch.user), strict=False))
     hosts = (each.partition(":") for each in container.extra_hosts)
     in_memory = [
@@ -177,7 +207,8 @@ def _pod_spec(name: str, launch: Launch, container: Container) -> Json:
     has_gpu = bool(launch.pool and launch.pool.gpus)
     rescue_s = limits.KUBERNETES_RESCUE_S if launch.checkpoint else 0
     # The files belong to root, and the image may have any user.
-    secret = {"secretName": name, "defaultMode": 0o600 if ids.get("runAsUser") == 0 else 0o644}
+    mode = 0o600 if ids.get("runAsUser") == 0 else 0o644
+    secret = {"secretName": secret_name, "defaultMode": mode}
     secrets = [{"name": _FILES_VOLUME, "secret": secret}] if launch.secret_files else []
     gpu_toleration = {"key": _GPU, "operator": "Exists", "effect": "NoSchedule"}
     return {
@@ -188,7 +219,7 @@ def _pod_spec(name: str, launch: Launch, container: Container) -> Json:
         "securityContext": ids,  # for all containers, so that the sidecar may signal the job
         "tolerations": [gpu_toleration] if has_gpu else [],
         "hostAliases": [{"ip": address, "hostnames": [host]} for host, _, address in hosts],
-        "imagePullSecrets": [{"name": name}] if container.login.by_variable else [],
+        "imagePullSecrets": [{"name": secret_name}] if container.login.by_variable else [],
         "volumes": [{"name": _VOLUME, "emptyDir": {}}, *in_memory, *secrets],
     }
 
@@ -231,12 +262,12 @@ def _in_image_of(job: Json, helper: Json) -> Json:
     """Return a helper that has the user of the job's image, but none of its programs."""
     own = {
         "image": job["image"],
-        "imagePullPolicy": job["imagePullPolicy"],
+        _POLICY: job.get(_POLICY),  # the template's is for `sidecar_image`
         "workingDir": "/",
         "env": [{"name": name, "value": value} for name, value in _FOR_TOOLS.items()],
         "volumeMounts": [_mount(path, source) for path, source in _LENT.items()],
     }
-    return _merged(helper, own)
+    return {field: value for field, value in _merged(helper, own).items() if value is not None}
 
 
 def _mount(path: str, source: str) -> Json:
@@ -244,7 +275,7 @@ def _mount(path: str, source: str) -> Json:
 
 
 def _job(
-    name: str, key: str, launch: Launch, container: Container, entries: Sequence[FileEntry]
+    secret_name: str, key: str, launch: Launch, container: Container, entries: Sequence[FileEntry]
 ) -> Json:
     wanted = {
         "cpu": launch.cpu_milli and f"{launch.cpu_milli}m",
@@ -270,11 +301,10 @@ def _job(
     job = {
         "name": JOB,
         "image": container.image,
-        "imagePullPolicy": _PULL_POLICIES[container.pull],
         "command": _literal(entrypoint or ()),
         "args": _literal(command or ()),
         "workingDir": launch.cwd or (f"/{CONTAINER_WORK}" if has_work else ""),
-        "env": _environment(name, key, launch),
+        "env": _environment(secret_name, key, launch),
         "resources": {"requests": amounts, "limits": amounts},
         "volumeMounts": mounts,
     }
@@ -334,14 +364,14 @@ def _mounted(entries: Sequence[FileEntry]) -> list[str]:
     return mounted
 
 
-def _environment(name: str, key: str, launch: Launch) -> list[Json]:
+def _environment(secret_name: str, key: str, launch: Launch) -> list[Json]:
     own = {"JOBD_OUTPUT": "/jobd/output", "JOBD_ATTEMPT_KEY": key}
     if launch.input_json is not None:
         own["JOBD_INPUT"] = f"/{script.INPUT}"
     if not (launch.pool and launch.pool.gpus):
         own |= _NO_GPUS
     secrets = {
-        variable: {"valueFrom": {"secretKeyRef": {"name": name, "key": variable}}}
+        variable: {"valueFrom": {"secretKeyRef": {"name": secret_name, "key": variable}}}
         for variable in launch.secrets.by_variable
     }
     variables = _plain(JOB_DEFAULTS) | secrets | _plain(launch.environment | own)

@@ -13,13 +13,10 @@ import re
 import signal
 from typing import Final
 
-from actors.backends.job_supervisor.containers.problems import cannot
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
-    INIT,
     JOB,
     SIDECAR,
-    TOOLS,
     Phase,
     Pod,
 )
@@ -29,11 +26,6 @@ from actors.core.supervisor.launch import Launch
 _KILLED: Final = "killed "  # before the reason, in the cause that the sidecar keeps
 _SIGNALLED: Final = 128
 _SIGNALS: Final = frozenset(signal.Signals)
-_PULL_FAILURES: Final = ("ErrImagePull", "ImagePullBackOff", "RegistryUnavailable")
-_BAD_NAMES: Final = ("InvalidImageName", "ErrImageNeverPull")
-# The kubelet throttles its own pulls. Before Kubernetes 1.32, the pause between two pulls doesn't
-# name the error, so only the next pull shows whether the image is at fault.
-_NO_VERDICT: Final = re.compile(r'pull QPS exceeded|^Back-off pulling image "[^"]*"$')
 _BAD_PROGRAM: Final = re.compile(  # in the words of runc and of crun
     r"((?<=exec: )|executable file .*not found|open executable"
     r"|the path `.*` (exists but it is not executable|is not a regular file)).*"
@@ -85,19 +77,9 @@ def rejection(error: RejectedError) -> End | str:
 
 
 def obstacle(pod: Pod) -> End | None:
-    """Return the end of an attempt whose job can't start, although the kubelet keeps trying."""
-    in_sidecar_image = (TOOLS,) if pod.container(TOOLS).name else (INIT, SIDECAR)
+    """Return the end of an attempt whose containers the kubelet keeps trying to create in vain."""
     for container in pod.status.containers:
         waiting = container.state.waiting or Phase()
-        is_bad_pull = waiting.reason in _PULL_FAILURES and not _NO_VERDICT.search(waiting.message)
-        if container.name in in_sidecar_image and (is_bad_pull or waiting.reason in _BAD_NAMES):
-            return _without_sidecar(waiting.message)
-        if is_bad_pull:
-            error = cannot(f"the image {container.image} can't be pulled", waiting.message)
-            return End("spawn", str(error), obstacle=error.reason)
-        if waiting.reason in _BAD_NAMES:
-            detail = f"{waiting.message}; check the job's `image` and `pull`"
-            return End("spawn", detail, obstacle="image")
         if waiting.reason == "CreateContainerConfigError" and "runAsNonRoot" in waiting.message:
             return End("spawn", f"{waiting.message}; set `user` to a number other than 0")
         if waiting.reason == "CreateContainerError" and "no command specified" in waiting.message:
@@ -107,14 +89,6 @@ def obstacle(pod: Pod) -> End | None:
                 return _start_failure(waiting.message)
             return _helper_failure(container.name, waiting.message)
     return None
-
-
-def _without_sidecar(message: str) -> End:
-    cause = "the sidecar's image can't be pulled"
-    remedy = "set the pool's `sidecar_image` to a BusyBox image that the cluster can pull"
-    if cannot(cause, message).reason != "registry":
-        return End("spawn", f"{cause}: {message}; {remedy}")
-    return End("spawn", f"{cause}: {message}; try again later, or {remedy}", obstacle="registry")
 
 
 def _helper_failure(name: str, why: str) -> End:

@@ -19,6 +19,7 @@ POOL_LABEL: Final = "jobd/pool"
 KEY_ANNOTATION: Final = "jobd/attempt"
 EPOCH_ANNOTATION: Final = "jobd/epoch"
 SIGNPOST_ANNOTATION: Final = "jobd/signpost"
+FAILED_PULL_ANNOTATION: Final = "jobd/failed-pull"
 
 
 class Fields(msgspec.Struct, frozen=True, rename="camel"):
@@ -125,6 +126,11 @@ class Pod(Fields, frozen=True):
     def signpost(self) -> str:
         """The line that its job prints before sending its output to the sidecar, if it can."""
         return self.metadata.annotations.get(SIGNPOST_ANNOTATION, "")
+
+    @property
+    def failed_pull(self) -> str:
+        """The error of the Pod that it replaces, if it uses its machine's copy of the image."""
+        return self.metadata.annotations.get(FAILED_PULL_ANNOTATION, "")
 
     @property
     def path(self) -> str:

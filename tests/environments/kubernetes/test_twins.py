@@ -1,0 +1,124 @@
+"""Each case runs as a plain Pod and as a job. The job must do at least as well as the Pod."""
+
+import itertools
+import json
+
+import pytest
+
+from tests.environments.kubernetes.registry import serving
+from tests.environments.pools.kubernetes_engine import IMAGE
+from tests.environments.pools.pool_node import POOL, pool_node
+from tests.integration.job_files.conftest import succeeded
+from tests.integration.node_process import until
+
+pytestmark = pytest.mark.timeout(600)
+
+SHOW = "echo $VERSION"
+_numbers = itertools.count()
+
+
+class PlainPod:
+    """A Pod as a user of Kubernetes would write it."""
+
+    def __init__(self, cluster, line, image=IMAGE, container=None, **spec):
+        self.cluster, self.name = cluster, f"plain-{next(_numbers)}"
+        only = {"name": "main", "image": image, "command": ["sh", "-c", line]} | (container or {})
+        spec |= {"restartPolicy": "Never", "containers": [only]}
+        made = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": self.name}, "spec": spec}
+        cluster.kubectl("create", "-f", "-", given=made)
+
+    def status(self):
+        return json.loads(self.cluster.kubectl("get", "pod", self.name, "-o", "json"))["status"]
+
+    def await_status(self, text):
+        until(lambda: text in str(self.status()), 180)
+
+    def log(self):
+        return self.cluster.kubectl("logs", self.name).encode()
+
+    def output(self):
+        self.await_status("Succeeded")
+        return self.log()
+
+
+@pytest.fixture(scope="module")
+def node(cluster, tmp_path_factory):
+    with pool_node(tmp_path_factory.mktemp("node") / "data", cluster) as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def registry(cluster):
+    with serving(cluster) as running:
+        yield running
+
+
+@pytest.fixture(autouse=True)
+def _no_pod_remains(cluster):
+    yield
+    cluster.lose_worker()
+    assert cluster.leftovers() == []
+
+
+def submit(node, image, line=SHOW, **keys):
+    keys |= {"type": "container", "image": image, "command": line}
+    return node.submit(**keys, placement={"pool": POOL})
+
+
+def result(node, job):
+    """Return a successful job's output, the number of its attempts and the codes of its notices."""
+    shown = node.job(succeeded(node, job))
+    return node.written(job), shown["attempt"], [each["code"] for each in shown["notices"]]
+
+
+def test_a_pushed_tag(node, cluster, registry):
+    image = registry.name("train")
+    for version in (b"first", b"second"):
+        registry.push("train", version.decode())
+        assert result(node, submit(node, image)) == (version + b"\n", 1, [])
+        assert PlainPod(cluster, SHOW, image).output() == version + b"\n"
+    registry.push("train", "third")
+    assert result(node, submit(node, image, pull="missing")) == (b"second\n", 1, [])
+
+
+def test_an_imported_image(node, cluster, registry):
+    image = registry.name("imported")
+    cluster.derive_image(f"{image}:latest", {"Env": ["PATH=/bin", "VERSION=imported"]})
+    node.put_secret("word", "swordfish")
+    secret = {"environment": {"WORD": {"secret": "word"}}}
+    plain = PlainPod(cluster, SHOW, image)
+    jobs = [submit(node, image, f"{SHOW} $WORD", **secret, **user) for user in ({}, {"user": "0"})]
+    advised, strict = (submit(node, image, pull=pull) for pull in ("missing", "always"))
+    absent = submit(node, registry.name("absent"))
+    plain.await_status("ImagePullBackOff")
+    for job in jobs:
+        assert result(node, job) == (b"imported ***\n", 1, ["unpulled_image"])
+        assert "`pull: missing`" in str(node.job(job)["notices"])
+    assert result(node, advised) == (b"imported\n", 1, [])
+    for job in map(node.ended, (strict, absent)):
+        assert (job["reason"], job["attempt"], job["notices"]) == ("image", 1, [])
+        assert "not found" in job["detail"]
+
+
+def test_a_registry_that_fails_for_a_while(node, cluster, registry):
+    image = registry.name("flaky")
+    cluster.derive_image(f"{image}:latest", {"Env": ["PATH=/bin", "VERSION=old"]})
+    registry.push("flaky", "new")
+    registry.failing.add("flaky")
+    plain, job = PlainPod(cluster, SHOW, image), submit(node, image)
+    plain.await_status("503")
+    until(lambda: "503" in node.why(job) or node.job(job)["state"] in ("failed", "succeeded"), 120)
+    registry.failing.clear()
+    assert plain.output() == b"new\n"
+    assert result(node, job) == (b"new\n", 1, [])
+
+
+def test_a_registry_that_stays_down(node, cluster, registry):
+    image = registry.name("down")
+    cluster.derive_image(f"{image}:latest", {"Env": ["PATH=/bin", "VERSION=old"]})
+    registry.failing.add("down")
+    plain = PlainPod(cluster, SHOW, image)
+    job, strict = submit(node, image), submit(node, image, pull="always")
+    assert result(node, job) == (b"old\n", 1, ["unpulled_image"])
+    assert node.ended(strict)["reason"] == "registry"
+    assert plain.status()["phase"] == "Pending"
