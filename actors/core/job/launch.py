@@ -18,6 +18,7 @@ from actors.core.job.end_causes import released_cause
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
 from actors.core.job.files.copies import copy_every_ms
 from actors.core.job.finish import LOST, Ending, with_cause
+from actors.core.job.priority import rank_of
 from actors.core.job.retry import may_retry
 from actors.core.job.stop_reasons import (
     DRAINED,
@@ -235,6 +236,7 @@ def in_pool(
         continues=n > 1 or bool(work.job.resumes),
         secret_paths=tuple(secret_paths),
         datasets=tuple(datasets),
+        rank=rank_of(work.record, work.job),
         folder_terms=None if work.spec.is_resumable else FolderTerms(costly_after_ms, share_bytes),
     )
     return replace(launched, pool=pool)

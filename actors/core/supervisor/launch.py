@@ -199,6 +199,8 @@ class InPool(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     continues: bool = False  # an earlier attempt may have saved something
     folder_terms: FolderTerms | None = None  # None if its folder returns as saved state
 
+    rank: tuple[int, int] = (0, 0)  # its priority at the handover, and a number that breaks ties
+
 
 class Isolation(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """The paths of the node that matter to an isolated job, besides those of the system."""

@@ -24,6 +24,7 @@ class PlainPod:
         self.cluster, self.name = cluster, f"plain-{next(_numbers)}"
         only = {"name": "main", "image": image, "command": ["sh", "-c", line]} | (container or {})
         spec |= {"restartPolicy": "Never", "containers": [only]}
+        spec["automountServiceAccountToken"] = False  # this cluster doesn't publish its authority
         made = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": self.name}, "spec": spec}
         cluster.kubectl("create", "-f", "-", given=made)
 
@@ -122,3 +123,24 @@ def test_a_registry_that_stays_down(node, cluster, registry):
     assert result(node, job) == (b"old\n", 1, ["unpulled_image"])
     assert node.ended(strict)["reason"] == "registry"
     assert plain.status()["phase"] == "Pending"
+
+
+def test_a_quota(node, cluster):
+    cluster.kubectl("create", "quota", "one", "--hard=pods=1,requests.nvidia.com/gpu=0")
+    try:
+        until(lambda: cluster.items("quota")[0]["status"].get("used", {}).get("pods") == "0", 90)
+        first = PlainPod(cluster, "sleep 600", terminationGracePeriodSeconds=1)
+        with pytest.raises(AssertionError, match="exceeded quota"):
+            PlainPod(cluster, "true")
+        jobs, never_fits = {}, node.run("true", priority=100, resources={"gpu": 1})
+        for priority, memory in ((10, "50MB"), (50, "60MB"), (30, "50MB"), (99, "50MB")):
+            jobs[priority] = node.run("true", priority=priority, resources={"memory": memory})
+            until(lambda: "quota" in node.why(jobs[priority]))  # noqa: B023
+        cluster.kubectl("delete", "pod", first.name)
+        expected = [succeeded(node, jobs[priority]) for priority in (99, 50, 30, 10)]
+        assert [job for job, _ in node.starts() if job in expected] == expected
+        assert "quota" in node.why(never_fits)
+        node.call("POST", f"/jobs/{never_fits}/cancel", {})
+        assert node.ended(never_fits)["state"] == "cancelled"
+    finally:
+        cluster.kubectl("delete", "quota", "one")

@@ -4,6 +4,7 @@ The task looks at the Pod and takes the next step, so any holder can continue at
 
     the Pod                  next step
     missing, never seen      create it with a scheduling gate, if this holder may start the attempt
+    refused by a quota       wait for its turn in `quota.py`
     gated                    create its Secret, confirm the epoch, release it; an adopter deletes it
     waiting                  report why, and copy the files in; delete it if it can never start
     its image has failed     delete it; perhaps create a second Pod that uses the machine's copy
@@ -50,6 +51,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS,
 from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState, state_for_pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.pulls import FailedPull, Pulls, copy_notice
+from actors.backends.job_supervisor.pools.kubernetes.quota import Place, QuotaQueue
 from actors.backends.job_supervisor.pools.kubernetes.script import ROOT, TOP, mount_points
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
@@ -82,6 +84,7 @@ class Cluster(NamedTuple):
     pods: Pods
     sidecars: Sidecars
     logs: LogConnections
+    quota: QuotaQueue
 
 
 class _Stop(NamedTuple):
@@ -99,6 +102,7 @@ class PodAttempt:
         self._handover = handover
         self._key, self._launch = handover.key, handover.launch
         self._may_create = handover.may_start
+        self._place = Place.of(self._key, self._launch, self.changed)
         self._is_created = self._is_released = self._has_files = self._has_plan = False
         self._stop: _Stop | None = None
         self._sent_stop: _Stop | None = None
@@ -148,6 +152,7 @@ class PodAttempt:
                 with suppress(TimeoutError):
                     await asyncio.wait_for(self.changed.wait(), None if step == NEVER else step)
         finally:
+            self._cluster.quota.leave(self._place)
             if self._state is not None:
                 await self._state.close()
             if self._log is not None:
@@ -203,6 +208,9 @@ class PodAttempt:
         if self._stop is not None:  # a Pod of a failed request stays gated until it is removed
             return End("killed", kill_reason=self._stop.reason)
         cluster = self._cluster
+        if not cluster.quota.may_try(self._place):
+            self._wait_for(self._waits_for or "it is in line for room in the namespace's quota")
+            return NEVER
         try:
             entries = self._entries()
         except OSError as error:
@@ -212,21 +220,31 @@ class PodAttempt:
         manifest = pod_manifest(
             cluster.holder, cluster.settings, self._key, self._launch, entries, self._failed_pull
         )
-        obstacle = await self._submit(PODS, manifest)
-        self._is_created = obstacle is None
-        return _FIRST_PAUSE_S if obstacle is None else obstacle
+        return await self._submit(manifest)
 
-    async def _submit(self, path: str, manifest: Json) -> End | float | None:
-        """Create an object, and return None if that has succeeded."""
+    async def _submit(self, manifest: Json) -> End | float:
+        quota = self._cluster.quota
         try:
-            await self._cluster.pods.create(path, manifest)
+            await self._cluster.pods.create(PODS, manifest)
+        except PoolError:
+            quota.leave(self._place)
+            raise
         except RejectedError as error:
-            verdict = outcome.rejection(error)
-            if isinstance(verdict, End):
-                return verdict
-            self._wait_for(verdict)
-            return _LOOK_S / 2
-        return None
+            step = self._rejected(error)
+            if outcome.is_over_quota(error):
+                quota.refused(self._place)
+                return NEVER
+        else:
+            step, self._is_created = _FIRST_PAUSE_S, True
+        quota.leave(self._place)
+        return step
+
+    def _rejected(self, error: RejectedError) -> End | float:
+        verdict = outcome.rejection(error)
+        if isinstance(verdict, End):
+            return verdict
+        self._wait_for(verdict)
+        return _LOOK_S / 2
 
     async def _prepare(self, pod: Pod) -> End | float:
         if self._stop is not None:
@@ -258,9 +276,11 @@ class PodAttempt:
             return await self._give_up(pod, lost)
         if (obstacle := self._commit_to(pod)) is not None:
             return await self._give_up(pod, obstacle)
-        secret = secret_manifest(pod, self._launch)
-        if secret is not None and (refusal := await self._submit(_SECRETS, secret)) is not None:
-            return refusal
+        try:
+            if (secret := secret_manifest(pod, self._launch)) is not None:
+                await self._cluster.pods.create(_SECRETS, secret)
+        except RejectedError as error:
+            return self._rejected(error)
         await self._cluster.holding.confirm()
         await self._cluster.pods.release(pod)
         self._is_released = True
@@ -335,6 +355,7 @@ class PodAttempt:
     def _start_over(self) -> float:
         self._is_created = self._is_released = self._has_files = False
         self._ended_as = self._seen = None
+        self._waits_for = ""
         self._witness, self._pulls = Witness(), Pulls()
         return 0
 

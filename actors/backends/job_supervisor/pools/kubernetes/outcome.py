@@ -51,10 +51,15 @@ def waiting_text(pod: Pod) -> str:
     return ": ".join(filter(None, (starting, next(filter(None, messages), ""))))
 
 
+def is_over_quota(error: RejectedError) -> bool:
+    """Return whether an object has to wait until others leave the namespace."""
+    return "exceeded quota" in str(error)
+
+
 def rejection(error: RejectedError) -> End | str:
     """Return the end of an attempt whose Pod or Secret is rejected, or the text for its wait."""
     text = str(error)
-    if "exceeded quota" in text:
+    if is_over_quota(error):
         if _UNUSED_QUOTA.search(text):
             remedy = "ask for less, because its sidecar counts too, or raise the quota"
             return f"its Pod can never fit into the namespace's quota: {text}; {remedy}"

@@ -20,6 +20,7 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import Holder
 from actors.backends.job_supervisor.pools.kubernetes.outcome import is_overdue
 from actors.backends.job_supervisor.pools.kubernetes.pod import JOB, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
+from actors.backends.job_supervisor.pools.kubernetes.quota import QuotaQueue
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.signals import send_signal
 from actors.backends.job_supervisor.pools.port import Events, Handover, working_for
@@ -100,6 +101,7 @@ class _Holder:
             pods=Pods(api, holder, self._changed),
             sidecars=Sidecars(api),
             logs=LogConnections(),
+            quota=QuotaQueue(),
         )
         self._known = frozenset(frame.attempts)
         self._has_connected = False
