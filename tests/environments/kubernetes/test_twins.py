@@ -8,7 +8,7 @@ import pytest
 from tests.environments.kubernetes.registry import serving
 from tests.environments.pools.kubernetes_engine import IMAGE
 from tests.environments.pools.pool_node import POOL, pool_node
-from tests.integration.job_files.conftest import succeeded
+from tests.integration.job_files.conftest import artifacts, fetch, kept_files, succeeded, upload
 from tests.integration.node_process import until
 
 pytestmark = pytest.mark.timeout(600)
@@ -144,3 +144,54 @@ def test_a_quota(node, cluster):
         assert node.ended(never_fits)["state"] == "cancelled"
     finally:
         cluster.kubectl("delete", "quota", "one")
+
+
+SAVES = (
+    "mkdir -p ckpt cache .venv/lib; echo weights >ckpt/last.pt; echo 2 >edited; "
+    "touch cache/CACHEDIR.TAG cache/blob .venv/lib/package.py; echo ready"
+)
+WRITTEN = {"ckpt/last.pt": b"weights\n", "edited": b"2\n"}
+
+
+def training(node, line, **keys):
+    """Submit a job with sent files and a secret file."""
+    node.put_secret("key", "swordfish")
+    files = [upload(node, {"train.sh": b"", "edited": b"1\n"}), {"secret": "key", "target": "key"}]
+    return submit(node, IMAGE, line, files=files, **keys)
+
+
+def test_a_timeout_and_the_other_ends_of_costly_work(node, cluster):
+    plain = PlainPod(cluster, f"{SAVES}; sleep 600", activeDeadlineSeconds=62)
+    jobs = {
+        "timeout": training(node, f"{SAVES}; sleep 600", timeout="62s", artifacts=["model/"]),
+        "exit": training(node, f"{SAVES}; sleep 61; exit 1"),
+        "": training(node, f"{SAVES}; sleep 61"),
+        "cancelled": training(node, f"{SAVES}; sleep 61; echo costly; sleep 600"),
+    }
+    named = training(node, f"{SAVES}; sleep 61", artifacts=["edited"])
+    cheap = training(node, f"{SAVES}; sleep 600", timeout="2s")
+    node.await_line(jobs["cancelled"], b"costly")
+    node.call("POST", f"/jobs/{jobs['cancelled']}/cancel", {})
+    plain.await_status("DeadlineExceeded")
+    for reason, job in jobs.items():
+        assert reason in (node.ended(job)["reason"] or "")
+        assert kept_files(node, job) == WRITTEN
+        assert "files_left_in_pool" not in str(node.job(job)["notices"])
+    assert artifacts(node, succeeded(node, named)) == {"edited": b"2\n"}
+    assert node.ended(cheap)["reason"] == "timeout"
+    for job in (named, cheap):
+        assert b"ckpt" not in fetch(node, f"/jobs/{job}/folder/archive")[2]
+
+
+def test_an_eviction(node, cluster):
+    line = "trap 'echo saved | tee last.pt; exit' TERM; echo ready; while :; do sleep 1; done"
+    plain = PlainPod(cluster, line)
+    resumable = training(node, f"cat last.pt && exit; {line}", checkpoint={"folder": True})
+    costly = training(node, line, checkpoint={}, node_lost="fail")
+    plain.await_status("Running")
+    for job in (resumable, costly):
+        node.await_line(job, b"ready")
+    cluster.evict()
+    until(lambda: f"pod/{plain.name}" not in cluster.objects())
+    assert result(node, resumable)[:2] == (b"saved\n", 2)
+    assert "files_left_in_pool" in str(node.logs(costly, attempt=1))

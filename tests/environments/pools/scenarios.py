@@ -107,19 +107,16 @@ class Jobs:
         assert artifacts(node, job) == {"out/data": data}
         assert json.loads(fetch(node, f"/jobs/{job}/output")[2]) == list(range(100001))
 
-    def test_costly_work_keeps_an_unnamed_file_or_gets_a_warning(self, node):
+    def test_costly_work_keeps_an_unnamed_file(self, node):
         files = [upload(node, {"code": b""})]
         resumable, plain, cheap = [
             node.run("echo weights >model.pt", files=files, **keys)
             for keys in ({"checkpoint": {"folder": True}}, {"checkpoint": {}}, {})
         ]
         assert kept_files(node, succeeded(node, resumable))["model.pt"] == b"weights\n"
-        if node.engine.has_two_streams:  # a Pod's folder doesn't return yet
-            assert kept_files(node, succeeded(node, plain)) == {"model.pt": b"weights\n"}
-        is_left = not node.engine.has_two_streams
-        for job, is_warned in ((resumable, False), (plain, is_left), (cheap, False)):
-            codes = [each["code"] for each in node.job(succeeded(node, job))["notices"]]
-            assert ("files_left_in_pool" in codes) == is_warned
+        assert kept_files(node, succeeded(node, plain)) == {"model.pt": b"weights\n"}
+        for job in (resumable, plain, cheap):
+            assert "files_left_in_pool" not in str(node.job(succeeded(node, job))["notices"])
 
     def test_sent_files_keep_their_times(self, node, tmp_path):
         sent = send_with_times(node, tmp_path, apart_s=0.05)

@@ -9,7 +9,7 @@ The task looks at the Pod and takes the next step, so any holder can continue at
     waiting                  report why, and copy the files in; delete it if it can never start
     its image has failed     delete it; perhaps create a second Pod that uses the machine's copy
     running                  follow its log, and pass on a kill
-    its job has ended        read the rest of the log, fetch output and artifacts, report the result
+    its job has ended        read the rest of the log, fetch its output and files, report the result
     its files can't be read  keep the Pod, and try again for `KUBERNETES_FETCH_S`
     being evicted            send its stop plan, and fetch its saved state once its job has stopped
     deleted, evicted, gone   the attempt is lost; `witness.py` says whether its job never ran
@@ -48,6 +48,7 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     secret_manifest,
 )
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS, SIDECAR, Pod
+from actors.backends.job_supervisor.pools.kubernetes.pod_folder import PodFolder
 from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState, state_for_pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.pulls import FailedPull, Pulls, copy_notice
@@ -59,7 +60,6 @@ from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
 from actors.backends.job_supervisor.pools.port import CTRL_C_KILL, End, Events, Handover
 from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.listing import FileEntry
-from actors.core.files.work_port import LEFT_FOLDER
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings, unkept_start
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.errors import JobdError
@@ -99,6 +99,7 @@ class PodAttempt:
         self.changed = asyncio.Event()
         self._cluster = cluster
         self._transfers = Transfers(cluster.sidecars)
+        self._folder = PodFolder(self._transfers, cluster.events, handover)
         self._handover = handover
         self._key, self._launch = handover.key, handover.launch
         self._may_create = handover.may_start
@@ -116,6 +117,7 @@ class PodAttempt:
         self._failing_since = NEVER
         self._has_complained = False
         self._unfetched: tuple[float, _Stop | None] | None = None  # at the first failed fetch
+        self._started_at: float | None = None
         self._log: PodLog | None = None
         self._state: PodState | None = None
 
@@ -367,7 +369,7 @@ class PodAttempt:
     # -- while the job runs
 
     def _started(self, pod: Pod, started_at: float) -> None:
-        cluster = self._cluster
+        cluster, self._started_at = self._cluster, started_at
         ran_s = cluster.api.now() - started_at - 1  # the time of the start is rounded down
         cluster.events.started(self._key, int(max(0, ran_s) * 1000))
         if pod.failed_pull:
@@ -430,7 +432,7 @@ class PodAttempt:
                 cause = await self._transfers.fetch_result(pod, self._launch, output)
             except (CopyError, OSError) as error:
                 output_error = _uncopied("output", error)
-        artifacts_error = await self._fetch_artifacts(pod, was_stopped=bool(cause))
+        has_unmatched, artifacts_error = await self._fetch_artifacts(pod)
         await self._finish_log()
         problem = state_error or output_error or artifacts_error
         if problem and sidecar.running and (pause_s := self._pause_after(pod, problem)):
@@ -438,24 +440,22 @@ class PodAttempt:
         end = (
             End("lost", output_error) if output_error else outcome.result(pod, self._launch, cause)
         )
-        return end._replace(artifacts_error=artifacts_error)
+        has_terms = await self._folder.fetch(
+            pod, was_stopped=bool(cause), has_unmatched=has_unmatched
+        )
+        return end._replace(artifacts_error=artifacts_error, has_folder_terms=has_terms)
 
-    async def _fetch_artifacts(self, pod: Pod, *, was_stopped: bool) -> str:
-        """Fetch the artifacts or return why not. If a pattern has no match, add the folder."""
+    async def _fetch_artifacts(self, pod: Pod) -> tuple[bool, str]:
+        """Return whether a pattern has no match, and why the artifacts can't be fetched."""
         if (work := self._launch.work) is None or not work.artifacts:
-            return ""
+            return False, ""
         try:
             if not pod.container(SIDECAR).state.running:
                 raise CopyError("its sidecar was killed")
             all_match = await self._transfers.fetch_artifacts(pod, work, mount_points(self._launch))
         except (CopyError, OSError) as error:
-            return _uncopied("artifacts", error)
-        try:
-            if not (all_match or was_stopped):
-                await self._transfers.fetch_folder(pod, Path(self._handover.directory, LEFT_FOLDER))
-        except (CopyError, OSError) as error:
-            self._cluster.events.left_behind(self._key, _uncopied("folder", error))
-        return ""
+            return False, _uncopied("artifacts", error)
+        return not all_match, ""
 
     def _pause_after(self, pod: Pod, problem: str) -> float:
         """Return the time until the next try to fetch a Pod's files, or 0 to give them up."""
@@ -483,6 +483,9 @@ class PodAttempt:
         elif self._seen is None and not self._may_create:
             self._cluster.events.noted(self._key, UNREAD_END)
         end = self._ended_as or outcome.loss(pod or self._seen, is_gone=pod is None)
+        if self._started_at is not None:
+            ran_s = self._cluster.api.now() - self._started_at
+            end = end._replace(has_folder_terms=self._folder.lose(ran_s))
         is_unstarted = end.reason == "lost" and self._witness.never_ran
         return end._replace(obstacle=NOT_STARTED) if is_unstarted else end
 

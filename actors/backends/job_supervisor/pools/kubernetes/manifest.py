@@ -34,6 +34,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
     SIDECAR,
     SIGNPOST_ANNOTATION,
     TOOLS,
+    WRITTEN_FILES_ANNOTATION,
     Pod,
 )
 from actors.core.files.layout import CONTAINER_WORK
@@ -129,10 +130,12 @@ def pod_manifest(
         target = _USERS if _is_rootless(user) else script.USERS_LINK
         job["volumeMounts"].append(_mount(target, script.USERS))
     waits = "yes" if entries or launch.checkpoint or launch.input_json is not None else ""
-    init = helper | {"name": INIT, "command": _literal(script.command("prepare", waits, text))}
+    stays = _stays_for_files(launch)
+    prepare = script.command("prepare", waits, stays, text)
+    init = helper | {"name": INIT, "command": _literal(prepare)}
     guard = helper | {
         "name": SIDECAR,
-        "command": _literal(_guard(launch, records=bool(redirected))),
+        "command": _literal(_guard(launch, stays, records=bool(redirected))),
     }
     if lenders:  # the job's container has just pulled, and must not run without its sidecar
         guard[_POLICY] = policy or "IfNotPresent"
@@ -145,6 +148,7 @@ def pod_manifest(
             KEY_ANNOTATION: key,
             EPOCH_ANNOTATION: str(holder.epoch),
             "jobd/name": container.name,
+            **({WRITTEN_FILES_ANNOTATION: "true"} if stays else {}),
             **({SIGNPOST_ANNOTATION: signpost} if redirected else {}),
             **({FAILED_PULL_ANNOTATION: failed_pull} if failed_pull else {}),
         },
@@ -395,12 +399,19 @@ def _helper(settings: KubernetesSettings) -> Json:
     }
 
 
-def _guard(launch: Launch, *, records: bool) -> list[str]:
-    has_files = "yes" if launch.checkpoint or (launch.work and launch.work.artifacts) else ""
+def _stays_for_files(launch: Launch) -> str:
+    """Return `always`, or the seconds after which the sidecar stays if the job has written."""
+    if launch.checkpoint or (launch.work and launch.work.artifacts):
+        return "always"
+    terms = launch.pool.folder_terms if launch.pool else None
+    return str(terms.costly_after_ms // 1000) if terms else ""
+
+
+def _guard(launch: Launch, stays: str, *, records: bool) -> list[str]:
     timeout = f"{launch.timeout_ms / 1000:.3f}" if launch.timeout_ms else ""
     stopping = script.stopping(launch, launch.kill_grace_ms / 1000)
     sizes = (limits.KUBERNETES_LOG_BYTES, limits.KUBERNETES_SHORT_LOG_BYTES) if records else ()
-    return script.command("guard", has_files, timeout, *stopping, *sizes)
+    return script.command("guard", stays, timeout, *stopping, *sizes)
 
 
 def _literal(texts: Sequence[str]) -> list[str]:

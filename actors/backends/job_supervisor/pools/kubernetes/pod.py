@@ -19,6 +19,7 @@ POOL_LABEL: Final = "jobd/pool"
 KEY_ANNOTATION: Final = "jobd/attempt"
 EPOCH_ANNOTATION: Final = "jobd/epoch"
 SIGNPOST_ANNOTATION: Final = "jobd/signpost"
+WRITTEN_FILES_ANNOTATION: Final = "jobd/keeps-written-files"
 FAILED_PULL_ANNOTATION: Final = "jobd/failed-pull"
 
 
@@ -131,6 +132,11 @@ class Pod(Fields, frozen=True):
     def failed_pull(self) -> str:
         """The error of the Pod that it replaces, if it uses its machine's copy of the image."""
         return self.metadata.annotations.get(FAILED_PULL_ANNOTATION, "")
+
+    @property
+    def keeps_written_files(self) -> bool:
+        """Whether its sidecar stays for the files of costly work. That of 0.8.0 doesn't."""
+        return WRITTEN_FILES_ANNOTATION in self.metadata.annotations
 
     @property
     def path(self) -> str:

@@ -23,13 +23,14 @@ name_user() {
     [ "$(id -u)" = 0 ] || cmp -s /etc/passwd $TOP/passwd || ln -sf /etc/passwd $ROOT/jobd/.passwd
 }
 
-prepare() { # WAITS REDIRECT_SCRIPT
+prepare() { # WAITS STAYS REDIRECT_SCRIPT
     umask 0
     mkdir -p $ROOT/jobd && : >$ROOT/jobd/output || exit
-    [ -z "$2" ] || printf '%s\n' "$2" >$ROOT/jobd/.redirect.sh || exit
+    [ -z "$3" ] || printf '%s\n' "$3" >$ROOT/jobd/.redirect.sh || exit
     name_user
     mkdir -p $LOG && mkfifo $TOP/pipe && ln $TOP/pipe $ROOT/jobd/.log
     while [ "$1" ] && [ ! -e $TOP/ready ]; do sleep 0.1; done
+    [ "$2" = always ] || look work | sha256sum >$TOP/sent
 }
 
 # `exec` can't close stdin, hence the size. The archive's last member proves that it is complete.
@@ -225,7 +226,7 @@ leave_log() { # SHORT_BYTES
 # -- the sidecar
 
 # Exit code 0 says that there is nothing to fetch, and frees the Pod's resources without JobD.
-guard() { # HAS_FILES TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
+guard() { # STAYS TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
     trap "outlast_job $3 $4 $6" TERM
     if [ "$5" ]; then
         exec 2>/dev/null
@@ -235,9 +236,15 @@ guard() { # HAS_FILES TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
     [ -z "$2" ] || { sleep "$2"; stop timeout "$3" "$4"; } &
     while runs "$job"; do pause 1; done
     if [ -z "$5" ] || leave_log "$6"; then
-        [ "$1" ] || [ -e $TOP/cause ] || [ "$(output_size)" != 0 ] || exit 0
+        has_files "$1" || [ -e $TOP/cause ] || [ "$(output_size)" != 0 ] || exit 0
     fi
     while :; do pause 3600; done
+}
+
+has_files() { # STAYS: `always`, or the seconds after which written files count
+    [ "$1" != always ] || return 0
+    [ "$1" ] && [ $(($(date +%s) - $(stat -c %Y $TOP/sent))) -ge "$1" ] || return
+    ! look work | sha256sum | cmp -s - $TOP/sent
 }
 
 pause() { # SECONDS: unlike a plain `sleep`, it lets a trap run

@@ -33,7 +33,7 @@ from actors.core.files.settling import Stamps
 from actors.core.supervisor.launch import Launch, Work
 from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_size
 from actors.folders.collecting import stand_in
-from actors.folders.state_archive import StateFile, state_pieces
+from actors.folders.state_archive import WORK, StateFile, state_pieces
 from actors.folders.tar_reader import TarReader
 from actors.limits import (
     FILE_SET_ENTRIES,
@@ -107,19 +107,34 @@ class Transfers:
         """Copy the artifacts, and return whether all patterns match. Raises CopyError, OSError."""
         matches = await repeated(partial(self._list, pod, work, left_out))
         with incoming_artifacts(work) as archive:
-            for names in _batches(matches.names):
-                pack = partial(self._pack, pod, names, archive, archive.tell())
-                matches.unpackable += await repeated(pack)
-            for path in matches.unpackable:
-                archive.write(stand_in(path).tobuf())
-            archive.write(TAR_END)
+            await self._pack_all(pod, matches.names, matches.unpackable, archive)
         return not await asyncio.to_thread(has_unmatched, work)
 
-    async def fetch_folder(self, pod: Pod, path: Path) -> None:
-        """Copy the whole working directory into an archive. Raises CopyError, OSError."""
-        with incoming(path, keeps_reserve=True) as archive:
-            await repeated(partial(self._pack, pod, b".\n", archive, 0))
-            archive.write(TAR_END)
+    async def look_at_folder(self, pod: Pod, left_out: Sequence[str]) -> Stamps:
+        """Return the size and the time of each file in the working directory. Raises CopyError."""
+        # `list` makes the files readable, and only its output has names with a line break intact.
+        listing = await repeated(partial(self._listing, pod, ("list", *left_out)))
+        names = {name.removeprefix("./") for name in listing.split("\0")}
+        seen = await repeated(partial(self.look, pod, [WORK]))
+        stamps = {path.removeprefix(f"{WORK}/"): stamp for path, stamp in seen.items()}
+        odd = dict.fromkeys((name for name in names if "\n" in name), (0, 0))
+        return {path: stamp for path, stamp in stamps.items() if path in names} | odd
+
+    async def fetch_folder(self, pod: Pod, paths: Sequence[str], place: Path) -> None:
+        """Copy files of the working directory into an archive. Raises CopyError, OSError."""
+        names = [os.fsencode(f"./{path}") for path in paths if "\n" not in path]
+        with incoming(place, keeps_reserve=True) as archive:
+            await self._pack_all(pod, names, [path for path in paths if "\n" in path], archive)
+
+    async def _pack_all(
+        self, pod: Pod, names: Iterable[bytes], unpackable: Iterable[str], archive: BinaryIO
+    ) -> None:
+        missing = list(unpackable)
+        for batch in _batches(names):
+            missing += await repeated(partial(self._pack, pod, batch, archive, archive.tell()))
+        for path in missing:
+            archive.write(stand_in(path).tobuf())
+        archive.write(TAR_END)
 
     async def fetch_named(
         self, pod: Pod, folders: Iterable[str], paths: Iterable[str], archive: BinaryIO
@@ -135,6 +150,12 @@ class Transfers:
         return unread
 
     async def _lines(self, pod: Pod, function: str, folders: Iterable[str]) -> str:
+        listing = await self._listing(pod, (function, *folders))
+        if not listing.endswith("end\n"):
+            raise BrokenCopyError("the list of its files has arrived incomplete")
+        return listing.removesuffix("end\n")
+
+    async def _listing(self, pod: Pod, arguments: tuple[str, ...]) -> str:
         listing = bytearray()
 
         async def take(data: bytes) -> None:
@@ -142,10 +163,8 @@ class Transfers:
             if len(listing) > _LISTING_BYTES:
                 raise CopyError("it has too many files")
 
-        await self._run(pod, (function, *folders), take=take, is_long=True)
-        if not listing.endswith(b"end\n"):
-            raise BrokenCopyError("the list of its files has arrived incomplete")
-        return os.fsdecode(bytes(listing)).removesuffix("end\n")
+        await self._run(pod, arguments, take=take, is_long=True)
+        return os.fsdecode(bytes(listing))
 
     async def look(self, pod: Pod, folders: Iterable[str]) -> Stamps:
         """Return the size and the time of each saved file. Raises CopyError, BrokenCopyError."""
