@@ -22,6 +22,8 @@ ARRIVED = bound(None, "Pending", conditions=SCHEDULED)
 PULLING = bound(WAITING, "Pending", conditions=SCHEDULED)
 RUNNING = bound({"containerID": "c", "state": {"running": {}}}, "Running")
 REJECTED = bound(reason="OutOfcpu", message="Pod was rejected: no CPU")
+NO_SANDBOX = {"conditions": [{"type": "PodReadyToStartContainers", "status": "False"}]}
+AFTER_INIT = {"initContainerStatuses": [{"containerID": "c", "state": {"terminated": {}}}]}
 DELETED = {"metadata": {"deletionTimestamp": ZERO}}
 
 # The versions, the type of the last event, its time, and whether the job has never run.
@@ -38,6 +40,9 @@ HISTORIES = {
     "rejected before its adoption": ([REJECTED, REJECTED], "MODIFIED", 1, False),
     "preempted during a pull": ([PULLING, bound(MISSING) | DELETED], "MODIFIED", 1, True),
     "evicted during a pull": ([bound(WAITING, reason="Evicted")], "", 1, True),
+    "stopped after an init container": ([bound(WAITING, **AFTER_INIT, **NO_SANDBOX)], "", 1, True),
+    "failed by a controller after it": ([bound(WAITING, **AFTER_INIT)], "", 1, False),
+    "failed before its sandbox": ([bound(WAITING, **NO_SANDBOX)], "", 1, False),
     "still being evicted": ([bound(WAITING, "Pending", reason="Evicted")], "", 1, False),
     "evicted without a status": ([bound(reason="Evicted")], "", 1, False),
     "its container has vanished": ([RUNNING, bound(MISSING)], "MODIFIED", 1, False),

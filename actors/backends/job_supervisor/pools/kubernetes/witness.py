@@ -62,4 +62,10 @@ def _is_kubelets_last_word(pod: Pod, now: float) -> bool:
         return False
     ends = (each.state.terminated for each in pod.status.containers)
     has_stopped = pod.status.reason in _STOPPED_BY_KUBELET or any(e and e.exit_code for e in ends)
-    return pod.is_over and has_stopped and bool(pod.container(JOB).name)
+    return pod.is_over and (has_stopped or _has_lost_sandbox(pod)) and bool(pod.container(JOB).name)
+
+
+def _has_lost_sandbox(pod: Pod) -> bool:
+    """Between two init containers, only this shows a stop. A kubelet creates no second sandbox."""
+    had_sandbox = any(each.container_id for each in pod.status.containers)
+    return had_sandbox and pod.condition("PodReadyToStartContainers", "False") is not None
