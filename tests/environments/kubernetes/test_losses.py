@@ -3,7 +3,7 @@
 import pytest
 
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED
-from tests.environments.kubernetes.holder import launch_of
+from tests.environments.kubernetes.holder import WITHOUT_SHELL, launch_of
 from tests.environments.pools.kubernetes_engine import IMAGE
 from tests.integration.node_process import until
 
@@ -36,6 +36,24 @@ def test_a_pod_that_is_deleted_before_its_job_has_not_started(hold, cluster, spe
     until(lambda: status in cluster.kubectl(*get), 120)
     cluster.kubectl("delete", "--wait=false", holder.pod(key))
     assert (holder.end_of(key).reason, holder.end_of(key).obstacle) == ("lost", NOT_STARTED)
+
+
+def test_a_job_whose_sidecar_fails_before_it_has_not_started(hold):
+    tiny = {"requests": {"memory": "64Ki"}, "limits": {"memory": "64Ki"}}
+    holder = hold(pod_template={"spec": {"containers": [{"name": "jobd", "resources": tiny}]}})
+    end = holder.end_of(holder.run("true"))
+    assert (end.reason, end.obstacle) == ("lost", NOT_STARTED), end
+    assert "jobd-tools couldn't start" in end.detail
+
+
+@pytest.mark.parametrize("container", [{}, WITHOUT_SHELL])
+def test_a_job_whose_sidecar_fails_after_it_may_have_run(hold, container):
+    hook = {"postStart": {"exec": {"command": ["rm", "/v/tools/bin/sh"]}}}
+    job = {"name": "job", "lifecycle": hook, "volumeMounts": [{"name": "jobd", "mountPath": "/v"}]}
+    holder = hold(pod_template={"spec": {"containers": [job]}})
+    end = holder.end_of(holder.run("sleep 5", container=container, kill_grace_ms=1000))
+    assert (end.reason, end.obstacle) == ("lost", ""), end
+    assert "jobd couldn't start" in end.detail
 
 
 def test_a_running_pod_that_a_restarted_kubelet_rejects_may_have_run(hold, cluster):

@@ -129,6 +129,28 @@ def test_an_eviction_for_the_pods_own_storage_is_a_failure(message, is_own_fault
     assert (end.reason, end.obstacle) == (("spawn", "disk") if is_own_fault else ("lost", ""))
 
 
+@pytest.mark.parametrize(
+    ("name", "message", "reason"),
+    [
+        ("jobd", "context deadline exceeded", "lost"),
+        ("jobd", 'exec: "sh": not found', "lost"),  # the job may have run
+        ("jobd-init", "context deadline exceeded", "lost"),
+        ("jobd-tools", "context deadline exceeded", "lost"),
+        ("jobd-tools", 'exec: "sh": not found', "spawn"),
+        ("of-the-template", "context deadline exceeded", "spawn"),
+    ],
+)
+def test_a_sidecar_that_fails_to_start_is_named(name, message, reason):
+    failed = {"terminated": {"exitCode": 128, "reason": "StartError", "message": message}}
+    if name == "jobd":
+        pod = pod_of({"waiting": {}}, failed)
+    else:
+        pod = pod_of({"waiting": {}}, initContainerStatuses=[{"name": name, "state": failed}])
+    end = outcome.loss(pod)
+    assert end.reason == reason and name in end.detail and message in end.detail
+    assert outcome.obstacle(pod) == (end if reason == "lost" else None)
+
+
 def test_the_cause_of_an_eviction_arrives_only_with_the_final_phase():
     assert outcome.awaits_cause(pod_of(exited(143), exited(143), phase="Running"))
     assert not outcome.awaits_cause(pod_of(exited(143), exited(143), phase="Failed"))

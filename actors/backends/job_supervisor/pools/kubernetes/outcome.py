@@ -15,8 +15,10 @@ from typing import Final
 
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
+    INIT,
     JOB,
     SIDECAR,
+    TOOLS,
     Phase,
     Pod,
 )
@@ -36,6 +38,7 @@ _OWN_STORAGE: Final = re.compile(
 _ALLOWED_USER: Final = re.compile(r"runAsUser: Invalid value: \d+: must be in the ranges: \[(\d+)")
 _UNUSED_QUOTA: Final = re.compile(r"used: (\S+?=0,)+ limited: ")
 _UNKNOWN_ENDS: Final = ("ContainerStatusUnknown", "Unknown")
+_START_ERRORS: Final = ("StartError", "ContainerCannotRun")
 _UNREPORTED_S: Final = 30.0  # after the grace period of a deletion, its node counts as lost
 
 
@@ -93,6 +96,18 @@ def obstacle(pod: Pod) -> End | None:
             if container.name == JOB:
                 return _start_failure(waiting.message)
             return _helper_failure(container.name, waiting.message)
+    return _unstarted_sidecar(pod)
+
+
+def _unstarted_sidecar(pod: Pod) -> End | None:
+    """A busy machine may fail to start any container. `witness.py` says whether the job has run."""
+    for name in (TOOLS, INIT, SIDECAR):
+        ended = pod.container(name).state.terminated or Phase()
+        would_fail_again = name != SIDECAR and _BAD_PROGRAM.search(ended.message)
+        if ended.reason in _START_ERRORS and not would_fail_again:
+            remedy = "set `resources.cpu` if its machine is overloaded, or check the `pod_template`"
+            cause = f"its sidecar's container {name} couldn't start: {ended.message.strip()}"
+            return End("lost", f"{cause}; {remedy}")
     return None
 
 
@@ -138,6 +153,8 @@ def loss(pod: Pod | None, *, is_gone: bool = False) -> End:
         return End("lost", f"Kubernetes has ended its Pod: {why}")
     if is_gone or pod.metadata.deletion_timestamp is not None:
         return End("lost", "its Pod was deleted outside JobD")
+    if (unstarted := _unstarted_sidecar(pod)) is not None:
+        return unstarted
     # Native sidecars are among the init containers, and they are killed after the job.
     is_blocked = pod.container(JOB).state.waiting is not None
     for container in pod.status.init_container_statuses:
@@ -168,7 +185,7 @@ def result(pod: Pod, launch: Launch, cause: str) -> End:
     job = pod.container(JOB)
     ended = job.state.terminated
     assert ended is not None, "its job has ended"
-    if ended.reason in ("StartError", "ContainerCannotRun"):
+    if ended.reason in _START_ERRORS:
         return _start_failure(ended.message)
     number = ended.exit_code - _SIGNALLED
     end = End("exit", code=ended.exit_code, image=job.image_id.rpartition("@")[2])
