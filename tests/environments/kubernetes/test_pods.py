@@ -203,6 +203,15 @@ def test_a_job_waits_for_a_gpu_with_the_schedulers_message(holder, cluster):
     assert holder.end_of(cancelled).kill_reason == "by me"
 
 
+def test_a_job_without_cpu_waits_for_a_full_machine(holder, cluster):
+    cores = int(cluster.items("nodes")[0]["status"]["allocatable"]["cpu"])
+    large = holder.run("echo ready; sleep 600", cpu_milli=1000 * cores - 100)
+    holder.await_log(large, "ready")
+    holder.await_wait(key := holder.run("true"), "Insufficient cpu")
+    holder.pool.forget(large)
+    assert holder.end_of(key).code == 0
+
+
 def test_a_pod_that_is_stuck_shows_the_kubelets_warning(hold):
     mount = {"name": "job", "volumeMounts": [{"name": "data", "mountPath": "/data"}]}
     volume = {"name": "data", "configMap": {"name": "absent"}}

@@ -57,6 +57,17 @@ def test_resources_are_requests_and_limits():
 
 
 @pytest.mark.parametrize(
+    ("cpu_milli", "sidecar", "request_"),
+    [(0, {}, "100m"), (50, {}, "10m"), (0, {"resources": {"limits": {"cpu": "50m"}}}, "10m")],
+)
+def test_the_pod_of_a_job_without_cpu_reserves_a_little(cpu_milli, sidecar, request_):
+    template = {"spec": {"containers": [{"name": "jobd"} | sidecar]}}
+    spec = spec_of(template=template, cpu_milli=cpu_milli)
+    assert spec["initContainers"][-1]["resources"]["requests"]["cpu"] == request_
+    assert bool(spec["containers"][0]["resources"]["requests"]) == bool(cpu_milli)
+
+
+@pytest.mark.parametrize(
     ("entrypoint", "command", "expected"),
     [
         (None, None, (None, None)),

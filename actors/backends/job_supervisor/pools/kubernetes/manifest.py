@@ -62,6 +62,9 @@ _SIDECAR_RESOURCES: Final = {
     "requests": {"cpu": "10m", "memory": "16Mi"},
     "limits": {"cpu": "500m", "memory": "128Mi"},
 }
+# An init container's request is the least that its Pod reserves, so a machine can't fill up with
+# jobs that have no `cpu`. A request of the job's container would override a LimitRange's default.
+_LEAST_REQUEST: Final = {"resources": {"requests": {"cpu": "100m"}}}
 _DEFAULTS: Final = {  # a template can change these
     "automountServiceAccountToken": False,
     "enableServiceLinks": False,
@@ -133,6 +136,8 @@ def pod_manifest(
     stays = _stays_for_files(launch)
     prepare = script.command("prepare", waits, stays, text)
     init = helper | {"name": INIT, "command": _literal(prepare)}
+    if not launch.cpu_milli and "resources" not in given.get(SIDECAR, {}):
+        init = _merged(init, _LEAST_REQUEST)
     guard = helper | {
         "name": SIDECAR,
         "command": _literal(_guard(launch, stays, records=bool(redirected))),
