@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from actors.backends.disk import check_room
-from actors.core.files.patterns import Patterns
+from actors.core.files.patterns import Patterns, names_of
 from actors.core.files.work_port import ARCHIVE, PARTIAL
 from actors.core.supervisor.launch import Work
 
@@ -74,6 +74,6 @@ def has_unmatched(work: Work) -> bool:
     ):
         while unmatched and (member := tar.next()) is not None:
             if not member.isdir():
-                unmatched = Patterns(unmatched).unmatched([member.name])
+                unmatched = Patterns(unmatched).unmatched(["/".join(names_of(member.name))])
             tar.members.clear()  # type: ignore[attr-defined]
     return bool(unmatched)

@@ -17,7 +17,7 @@ class Exec:
             await take(b"./out\0")
             return 0, ""
         list(stdin)
-        await take(tar_header(FileEntry("out", "file", 20 * len(PIECE))))
+        await take(tar_header(FileEntry("./out", "file", 20 * len(PIECE))))
         if self.breaks:
             raise self.breaks.pop()
         for piece in (*[PIECE] * 20, TAR_END):

@@ -30,7 +30,11 @@ def fetch(api, directory):
     work = Work(
         directory=str(directory), chunks="", has_volume=True, first_folder="", artifacts=("out",)
     )
-    asyncio.run(Transfers(Sidecars(api)).fetch_artifacts(POD, work))
+    return asyncio.run(Transfers(Sidecars(api)).fetch_artifacts(POD, work))
+
+
+def test_a_fetched_artifact_matches_its_pattern(tmp_path):
+    assert fetch(Exec(), tmp_path) is True
 
 
 def test_artifacts_do_not_fill_the_disk_of_the_node(tmp_path, monkeypatch):
@@ -59,7 +63,7 @@ def test_a_copy_that_keeps_breaking_is_given_up(tmp_path):
         asyncio.run(Transfers(Sidecars(Exec(CUT, CUT, CUT))).copy_in(POD, launch, []))
     fetch(Exec(CUT, silence), tmp_path)
     with tarfile.open(tmp_path / ARCHIVE) as archive:
-        assert [(each.name, each.size) for each in archive] == [("out", 20 * len(PIECE))]
+        assert [(each.name, each.size) for each in archive] == [("./out", 20 * len(PIECE))]
 
 
 @pytest.mark.limits(POOL_COPY_TRIES=3)
