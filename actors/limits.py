@@ -901,6 +901,10 @@ WSL_BUILDS_PERCENT: Final = 25
 OVERDUE_NOTED_PERCENT: Final = 25
 # The search for such files. After that, the folder stays, and the job names the files found so far.
 LEFT_FILES_SEARCH_S: Final = 5
+# The same search, as long as it finds only caches. After that, the folder stays too.
+CACHE_SEARCH_S: Final = 120
+# The size from which a container's cache gets the advice to mount a volume.
+LARGE_CACHE_BYTES: Final = 64 * 1024 * 1024
 # Kept folders that one node hashes at once. A request for a further folder gets Busy (429).
 FOLDER_READINGS: Final = 4
 # A file that you view while its job runs. Copy a larger file with `jobctl job exec`.

@@ -18,7 +18,8 @@
             .jobd-arguments/ the large arguments of a Python function
             entries          for a container: the files that its job supervisor copies into it
             artifacts.tar    for a container: the files that its job supervisor has copied out
-            places           for a container: the folders in it that may have artifacts
+            places           for a container: the folders in it that may have files to keep
+            caches           for a container: see `cache_report.py`
             secrets/         see `secret_files.py`
             ready            the id of the boot in which the attempt was allowed to start
             mounted/         for containerd: the container's files, if they are kept
@@ -76,6 +77,7 @@ from actors.core.files.work_port import (
     FINISHED,
     FOR_WORKER,
     LEFT_FOLDER,
+    READY,
     Check,
     Stage,
 )
@@ -138,7 +140,7 @@ class WorkDirectories:
     def stage(self, attempt: str) -> Stage:
         """Return how far an attempt has got."""
         try:
-            ready_in = (self.path(attempt) / "ready").read_text()
+            ready_in = (self.path(attempt) / READY).read_text()
         except FileNotFoundError:
             return "new"
         return "ready" if ready_in == self._boot_id else "restarted"
@@ -215,7 +217,7 @@ class WorkDirectories:
             return
         directory = self.create(attempt)
         directory.chmod(0o700)
-        (directory / "ready").touch()
+        (directory / READY).touch()
         if Path(source).name == LEFT_FOLDER:
             Path(source).rename(directory / LEFT_FOLDER)
         elif not (directory / FILES).exists():
@@ -248,8 +250,8 @@ class WorkDirectories:
     def _finish(self, attempt: str) -> None:
         directory = self.path(attempt)
         (directory / "ready.part").write_text(self._boot_id)  # an empty marker means a restart
-        (directory / "ready.part").replace(directory / "ready")
-        for each in (directory / "ready", directory, self._root, self._root.parent):
+        (directory / "ready.part").replace(directory / READY)
+        for each in (directory / READY, directory, self._root, self._root.parent):
             sync_path(each)
 
     @refusing(_WHAT)
@@ -316,7 +318,7 @@ class WorkDirectories:
             except OSError as error:
                 if error.errno not in NO_ROOM:
                     raise
-                (directory / "ready").unlink(missing_ok=True)
+                (directory / READY).unlink(missing_ok=True)
                 trash = directory
             _empty_out(trash, check)
 

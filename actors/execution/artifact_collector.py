@@ -8,6 +8,7 @@ from functools import partial
 
 from msgspec.structs import replace
 
+from actors.core.files.container_files import is_from_container
 from actors.core.files.kept import Selection, workspace_folder
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import Stage
@@ -166,6 +167,7 @@ class ArtifactCollector:
             self._folders.store.admit(folder, {}, None, check)  # which deletes its secret files
             in_folder = Selection(folder, relative_only(paths))
             packed = self._folders.contents.pack(in_folder, None, store, check)
+            packed = packed.without({e.path for e in packed.entries if is_from_container(e.path)})
             if self._store.has_archive(
                 attempt
             ):  # from elsewhere in a container, or a pool's result

@@ -242,6 +242,14 @@ class ExecutorSlot(LoopActor):
         self._supervisor = addresses.supervisor(entry.record.executor)
         return [Tell(self._supervisor, Follow(message.attempt)), *self._act()]
 
+    @property
+    def _may_have_folder(self) -> bool:
+        """Whether the job supervisor may have made a folder for an attempt that had no files."""
+        if self._exit is not None and self._exit.left_in:
+            return True
+        is_container = self._spec is not None and self._spec.executor == "container"
+        return is_container and self._directories is not None
+
     def _new_files(self) -> AttemptFiles:
         assert self._spec is not None, "Begin brought the spec"
         assert self._directories is not None, "a node that runs jobs with files has a disk"
@@ -510,7 +518,9 @@ class ExecutorSlot(LoopActor):
         """End an attempt that has exited. If it has artifacts, free its GPUs and collect them."""
         exit_ = self._exit
         assert self._spec is not None, "Begin brought the spec"
-        if exit_ is not None and (exit_.left_in or may_have_result_files(self._spec, exit_)):
+        if exit_ is not None and (
+            self._may_have_folder or may_have_result_files(self._spec, exit_)
+        ):
             self._files = self._files or self._new_files()
         files = self._files
         if files is None or exit_ is None:
@@ -602,7 +612,7 @@ class ExecutorSlot(LoopActor):
             if self._archived is None:
                 return
         attempt = self.attempt
-        if self._exit is not None and self._exit.left_in:
+        if self._may_have_folder:
             self._files = self._files or self._new_files()
         if self._files is not None:
             if (lost := self._files.unkept_loss(self._exit)) is not None:

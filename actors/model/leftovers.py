@@ -10,6 +10,7 @@ from actors.model.notice import StoredNotice
 
 LEFTOVERS_SCHEMA: Final = 8
 UNSAVED_SCHEMA: Final = 10
+CACHES_SCHEMA: Final = 12
 
 Place = Literal["folder", "checkpoint"]
 
@@ -34,6 +35,13 @@ class Unsaved(msgspec.Struct, frozen=True, array_like=True, gc=False):
     has_by_products: bool = False  # logs or compiled modules
 
 
+class SkippedCache(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """A cache that a job has filled, and that its node didn't keep."""
+
+    path: str
+    size_bytes: int
+
+
 class Leftovers(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The files that a task has left. With `has_state`, a resume can continue after its success."""
 
@@ -41,3 +49,4 @@ class Leftovers(msgspec.Struct, frozen=True, array_like=True, gc=False):
     warnings: tuple[StoredNotice, ...] = ()
     has_state: bool = False
     unsaved: Unsaved | None = None
+    caches: tuple[SkippedCache, ...] = ()

@@ -54,7 +54,7 @@ from actors.model.keeping import (
     Keep,
     Uptime,
 )
-from actors.model.leftovers import UNSAVED_SCHEMA
+from actors.model.leftovers import CACHES_SCHEMA, UNSAVED_SCHEMA
 from actors.model.login import Login
 from actors.model.module import Module
 from actors.model.node import SETTINGS_SCHEMA, WINDOWS_DRIVE_SCHEMA, NodeRecord
@@ -125,6 +125,10 @@ def _has_losses_of_9(record: Job | Task, start: FreshStart | None = None) -> boo
     if start is not None and (start.is_after_pool or start.copy_age_ms or start.busy):
         return True
     return bool(record.last) and any(map(_LACKS_STATE, record.last))
+
+
+def _has_caches(record: Job | Task) -> bool:
+    return record.left is not None and bool(record.left.caches)
 
 
 def _is_unsaved(record: Job | Task) -> bool:
@@ -236,6 +240,8 @@ def _of_hook(hook: HookRecord) -> int:
 
 
 def _of_job(job: Job) -> int:
+    if _has_caches(job):
+        return CACHES_SCHEMA
     if job.stays_with:
         return HOLDING_SCHEMA
     if job.started_over:
@@ -352,6 +358,8 @@ def _of_step(step: Step) -> int:
 
 
 def _of_task(task: Task) -> int:
+    if _has_caches(task):
+        return CACHES_SCHEMA
     if _has_notices(task):
         return NOTICES_SCHEMA
     if _has_image(task):

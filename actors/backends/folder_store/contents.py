@@ -13,6 +13,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
+from actors.backends.cache_report import read_cache_report
 from actors.backends.copy_report import read_report
 from actors.backends.disk import link_or_copy, refusing
 from actors.backends.engine_files import Connect, has_private_files
@@ -49,6 +50,7 @@ from actors.folders.in_place import ArchiveInPlace, FolderInPlace, InPlace, Open
 from actors.folders.known_digests import KnownDigests
 from actors.folders.packing import Packed, Progress, Skipped, Store, is_folder, pack
 from actors.folders.tar_reader import Readable, TarReader
+from actors.model.leftovers import SkippedCache
 from actors.model.notice import Notice
 from actors.system.replace_file import replace_file
 
@@ -202,6 +204,16 @@ class FolderContents:
                 if not is_folder(found.stat) and sent.find(origin, stamp) is None:
                     yield WrittenFile(found.path, stamp.size_bytes, stamp.modified_ns)
             yield from (WrittenFile(each.path, 0, 0) for each in unreadable)
+
+    @refusing(_WHAT)
+    def given_paths(self, folder: str) -> list[str]:
+        """Return the paths in a folder on or above which the tag of a cache doesn't count."""
+        directory = self._work.path(folder)
+        return [*read_sent(directory).files, *read_cache_report(directory).void_tags]
+
+    def skipped_caches(self, attempt: str) -> Sequence[SkippedCache]:
+        """Return the caches that weren't copied out of an attempt's container."""
+        return read_cache_report(self._work.path(attempt)).skipped
 
     @refusing(_WHAT)
     def copy_written(self, selection: Selection, top: Path, check: Check) -> None:

@@ -28,6 +28,7 @@ from actors.core.files.work_port import (
     LEFT_FOLDER,
     MOUNTED,
     PARTIAL,
+    READY,
     Check,
 )
 from actors.errors import JobdError
@@ -59,7 +60,7 @@ class KeptDirectories:
                 SENT in names or any(self._work.path(name).glob(f"{FILES}/*"))
             )
         places = (FILES, MOUNTED, IN_ENGINE, ARCHIVE, LEFT_FOLDER)
-        return "ready" in names and not names.isdisjoint(places)
+        return READY in names and not names.isdisjoint(places)
 
     def exists(self, name: str) -> bool:
         """Return whether a folder is there."""

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from actors.model import keys
+from actors.model.leftovers import SkippedCache
 
 WORKSPACE: Final = "workspace-"
 
@@ -81,6 +82,13 @@ class WrittenFile(NamedTuple):
     path: str
     size_bytes: int
     modified_ns: int
+
+
+class CacheReport(msgspec.Struct, frozen=True):
+    """The caches that weren't copied out of a container, and the copied tags, which don't count."""
+
+    skipped: tuple[SkippedCache, ...] = ()
+    void_tags: tuple[str, ...] = ()  # beside the job's code, by their paths in the kept folder
 
 
 class Selection(msgspec.Struct, frozen=True):

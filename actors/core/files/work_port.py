@@ -10,6 +10,7 @@ WORK_ROOT: Final = "work"  # in the data directory
 FINISHED: Final = ".finished"  # follows the name of a project's folder while no attempt uses it
 # The names in an attempt's directory, which the node shares with the job supervisor.
 FILES: Final = "files"
+READY: Final = "ready"  # says that the attempt may have run
 GENERATION: Final = "generation"  # of a workspace; see `core/job/files/workspace_life.py`
 DIGESTS: Final = "digests"  # of the files in a workspace that have been read
 FOR_WORKER: Final = "worker"

@@ -134,6 +134,17 @@ def launch(
         return Launch(argv=("",), refusal="; ".join(filter(None, (waited, error.remedy))))
 
 
+def _keeps_all_after_ms(spec: JobSpec) -> int | None:
+    """Return the run time from which a container is costly work, which a server's never is."""
+    if spec.type != "container" or spec.server is not None or spec.placement.pool is not None:
+        return None
+    return _costly_after_ms(spec)
+
+
+def _costly_after_ms(spec: JobSpec) -> int:
+    return 0 if is_costly_run(spec, 0) else int(limits.COSTLY_WORK_S * 1000)
+
+
 def _project_origin(spec: JobSpec) -> dict[str, str]:
     """Identify a job's project by its folder on the sender's machine."""
     if PROJECT not in spec.environment and LOCAL_PROJECTS not in spec.environment:
@@ -170,6 +181,7 @@ def _limits(spec: JobSpec, usual: JobType[Any, Any]) -> dict[str, Any]:
         "log_bytes": limits.LOG_ATTEMPT_BYTES,
         "line_bytes": limits.LOG_LINE_BYTES,
         "output_bytes": limits.OUTPUT_BYTES,
+        "keeps_all_after_ms": _keeps_all_after_ms(spec),
     }
 
 
@@ -224,7 +236,7 @@ def in_pool(
     datasets = [
         PoolDataset(use.dataset, use.set, use.folder, use.copy) for use in work.spec.datasets
     ]
-    costly_after_ms = 0 if is_costly_run(work.spec, 0) else int(limits.COSTLY_WORK_S * 1000)
+    costly_after_ms = _costly_after_ms(work.spec)
     pool = replace(
         launched.pool or InPool(),
         gpus=gpu.count if gpu is not None else 0,

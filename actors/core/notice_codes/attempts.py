@@ -83,6 +83,9 @@ _CONTAINERS: Final = {
     "resumed_as_other_user": (
         "A resumed container runs as another user, who may be unable to change the saved files."
     ),
+    "files_left_in_container": (
+        "Costly work may have written files that the node couldn't copy out of its container."
+    ),
     "secrets_in_container": (
         "An exited container has the only copy of its job's files, so it stays, and the engine "
         "still stores that job's secrets."

@@ -56,6 +56,10 @@ CODES: Final[dict[str, str]] = {
     "uncopied_checkpoint": (
         "The job has `checkpoint.copy_every`, but its latest saves have no copy on another node."
     ),
+    "unkept_cache": (
+        "A container filled a large [cache](files.md#kept-folders) outside its volumes, so each "
+        "run downloads those files again."
+    ),
     "unmatched_artifacts": ("A path of `artifacts` or `--get` matched no file."),
     "unmoved_checkpoint": (
         "The job's checkpoint can't move to another node, so the job waits for the node that has "

@@ -265,6 +265,7 @@ class Launch(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     isolation: Isolation | None = None
     packages: Packages | None = None
     ignore: tuple[str, ...] = ()  # the codes of the notices that stay out of the log
+    keeps_all_after_ms: int | None = None  # the run time from which a container keeps all it wrote
 
     @property
     def secret_files(self) -> dict[str, str]:

@@ -13,6 +13,7 @@ from actors.model.notice import Notice, StoredNotice
 
 _CODES_BY_WORDS: Final = {
     "temporary working directory was deleted": "discarded_files",
+    "which its next run has to fetch again": "unkept_cache",
     "wrote none of its artifacts": "unwritten_artifacts",
     "the resume kept the job's own": "unreplaced_files",
     "which didn't end cleanly": "stranded_artifacts",

@@ -15,6 +15,7 @@ from typing import Final, Protocol
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.files.container_files import is_from_container
 from actors.core.files.kept import Selection, WrittenFile
 from actors.core.files.listing import Read
 from actors.core.files.sending import Sending
@@ -52,6 +53,7 @@ from actors.core.job.kept_files.folder_fate import (
     was_given_up,
     with_recorded_times,
 )
+from actors.core.job.kept_files.skipped_caches import FolderCaches, as_recorded, volume_advice
 from actors.core.job.work import load
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.level import level_of
@@ -67,7 +69,14 @@ from actors.execution.state_copies import StateCopies
 from actors.files.threads import FileThreads, Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys
-from actors.model.leftovers import LEFTOVERS_SCHEMA, LeftFiles, Leftovers, Place, Unsaved
+from actors.model.leftovers import (
+    LEFTOVERS_SCHEMA,
+    LeftFiles,
+    Leftovers,
+    Place,
+    SkippedCache,
+    Unsaved,
+)
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 from actors.runtime import Clock
@@ -97,6 +106,12 @@ class ContentStore(Protocol):
 
     def written(self, selection: Selection, check: Check) -> Iterator[WrittenFile]:
         """Yield the selected files that the job has created or changed."""
+
+    def given_paths(self, folder: str) -> Collection[str]:
+        """Return the paths in a folder on or above which the tag of a cache doesn't count."""
+
+    def skipped_caches(self, attempt: str) -> Sequence[SkippedCache]:
+        """Return the caches that weren't copied out of an attempt's container."""
 
     def copy_written(self, selection: Selection, top: Path, check: Check) -> None:
         """Put the written artifacts of an attempt into a directory."""
@@ -267,6 +282,7 @@ class AttemptFolders:
             )
             return Leftovers(warnings=warnings, has_state=True)
         left = await self._keep_folders(attempt, spec, exit_, ending, bool(stray_notices))
+        left = await self._with_caches(attempt, spec, left)
         if stray_notices:
             left = left or Leftovers()
             left = replace(left, warnings=(*stray_notices, *left.warnings))
@@ -280,6 +296,19 @@ class AttemptFolders:
         if left is not None and was_given_up(self._view, attempt):
             await self._record_late(attempt, spec, left)
         return left
+
+    async def _with_caches(
+        self, attempt: str, spec: JobSpec, left: Leftovers | None
+    ) -> Leftovers | None:
+        """Add the caches that weren't copied out of a container to those that go with a folder."""
+        caches = left.caches if left is not None else ()
+        if spec.type == "container":
+            caches += tuple(await self._threads.run(self.contents.skipped_caches, attempt))
+        if not caches:
+            return left
+        left = left or Leftovers()
+        warnings = (*left.warnings, *volume_advice(spec, caches))
+        return replace(left, warnings=warnings, caches=as_recorded(caches))
 
     async def _record_late(self, attempt: str, spec: JobSpec, left: Leftovers) -> None:
         """Record the own folder of an attempt that was given up before its files were known."""
@@ -331,8 +360,11 @@ class AttemptFolders:
     async def _discarded(self, attempt: str, spec: JobSpec, exit_: ExitRecord) -> Leftovers | None:
         """Name the written files in a folder that won't be kept."""
         await self.kept.take(attempt, exit_.left_in)
-        tally = await self._tally(Selection(attempt, _VISIBLE), own_files(spec, is_saved=False))
-        return Leftovers(warnings=(discarded_notice(tally),)) if tally.files else None
+        tally = await self._tally_own(Selection(attempt, _VISIBLE), spec, is_saved=False)
+        if not (tally.files or tally.caches):
+            return None
+        warnings = (discarded_notice(tally),) if tally.files else ()
+        return Leftovers(warnings=warnings, caches=tuple(tally.caches))
 
     async def leave_without_slot(self, attempt: str, exit_: ExitRecord) -> None:
         """Keep the folder of an attempt that was given up while this node was stopped."""
@@ -367,14 +399,15 @@ class AttemptFolders:
         if stay is None or not (stay.is_uncollected or self.kept.keep_ms):
             return Leftovers()
         if stay.work_ms:
-            is_own = own_files(spec, is_saved=are_artifacts_saved(ending, is_carried))
-            tally = await self._tally(Selection(attempt, _ALL), is_own)
+            is_saved = are_artifacts_saved(ending, is_carried)
+            tally = await self._tally_own(Selection(attempt, _ALL), spec, is_saved=is_saved)
             stay = fate(has_own_files=bool(tally))
         if stay is not None:
             await self.kept.keep(
                 attempt, stay.is_uncollected, is_left=not stay.has_failed, work_ms=stay.work_ms
             )
-        return Leftovers(self._named(attempt, {"folder": tally}), tuple(warnings))
+        gone = tuple(tally.caches) if stay is None else ()
+        return Leftovers(self._named(attempt, {"folder": tally}), tuple(warnings), caches=gone)
 
     async def _leave_shared(
         self, attempt: str, spec: JobSpec, work_ms: int, ending: Ending, left: Leftovers
@@ -393,8 +426,8 @@ class AttemptFolders:
         await self.kept.keep_shared(folder, attempt, work_ms, is_uncollected=is_uncollected)
         tallies: dict[Place, Tally] = {"checkpoint": saves}
         if spec.is_resumable:
-            is_own = own_files(spec, is_saved=ending.artifacts is not None)
-            tallies["folder"] = await self._tally(Selection(folder, _ALL), is_own)
+            whole, is_saved = Selection(folder, _ALL), ending.artifacts is not None
+            tallies["folder"] = await self._tally_own(whole, spec, is_saved=is_saved)
             warnings = [
                 *await self.resume_warnings(attempt),
                 *await self.path_warnings(attempt, spec),
@@ -406,7 +439,8 @@ class AttemptFolders:
             left = Leftovers(warnings=tuple(warnings))
         if ending.outcome == "succeeded" and not self.kept.keep_ms:
             return left
-        return Leftovers((*left.files, *self._named(attempt, tallies)), left.warnings, has_state)
+        files = (*left.files, *self._named(attempt, tallies))
+        return replace(left, files=files, has_state=has_state)
 
     async def _drop_image_packages(self, folder: str, spec: JobSpec, ending: Ending) -> None:
         is_interrupted = ending.outcome not in ("succeeded", "failed", "cancelled")
@@ -429,7 +463,8 @@ class AttemptFolders:
             return None
         folder, n = self.job_folder_of(attempt), keys.attempt_parts(attempt)[2]
         files = self._search(Selection(folder, _ALL, checkpoint=folder), Selection(folder, _ALL))
-        paths = (file.path for file in files if file.path not in secret_places(spec))
+        kept = (file.path for file in files if not is_from_container(file.path))
+        paths = (path for path in kept if path not in secret_places(spec))
         try:
             return await self._threads.run_long("check", lambda _: unsaved_after(n, paths))
         except JobdError:
@@ -437,20 +472,40 @@ class AttemptFolders:
 
     async def _tally(self, selection: Selection, is_counted: Callable[[str], bool]) -> Tally:
         tally = Tally()
-        files = (file for file in self._search(selection) if is_counted(file.path))
-        with suppress(JobdError):  # the tally is then incomplete, so its folder stays
-            await self._threads.run_long("check", lambda _: tally.count(files))
+        await self._count(tally, (e for e in self._search(selection) if is_counted(e.path)))
         return tally
 
-    def _search(self, *selections: Selection) -> Iterator[WrittenFile]:
+    async def _tally_own(self, selection: Selection, spec: JobSpec, *, is_saved: bool) -> Tally:
+        """Count the files that exist nowhere else. A tag may follow its cache, so count again."""
+        first = await self._tally(selection, is_own := own_files(spec, is_saved=is_saved))
+        if not first.tags:
+            return first
+        try:
+            given = await self._threads.run(self.contents.given_paths, selection.attempt)
+        except JobdError:
+            return first
+        tally, caches = Tally(), FolderCaches(spec, first.tags, given)
+        files = self._search(selection, has_only_caches=lambda: not tally.files)
+        await self._count(tally, caches.others(file for file in files if is_own(file.path)))
+        tally.caches = caches.measured
+        return tally
+
+    async def _count(self, tally: Tally, files: Iterator[WrittenFile]) -> None:
+        with suppress(JobdError):  # the tally is then incomplete, so its folder stays
+            await self._threads.run_long("check", lambda _: tally.count(files))
+
+    def _search(
+        self, *selections: Selection, has_only_caches: Callable[[], bool] = bool
+    ) -> Iterator[WrittenFile]:
         """Yield written files for a bounded time, because other jobs may be waiting for the GPU.
 
         The iterator blocks, and raises JobdError.
         """
-        until_s = self._clock.monotonic_s() + limits.LEFT_FILES_SEARCH_S
+        began_s = self._clock.monotonic_s()
 
         def check() -> None:
-            if self._clock.monotonic_s() > until_s:
+            most_s = limits.CACHE_SEARCH_S if has_only_caches() else limits.LEFT_FILES_SEARCH_S
+            if self._clock.monotonic_s() > began_s + most_s:
                 raise AskTimeout("the folder is too large")
 
         for selection in selections:

@@ -25,7 +25,6 @@ from actors.core.job.resume import why_not_saved
 from actors.core.job.work import load, load_job
 from actors.core.retention.remaining import remaining_files
 from actors.core.scheduling.waiting import spec_of
-from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.view import View
 from actors.core.text.artifact_paths import all_as_collected
 from actors.errors import Conflict, NodeUnreachable, NotFound
@@ -291,11 +290,6 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
             )
     elif saved(view, job_id):
         remedy = "To read its checkpoint, use --checkpoint instead of --folder."
-    elif JOB_TYPES[spec.type].files == "container" and not (spec.start_files or spec.artifacts):
-        remedy = (
-            "A container has a folder only if it has `files`, `build` or `artifacts` (--send, "
-            "--build or --get)."
-        )
     elif not has_own_folder(spec):
         remedy = "JavaScript jobs and commands with a `cwd` leave no folder."
         if spec.placement.pool is not None:

@@ -94,6 +94,7 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
         "notices",
         "left_files",
         "file_warnings",
+        "skipped_caches",
         "kept",
         "result_limits",
         "deleted",

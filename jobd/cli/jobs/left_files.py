@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
+from actors.core.text.sizes import size_text
 from actors.core.text.tensorboard_names import EVENT_FILES, is_event_file
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
@@ -81,7 +82,7 @@ def _time(stamp: str) -> str:
 
 
 def note_left_files(client: Client, job: dict[str, Any]) -> None:
-    """Name the files that only a job's nodes have."""
+    """Name the files that only a job's nodes have, and the caches that those didn't keep."""
     for left in job.get("left_files", ()):
         flags = _flags(job, left)
         note(
@@ -89,6 +90,9 @@ def note_left_files(client: Client, job: dict[str, Any]) -> None:
             f"  jobctl job download {hinted_id(client, job['id'])} {flags}",
         )
         mention_tensorboard(job["id"], f" {flags}", left["paths"])
+    if caches := job.get("skipped_caches"):
+        named = dict.fromkeys(f"{e['path']} ({size_text(e['size_bytes'])})" for e in caches)
+        note(f"jobctl: the job's node didn't keep these caches: {', '.join(named)}")
 
 
 def mention_tensorboard(job_id: str, flags: str, paths: Sequence[str]) -> None:

@@ -74,3 +74,14 @@ def unprivileged_node(
         yield node.start()
     finally:
         node.end()
+
+
+@pytest.fixture(scope="module")
+def costly_node(engine: Engine, tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+    """A node on which all work is costly, and a cache of 1 MiB is large."""
+    node = NodeProcess(tmp_path_factory.mktemp("node") / "data")
+    node.environment |= engine.environment
+    try:
+        yield node.lower(COSTLY_WORK_S=0, LEFT_FILES_SEARCH_S=60, LARGE_CACHE_BYTES=2**20).start()
+    finally:
+        node.end()

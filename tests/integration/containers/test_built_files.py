@@ -9,9 +9,10 @@ from unittest import mock
 import pytest
 
 from actors.backends.job_supervisor.containers.docker.client import Client
-from actors.backends.job_supervisor.containers.docker.search import Matches
-from actors.backends.job_supervisor.containers.engine import Search, Written
-from actors.core.files.patterns import Patterns
+from actors.backends.job_supervisor.containers.docker.contents import DockerContents
+from actors.backends.job_supervisor.containers.places import Places
+from actors.backends.job_supervisor.containers.writes import Outcome, Writes
+from actors.model import keys as store_keys
 from actors.model.build import BuildKeys
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.engines import IMAGE
@@ -38,7 +39,8 @@ class TestLikeSend:
 
 
 def test_only_written_files_are_kept_and_they_hold_neither_secrets_nor_the_image(way, engine):
-    owned = "RUN mkdir out && echo image >out/base && chown -R 1234 .\nVOLUME /app/out\nUSER 1234"
+    old = "mkdir out && touch -t 202001010000 out/base"  # a build may end in the job's first second
+    owned = f"RUN {old} && chown -R 1234 .\nVOLUME /app/out\nUSER 1234"
     way.write({"Dockerfile": DOCKERFILE + owned, "src/code": ""})
     way.node.call("PUT", "/secrets/key", b"swordfish", {"Content-Type": "application/octet-stream"})
     line = "umask 077; echo job | tee w ../out/w"
@@ -50,16 +52,23 @@ def test_only_written_files_are_kept_and_they_hold_neither_secrets_nor_the_image
     assert kept_files(way.node, job["id"]) == {"src/w": b"job\n", "out/w": b"job\n"}
 
 
-@pytest.mark.parametrize(("line", "roots"), [("true", []), ("touch /bin/new", ["new"])])
-def test_the_whole_image_is_compared_for_a_notice_only_if_a_file_is_new(engine, line, roots):
+@pytest.mark.parametrize(("line", "paths"), [("true", set()), ("touch /bin/new", {"/bin/new"})])
+def test_the_whole_image_is_compared_for_a_notice_only_if_a_file_is_new(
+    engine, tmp_path, line, paths
+):
     container = engine.docker("create", IMAGE, "sh", "-c", line)
     engine.docker("start", "--attach", container)
-    search = Search("/bin", Patterns(["."]), (), Written({}, (), is_for_notice=True))
+    places = Places(start="/bin", work="/bin", keeps_all=True)
+    quick = Outcome(has_succeeded=True, may_be_costly=False, is_for_notice=True)
     with Client(engine.host, 60) as client:
         client.diff = mock.Mock(wraps=client.diff)
-        assert Matches(client, container, search).roots == roots
+        contents = DockerContents(
+            client, store_keys.attempt("a", 0, 1), client.inspect_container(container)
+        )
+        (search,) = Writes(contents, tmp_path, places, quick).searches()
     engine.remove(container)
-    assert client.diff.called == bool(roots)
+    assert paths <= search.written.changed
+    assert client.diff.called == bool(paths)
 
 
 def test_an_artifact_in_the_checkpoint_counts_as_written(way):

@@ -13,11 +13,10 @@ from tests.integration.containers.jobs import IMAGE
 from tests.integration.containers.kills import running_job
 from tests.integration.containers.variants import outside_ci
 from tests.integration.job_files import outages
-from tests.integration.job_files.conftest import succeeded
+from tests.integration.job_files.conftest import kept_files, succeeded
 from tests.integration.node.data_moves import move_to_another_disk
 from tests.integration.node_process import running
 from tests.integration.supervisor.node import is_alive
-from tests.support.jobctl import Laptop
 
 CONTAINER = {"type": "container", "image": IMAGE, "command": ["sh", "-c", outages.TRAINING]}
 
@@ -44,10 +43,10 @@ def cut_power(engine, pc, job_ids):
             os.kill(engine.process(name), signal.SIGKILL)
 
 
-def check_loss_without_folder(pc, job_id):
+def check_loss_without_sent_files(pc, job_id, names):
     assert pc.ended(job_id)["reason"] == "node_lost"
-    refusal = Laptop(pc, pc.data.parent)("job", "download", job_id, "--folder")
-    assert "(--send, --build or --get)" in str(refusal.err)
+    if ENGINE != "containerd":  # which can't read a container
+        assert kept_files(pc, job_id).keys() >= {f"jobd-container/ck/{name}" for name in names}
 
 
 def test_the_files_outlast_a_power_cut(engine, pc, jobs, tmp_path):
@@ -75,21 +74,19 @@ def test_a_container_outlives_its_supervisor_and_saves_at_a_shutdown(pc, jobs):
         outages.check_date(pc, job_id)
 
 
-def test_a_container_without_a_folder_is_stopped_at_a_shutdown_and_says_how_to_keep_files(pc):
-    script = "trap 'echo stopped; exit 0' TERM; echo up; sleep 600 & wait"
-    (job_id,) = outages.start_training(pc, [CONTAINER | {"command": ["sh", "-c", script]}])
+def test_a_container_without_sent_files_saves_at_a_shutdown(pc):
+    (job_id,) = outages.start_training(pc, [CONTAINER])
     outages.shut_down(pc)
     pc.start()
-    check_loss_without_folder(pc, job_id)
-    assert "stopped\n" in [line["text"] for line in pc.logs(job_id)]
+    check_loss_without_sent_files(pc, job_id, ["best.pt", "last.pt"])
 
 
 @outside_ci
-def test_a_container_without_a_folder_says_how_to_keep_files_after_a_power_cut(engine, pc):
+def test_a_container_without_sent_files_keeps_its_own_after_a_power_cut(engine, pc):
     (job_id,) = outages.start_training(pc, [CONTAINER])
     cut_power(engine, pc, [job_id])
     pc.start()
-    check_loss_without_folder(pc, job_id)
+    check_loss_without_sent_files(pc, job_id, ["best.pt"])
 
 
 def test_a_resumable_container_does_not_run_twice_after_a_move_of_the_data(engine, tmp_path):

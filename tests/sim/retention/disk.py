@@ -112,6 +112,9 @@ class Folders:
     def recreated(self):
         return []
 
+    def skipped_caches(self, attempt):
+        return ()
+
     def _nothing(self, *_):
         return None
 

@@ -28,6 +28,7 @@ from actors.model import keys
 from actors.model.codec import encode
 from actors.model.ids import make_id
 from actors.model.job import Job
+from actors.model.leftovers import SkippedCache
 from actors.model.spec import Checkpoint, JobSpec
 from tests.unit.files.nodes import MIB, cluster, on_loop, pass_time
 from tests.unit.files.working_directories import LEAVES, Bench
@@ -201,6 +202,30 @@ async def test_long_work_leaves_its_files_for_a_day_even_if_it_cannot_name_them(
             stay_awake([bench.node], hours * HOUR_S)
             await bench.kept.sweep()
             assert bench.directories.folders() == folders
+
+
+@pytest.mark.parametrize(
+    ("others", "stays"),
+    [
+        ([], False),
+        (["model"], True),
+        pytest.param([], True, marks=pytest.mark.limits(CACHE_SEARCH_S=0)),
+    ],
+)
+@on_loop
+async def test_a_cache_is_no_reason_to_keep_a_folder(tmp_path, others, stays):
+    async with bench_in(tmp_path) as bench:
+        bench.directories.fill(attempt := keys.attempt("long", 0, 1), [], None, bytes)
+        (top := bench.directories.path(attempt) / "files").joinpath("hf").mkdir()
+        for path in ("hf/.lock", "hf/CACHEDIR.TAG", "hf/blob", *others):
+            (top / path).write_text("12345")
+        exit_ = ExitRecord(reason="exit", code=0, started_ms=1, ended_ms=60_001)
+        spec = JobSpec(name="j", type="command")
+        left = await bench.folders.leave(attempt, spec, exit_, Ending("succeeded", "exit"))
+        await bench.kept.settle(attempt, False)
+        assert top.exists() == stays
+        assert [path for each in left.files for path in each.paths] == others
+        assert left.caches == (() if stays else (SkippedCache("hf", 15),))
 
 
 @on_loop

@@ -17,6 +17,7 @@ from actors.core.job import Ending, launch
 from actors.core.job.files import leftovers
 from actors.core.job.files.copies import record_copy
 from actors.core.job.kept_files.artifacts import Collected, with_artifacts
+from actors.core.job.kept_files.skipped_caches import volume_advice
 from actors.core.job.kept_files.stray_files import stray_notice
 from actors.core.job.stop_reasons import DRAINED
 from actors.core.job.unused_gpu import record_unused_gpu
@@ -29,7 +30,7 @@ from actors.model.codec import SCHEMA, encode
 from actors.model.file_set import FileSet
 from actors.model.job import FreshStart, Output, StartedOver
 from actors.model.job_files import ArtifactRecord
-from actors.model.leftovers import Leftovers
+from actors.model.leftovers import Leftovers, SkippedCache
 from actors.model.notice import NOTICES_SCHEMA, Notice
 from actors.model.spec import JobSpec
 from actors.model.used_image import UsedImage
@@ -122,6 +123,9 @@ FINISHED = {
     "skipped_links": collects(links=("latest",)),
     "stranded_artifacts": leaves(leftovers.stranded_notice("j", 1, ["model.pt"])),
     "truncated_output": ends(output=Output(b"2", 1, ignores_json=True)),
+    "unkept_cache": leaves(
+        *volume_advice(JobSpec(name="a", type="container"), [SkippedCache("/hf", 2**30)])
+    ),
     "unmatched_artifacts": collects(
         artifacts=ArtifactRecord(set=SET, files=0, size_bytes=0, unmatched=("out",))
     ),
@@ -238,6 +242,14 @@ def upgraded(served):
 
 def test_every_code_has_a_row():
     assert jobs.CODES.keys() <= {*FINISHED, *UNFINISHED, *OF_STEPS, *OWN_TESTS}
+
+
+def test_a_skipped_cache_is_named_without_a_warning(served, jobctl):
+    work = KINDS["job"](served, JOB)
+    finish(served, ends(left=Leftovers(caches=(SkippedCache("hf", 2048),))))
+    caches = served.api("GET", work.path).json["skipped_caches"]
+    assert (caches, listed(served, work)) == ([{"task": 0, "path": "hf", "size_bytes": 2048}], [])
+    assert "didn't keep these caches: hf (2" in jobctl("job", "get", work.id).both
 
 
 @pytest.mark.parametrize("kind", KINDS)

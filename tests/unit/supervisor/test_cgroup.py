@@ -17,6 +17,7 @@ from actors.backends.job_supervisor.containers.engine import NO_IMAGE
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.spool import chunks_behind
 from actors.core.supervisor.launch import Container, Launch
+from actors.model import keys
 
 V2_FILES = ("cgroup.procs", "cgroup.kill", "cgroup.events", "cgroup.subtree_control")
 
@@ -124,7 +125,7 @@ def test_a_container_is_told_that_its_memory_has_no_limit(
     (tmp_path / "cgroup.controllers").write_text(controllers)
     monkeypatch.setitem(vars(container), "CGROUP_ROOT", tmp_path)
     launch = Launch(argv=(), memory_bytes=1, container=Container(image="a"))
-    attempt = Attempt("a", launch, str(tmp_path), mock.Mock())
+    attempt = Attempt(keys.attempt("a", 0, 1), launch, str(tmp_path), mock.Mock())
     engine, listener = mock.Mock(), mock.Mock()
     engine.handle().create.side_effect = CannotStartError("the request is enough")
     images, strays = mock.Mock(), mock.Mock()

@@ -30,8 +30,8 @@ def test_the_bytes_are_fixed() -> None:
     assert encode_frame(Ack("a")) == b"\0\0\0\x07\x92\xa3Ack\xa1a"
     start = encode_frame(Start("a", 1, Launch(argv=("x",), log_bytes=9)))
     assert start.hex() == (
-        "0000003d94a55374617274a16101dc002691a17880c0c03fa45445524dcd2710c0c200000000c0c0c0090000"
-        "928090a0c090c0a090c0a0c0c0c0c2c2a090c0c090"
+        "0000003e94a55374617274a16101dc002791a17880c0c03fa45445524dcd2710c0c200000000c0c0c0090000"
+        "928090a0c090c0a090c0a0c0c0c0c2c2a090c0c090c0"
     )
 
 
@@ -72,10 +72,10 @@ def test_a_job_supervisor_of_the_first_release_and_this_one_understand_each_othe
         refusal="no",
     )
     assert launch.command == Command(("sh", "-c", "true"), "/srv", "nobody", 0o022, True, 6, 7, 8)
-    longer = WHOLE_START.replace("00000048", "0000005a", 1).replace("dc0015", "dc0026", 1)
+    longer = WHOLE_START.replace("00000048", "0000005b", 1).replace("dc0015", "dc0027", 1)
     longer = longer.replace("9181a153a174", "9281a153a17490")  # the secrets in files
     assert (
-        encode_frame(Start("a", 1, launch)).hex() == longer + "c090c0a090c0a0c0c0c0c2c2a090c0c090"
+        encode_frame(Start("a", 1, launch)).hex() == longer + "c090c0a090c0a0c0c0c0c2c2a090c0c090c0"
     )  # appended
     (listing,) = FrameReader(SupervisorFrame).feed(bytes.fromhex(WHOLE_LISTING))
     exited = ExitRecord(

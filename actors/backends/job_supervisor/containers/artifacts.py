@@ -22,7 +22,6 @@ from actors.backends.job_supervisor.containers.engine import (
 )
 from actors.backends.job_supervisor.containers.keeping import keep_container
 from actors.backends.job_supervisor.containers.places import (
-    SYSTEM_FOLDERS,
     code_directory,
     read_places,
     sent_stamps,
@@ -30,6 +29,7 @@ from actors.backends.job_supervisor.containers.places import (
 from actors.backends.job_supervisor.containers.work import WORK, is_within
 from actors.backends.job_supervisor.incoming import incoming_artifacts
 from actors.backends.sent_files import Stamp, note_unwritten, read_sent, stamp_of
+from actors.core.files.container_files import SYSTEM_FOLDERS, is_from_container
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.launch import Work
 from actors.core.text.artifact_paths import as_collected, base_of, relative_only
@@ -53,6 +53,7 @@ class ContainerFiles:
         self._works_in_folder = bool(folder) and self._places.work == WORK
         self._sent = sent_stamps(self.directory, self._places)
         self.changed: frozenset[str] | None = None  # until a search needs them
+        self.collected: set[str] = set()  # the paths of the artifacts in the container
         self._unwritten: dict[str, Stamp] = {}  # among the artifacts from the image's directories
         # Whether artifacts may lie outside of the work volume, which outlasts the container.
         has_absolute = any(map(posixpath.isabs, work.artifacts))
@@ -136,8 +137,8 @@ class ContainerFiles:
         unwritten = {pattern: Patterns([as_collected(pattern)]) for pattern in patterns}
         for member in _files_from(archive, offset):
             matched = [pattern for pattern, own in unwritten.items() if own.covers(member.name)]
-            as_sent = self._sent.get(posixpath.join(base, member.name))
-            if as_sent != (member.size, int(member.mtime)):
+            self.collected.add(path := posixpath.join(base, member.name))
+            if self._sent.get(path) != (member.size, int(member.mtime)):
                 for pattern in matched:
                     del unwritten[pattern]
         return list(unwritten)
@@ -157,6 +158,7 @@ class ContainerFiles:
         return any(
             not is_folder(found.stat) and sent.find(found.path, stamp_of(found.stat)) is None
             for found in matching_files(top, Patterns([pattern]), [])
+            if not is_from_container(found.path)
         )
 
 

@@ -46,7 +46,11 @@ from actors.backends.job_supervisor.containers.advice import (
 from actors.backends.job_supervisor.containers.artifacts import ContainerFiles
 from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError, Found, Image
 from actors.backends.job_supervisor.containers.images import Images
-from actors.backends.job_supervisor.containers.keeping import SECRETS_STAY, keep_files
+from actors.backends.job_supervisor.containers.keeping import (
+    SECRETS_STAY,
+    keep_files,
+    tell_of_unread_files,
+)
 from actors.backends.job_supervisor.containers.meter import Meter, Usage
 from actors.backends.job_supervisor.containers.output_queue import OutputQueue
 from actors.backends.job_supervisor.containers.placing import place
@@ -54,7 +58,9 @@ from actors.backends.job_supervisor.containers.problems import NO_ANSWER, REMOVE
 from actors.backends.job_supervisor.containers.strays import Strays
 from actors.backends.job_supervisor.containers.upkeep import hand_over_folder, remove
 from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
+from actors.backends.job_supervisor.containers.writes import Outcome
 from actors.backends.job_supervisor.runner import Left
+from actors.backends.job_supervisor.spool import directory_name
 from actors.backends.memory_controller import (
     CGROUP_ROOT,
     MEMORY_NOT_LIMITED,
@@ -276,7 +282,9 @@ class Container:
         if self.is_given_up:
             return False
         launch = with_volumes_ready(launch, self.note)
-        launch, work_at = place(launch, image, self._handle, self, lambda: self.is_given_up)
+        launch, work_at = place(
+            launch, self._directory, image, self._handle, self, lambda: self.is_given_up
+        )
         if launch.memory_bytes and lacks_memory_controller(CGROUP_ROOT):
             self.warn(MEMORY_NOT_LIMITED)
             launch = replace(launch, memory_bytes=0)  # Docker drops the limit, other engines fail
@@ -324,18 +332,14 @@ class Container:
         uncopied = files.copy_out() if files is not None else ""
         why = handle.loss(was_away=self._was_engine_away)
         ran_ms = found.ended_ms - found.started_ms
-        if files is not None:  # the node decides whether they stay
+        is_costly = launch.keeps_all_after_ms is not None and ran_ms >= launch.keeps_all_after_ms
+        if files is not None or (is_costly and self._directory.exists()):
             has_succeeded = not (found.code or why)
-            self._is_removable = keep_files(
-                self._engine,
-                self.attempt.key,
-                files.directory,
-                files.changed,
-                has_succeeded=has_succeeded,
-                is_for_notice=has_succeeded and not _may_keep_folder(launch, ran_ms),
-            )
-            if not self._is_removable and launch.secrets.by_variable:
-                self.warn(SECRETS_STAY)
+            is_for_notice = has_succeeded and not (is_costly or _may_keep_folder(launch, ran_ms))
+            outcome = Outcome(has_succeeded, is_costly, is_for_notice)
+            if files is not None:
+                outcome = outcome._replace(changed=files.changed, collected=files.collected)
+            self._keep(outcome)
         elif self.is_continued and launch.container is None:  # it was killed without its launch
             self._is_removable = hand_over_folder(self._engine, self.attempt.key, self._work_root)
         if why:
@@ -350,6 +354,21 @@ class Container:
         used = self._meter.take(found.id)
         out_of_memory = found.out_of_memory or used.out_of_memory
         return Exit(code, out_of_memory, ran_ms, used, advice, found.image, uncopied)
+
+    def _keep(self, outcome: Outcome) -> None:
+        """Hand its files over to the node, which decides whether they stay."""
+        key, launch = self.attempt.key, self.attempt.launch
+        self._is_removable = keep_files(self._engine, key, self._directory, outcome, self.warn)
+        if not self._is_removable and launch.secrets.by_variable:
+            self.warn(SECRETS_STAY)
+        if outcome.may_be_costly and not self._handle.reads_any_path:
+            tell_of_unread_files(self, self._directory)
+
+    @property
+    def _directory(self) -> Path:
+        """The attempt's directory on the node."""
+        work = self.attempt.launch.work
+        return Path(work.directory) if work else self._work_root / directory_name(self.attempt.key)
 
     # -- its log, on its thread
 

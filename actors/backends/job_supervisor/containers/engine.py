@@ -86,8 +86,8 @@ class Written(NamedTuple):
     sent: Mapping[str, tuple[int, int]]  # sizes and times in seconds, by absolute path
     volumes: tuple[str, ...]  # in which only a file's time can tell
     ignored: Patterns = Patterns(())
-    changed: frozenset[str] | None = None  # the result of `Handle.changes`, if that is known
-    is_for_notice: bool = False  # the files will only be named, so old times may rule them out
+    changed: frozenset[str] = frozenset()  # the written paths outside of those volumes
+    avoided: Collection[str] = ()  # folders that may be large, and are read only if need be
 
 
 class Search(NamedTuple):
@@ -98,6 +98,40 @@ class Search(NamedTuple):
     hidden: tuple[str, ...] = ()  # absolute paths that are never taken
     written: Written | None = None  # with this, only the files that the job wrote are taken
     takes_unwritten: bool = False  # despite `written`
+    into: str = ""  # a folder that goes before their paths
+
+
+class Contents(Protocol):
+    """The files of an exited container, by their absolute paths. Methods raise `COPY_ERRORS`."""
+
+    mounts: frozenset[str]
+    image_volumes: frozenset[str]  # the mounts that its image has asked for, and that go with it
+
+    def changes(self) -> frozenset[str]:
+        """Return the paths outside of volumes that differ from the image. This can take seconds."""
+
+    def looks_untouched(self, search: Search) -> bool:
+        """Return whether a small folder has only old matches."""
+
+    def written_in(self, volume: str, hidden: tuple[str, ...]) -> Collection[str]:
+        """Return the files in a volume that are newer than the container's start."""
+
+    def size_of(
+        self, folder: str, paths: Collection[str], hidden: tuple[str, ...], until_s: float
+    ) -> int:
+        """Add up the sizes of some files in a folder, until the monotonic clock has a time."""
+
+    def has_file(self, path: str) -> bool:
+        """Return whether there is a file or a link at a path."""
+
+    def real_path(self, path: str) -> str:
+        """Return a path without the links in it."""
+
+    def homes(self) -> Collection[str]:
+        """Return `$HOME`, and the homes of the image's users."""
+
+
+Plan = Callable[[Contents], Iterable[Search]]
 
 
 class ImageFolder(Unlocker, Protocol):
@@ -224,8 +258,8 @@ class Engine(Protocol):
     def clear(self, attempt: str) -> None:
         """Kill an attempt's container, and remove it with all that belongs to it alone."""
 
-    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> bool:
-        """Add files of an attempt's container to its work volume. Raises `COPY_ERRORS`.
+    def copy_to_folder(self, attempt: str, directory: Path, plan: Plan) -> bool:
+        """Add files of an attempt's container to its folder. Raises `COPY_ERRORS`.
 
         Returns False if there was nothing to copy.
         """

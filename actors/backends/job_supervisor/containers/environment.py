@@ -9,6 +9,7 @@ from actors.backends.job_supervisor.containers.engine import Image
 from actors.backends.job_supervisor.environment import JOB_DEFAULTS
 from actors.core.supervisor.launch import Container, Launch
 
+HOME: Final = "/jobd/home"  # of a user that the image knows only by number
 INPUT: Final = "/jobd/input.json"  # in the container
 OUTPUT: Final = "/jobd/output"
 HOST_GATEWAY: Final = "host-gateway"  # in `extra_hosts`, the address of the node's machine

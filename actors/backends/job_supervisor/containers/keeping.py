@@ -1,30 +1,31 @@
 """Let the files of an attempt outlast its container.
 
-The engine keeps only the work volume, so files from other places are first copied into that volume.
+The engine keeps only the work volume, so files from other places are first copied into that volume,
+or into the folder of a resumable job.
 This needs no launch, which is unknown after a restart of the machine.
 """
 
 from __future__ import annotations
 
-import posixpath
-from collections.abc import Iterator
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Final
 
+from actors.backends.cache_report import write_cache_report
 from actors.backends.job_supervisor.complaints import complain
-from actors.backends.job_supervisor.containers.engine import COPY_ERRORS, Engine, Search, Written
-from actors.backends.job_supervisor.containers.places import (
-    SYSTEM_FOLDERS,
-    Places,
-    code_directory,
-    read_places,
-    sent_stamps,
+from actors.backends.job_supervisor.containers.engine import (
+    COPY_ERRORS,
+    Contents,
+    Engine,
+    Log,
+    Search,
 )
-from actors.backends.job_supervisor.containers.work import WORK
-from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import ARCHIVE, IN_CONTAINER, IN_ENGINE, REPLACEABLE
-from actors.core.text.artifact_paths import all_as_collected, as_collected, base_of, relative_only
+from actors.backends.job_supervisor.containers.places import Places, read_places
+from actors.backends.job_supervisor.containers.work import WORK, is_within
+from actors.backends.job_supervisor.containers.writes import Outcome, Writes, has_searches
+from actors.core.files.work_port import IN_CONTAINER, IN_ENGINE
 from actors.model.notice import Notice
 
 SECRETS_STAY: Final = Notice(
@@ -33,29 +34,29 @@ SECRETS_STAY: Final = Notice(
     "job's secrets, stays until the files are copied or deleted",
     "free up space on the node's disk, or download the files and delete the job",
 )
+_UNKNOWN: Final = Outcome()
 
 
 def keep_files(
     engine: Engine,
     attempt: str,
     directory: Path,
-    changed: frozenset[str] | None = None,
-    *,
-    has_succeeded: bool = False,
-    is_for_notice: bool = False,
+    outcome: Outcome = _UNKNOWN,
+    warn: Callable[[Notice], None] = lambda _: None,
 ) -> bool:
-    """Like `Engine.keep_folder`, with the files outside the volume. Raises EngineAwayError.
-
-    `changed` are the container's `changes`, if those are known. With `is_for_notice`, the node
-    will only name the files, and then delete them.
-    """
+    """Like `Engine.keep_folder`, with the files outside the volume. Raises EngineAwayError."""
     if any((directory / mark).exists() for mark in (IN_ENGINE, IN_CONTAINER)):
         return engine.keep_folder(attempt, directory)
     places = read_places(directory)
-    searches = _searches(directory, places, changed, has_succeeded, is_for_notice)
+    plan = partial(_searches, directory, places, outcome)
     try:
-        has_copied = engine.copy_to_folder(attempt, directory, searches)
+        has_copied = has_searches(places, outcome) and engine.copy_to_folder(
+            attempt, directory, plan
+        )
     except COPY_ERRORS as error:
+        if places.job_folder:  # downloads read only that folder
+            warn(_uncopied(error))
+            return True
         complain(f"the container of {attempt} stays for its files: {error}")
         if not keep_container(directory):
             return False  # the next sweep tries again
@@ -67,11 +68,12 @@ def keep_files(
 
 def repeat_failed_copy(engine: Engine, attempt: str, directory: Path) -> None:
     """Try again to make a container dispensable, as it has its secrets. Raises EngineAwayError."""
-    if not (directory / IN_CONTAINER).exists():
+    if not (directory / IN_CONTAINER).exists() or (places := read_places(directory)).job_folder:
         return
-    searches = _searches(directory, read_places(directory))
     with suppress(*COPY_ERRORS):
-        if engine.copy_to_folder(attempt, directory, searches):
+        if engine.copy_to_folder(
+            attempt, directory, partial(_searches, directory, places, _UNKNOWN)
+        ):
             (directory / IN_CONTAINER).unlink()
 
 
@@ -84,32 +86,30 @@ def keep_container(directory: Path) -> bool:
     return True
 
 
+def tell_of_unread_files(log: Log, directory: Path) -> None:
+    """Say that containerd can't keep all of costly work. Warn if the job has worked elsewhere."""
+    places = read_places(directory)
+    text = f"containerd keeps no files outside {WORK}, the checkpoint and the job's volumes"
+    if places.job_folder or is_within(places.start, [WORK, *places.chosen_volumes]):
+        log.note(text)
+    else:
+        text += f", so any files that the job wrote in {places.start} are gone"
+        remedy = f"write them to {WORK} and name them with --get, or use Docker or Podman"
+        log.warn(Notice("files_left_in_container", text, remedy))
+
+
+def _uncopied(error: Exception) -> Notice:
+    why = getattr(error, "strerror", None) or error
+    return Notice(
+        "files_left_in_container",
+        f"the files outside the job's folder can't be copied out of its container ({why})",
+        "save them in the working directory or in a volume",
+    )
+
+
 def _searches(
-    directory: Path,
-    places: Places,
-    changed: frozenset[str] | None = None,
-    has_succeeded: bool = False,
-    is_for_notice: bool = False,
-) -> Iterator[Search]:
-    """Yield the searches for the written files that would go with the container."""
-    sent = sent_stamps(directory, places)
-    relative = relative_only(places.artifacts)
-    is_collected = (directory / ARCHIVE).exists()
-
-    def written_in(base: str, patterns: tuple[str, ...], ignored: tuple[str, ...] = ()) -> Search:
-        if base == "/":
-            ignored += SYSTEM_FOLDERS
-        written = Written(sent, places.image_volumes, Patterns(ignored), changed, is_for_notice)
-        return Search(base, Patterns(patterns), (*places.hidden, *places.chosen_volumes), written)
-
-    if code := code_directory(places):
-        in_code = [pattern for pattern in places.artifacts if base_of(pattern) in ("", code)]
-        # The artifacts of a failure stay too, because those of the next attempt take their place.
-        saved = all_as_collected(in_code) if is_collected and has_succeeded else ()
-        yield written_in(code, (".",), (*REPLACEABLE, *saved))
-    if is_collected:
-        return
-    if relative and places.start != places.work:
-        yield written_in(places.start, relative)
-    for pattern in filter(posixpath.isabs, places.artifacts):
-        yield written_in(base_of(pattern), (as_collected(pattern),))
+    directory: Path, places: Places, outcome: Outcome, contents: Contents
+) -> list[Search]:
+    writes = Writes(contents, directory, places, outcome)
+    write_cache_report(directory, writes.report())
+    return writes.searches()

@@ -13,17 +13,16 @@ from typing import Final
 import msgspec
 
 from actors.backends.job_supervisor.containers.work import WORK, is_within, moved_to, normal_path
+from actors.backends.sent_files import read_sent
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import ENTRIES
-from actors.core.supervisor.launch import Launch, Work
+from actors.core.files.work_port import BUILD_ENTRIES, ENTRIES
+from actors.core.supervisor.launch import Launch
 from actors.folders.archives import time_in_archive
 from actors.model.notice import Notice
 
 _FILE: Final = "places"  # in the attempt's directory
 _IN_MEMORY: Final = ("/dev", "/proc", "/sys")
-# A job that starts in / doesn't count these among its own files.
-SYSTEM_FOLDERS: Final = ("dev", "etc", "jobd", "root/.*", "run", "sbin", "tmp", "usr", "var")
 
 
 class Places(msgspec.Struct, frozen=True, kw_only=True):
@@ -37,6 +36,8 @@ class Places(msgspec.Struct, frozen=True, kw_only=True):
     chosen_volumes: tuple[str, ...] = ()
     image_volumes: tuple[str, ...] = ()
     built: str = ""  # has a built job's code, if `work` doesn't
+    keeps_all: bool = False  # if its work is costly
+    job_folder: str = ""  # on the node, if the job is resumable
 
 
 def code_directory(places: Places) -> str:
@@ -44,9 +45,9 @@ def code_directory(places: Places) -> str:
     return places.work if places.work != WORK else places.built
 
 
-def save_places(work: Work, places: Places) -> None:
+def save_places(directory: Path, places: Places) -> None:
     """Save the places of an attempt. Raises OSError."""
-    Path(work.directory, _FILE).write_bytes(msgspec.msgpack.encode(places))
+    (directory / _FILE).write_bytes(msgspec.msgpack.encode(places))
 
 
 def read_places(directory: Path) -> Places:
@@ -59,14 +60,26 @@ def read_places(directory: Path) -> Places:
 
 def sent_stamps(directory: Path, places: Places) -> dict[str, tuple[int, int]]:
     """Return the size and the time of each file that was copied into a container, by its path."""
-    try:
-        entries = msgspec.msgpack.decode((directory / ENTRIES).read_bytes(), type=list[FileEntry])
-    except (OSError, msgspec.DecodeError):  # all files then count as written
-        return {}
-    return {
-        moved_to(places.work, f"/{entry.path}"): (entry.size_bytes, time_in_archive(entry))
-        for entry in entries
+    stamps = {
+        f"/{e.path}": (e.size_bytes, time_in_archive(e)) for e in _listed(directory / ENTRIES)
     }
+    if places.job_folder and places.work != WORK:  # the folder can't be mounted at /
+        for path, stamp in read_sent(Path(places.job_folder).parent).files.items():
+            stamps[f"{WORK}/{path}"] = stamp.size_bytes, stamp.modified_ns // 10**9
+    return {moved_to(places.work, path): stamp for path, stamp in stamps.items()}
+
+
+def built_paths(directory: Path, places: Places) -> Iterator[str]:
+    """Yield the paths that the files of a job's build have if they were copied to its code."""
+    if code := code_directory(places):
+        yield from (posixpath.join(code, each.path) for each in _listed(directory / BUILD_ENTRIES))
+
+
+def _listed(file: Path) -> list[FileEntry]:
+    try:
+        return msgspec.msgpack.decode(file.read_bytes(), type=list[FileEntry])
+    except (OSError, msgspec.DecodeError):  # all files then count as written
+        return []
 
 
 def artifact_notices(launch: Launch, places: Places, *, reads_any_path: bool) -> Iterator[Notice]:

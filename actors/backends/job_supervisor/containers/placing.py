@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
+from pathlib import Path
 
 from msgspec.structs import replace
 
@@ -18,12 +19,15 @@ from actors.backends.job_supervisor.containers.volumes import (
     with_borrowed_moved,
 )
 from actors.backends.job_supervisor.containers.work import WORK, files_of, is_within, normal_path
+from actors.backends.job_supervisor.spool import PASSABLE
+from actors.core.files.work_port import READY
 from actors.core.supervisor.launch import Launch
 from actors.errors import JobdError
 
 
 def place(
     launch: Launch,
+    directory: Path,
     image: Image,
     handle: Handle,
     log: Log,
@@ -31,18 +35,28 @@ def place(
 ) -> tuple[Launch, str]:
     """Return a launch with its `cwd`, and the directory into which its sent files are copied.
 
-    Raises as `Handle.create` does.
+    `directory` is that of the attempt on the node. Raises as `Handle.create` does.
     """
     try:
         folder = JobFolder(launch, image, handle, log.warn, is_given_up) if launch.folder else None
         launch, places = _place(launch, image, handle, log, folder)
         if launch.work is not None:
-            save_places(launch.work, places)
+            save_places(directory, places)
+        elif places.keeps_all:
+            _provide(directory)
+            save_places(directory, places)
     except (OSError, JobdError) as error:
         raise cannot("its folder can't be written", str(error)) from None
     for notice in artifact_notices(launch, places, reads_any_path=handle.reads_any_path):
         log.warn(notice)
     return launch, places.work
+
+
+def _provide(directory: Path) -> None:
+    """Create the directory of a job without files. The node would sync it, and delay quick jobs."""
+    for each in (directory.parent, directory):
+        each.mkdir(PASSABLE, exist_ok=True)
+    (directory / READY).touch()
 
 
 def _place(
@@ -83,6 +97,8 @@ def _place(
         hidden=borrowed_mounts(container),
         chosen_volumes=chosen_mounts(container),
         image_volumes=tuple(map(normal_path, image.volumes)),
+        keeps_all=launch.keeps_all_after_ms is not None,
+        job_folder=launch.folder,
     )
     if container.build is not None and work == WORK and folder is None:
         places = replace(places, built=_built_directory(image, places))

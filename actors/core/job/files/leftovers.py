@@ -8,6 +8,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.files.caches import is_cache_tag
+from actors.core.files.container_files import is_from_container
 from actors.core.files.kept import WrittenFile
 from actors.core.job.files.checkpoint import change_custody, custody_of, directory_of
 from actors.core.job.notice_groups import storable
@@ -20,7 +22,14 @@ from actors.core.text.tensorboard_names import is_event_file
 from actors.model import keys
 from actors.model.checkpoint import FOLDERS_SCHEMA, Custody
 from actors.model.job import Job, Task
-from actors.model.leftovers import LEFTOVERS_SCHEMA, UNSAVED_SCHEMA, LeftFiles, Leftovers
+from actors.model.leftovers import (
+    CACHES_SCHEMA,
+    LEFTOVERS_SCHEMA,
+    UNSAVED_SCHEMA,
+    LeftFiles,
+    Leftovers,
+    SkippedCache,
+)
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
@@ -43,6 +52,8 @@ class Tally:
         self.files = 0
         self.size_bytes = 0
         self.is_complete = False
+        self.tags: list[str] = []  # of caches
+        self.caches: list[SkippedCache] = []  # whose files aren't counted
         self._largest: list[tuple[int, str]] = []
         self._events: tuple[str, ...] = ()
 
@@ -58,6 +69,8 @@ class Tally:
             self._largest = sorted([*self._largest, (-file.size_bytes, file.path)])[:NAMED_PATHS]
             if is_event_file(file.path):
                 self._events = (file.path,)
+            if is_cache_tag(file.path) and not is_from_container(file.path):
+                self.tags.append(file.path)
         self.is_complete = True
 
     @property
@@ -111,6 +124,8 @@ def with_leftovers(view: View, spec: JobSpec, record: Job | Task, new: Leftovers
     left = replace(new, files=files[-_ENTRIES:], warnings=storable(view, new.warnings))
     if level_of(view) < UNSAVED_SCHEMA:
         left = replace(left, unsaved=None)
+    if level_of(view) < CACHES_SCHEMA:
+        left = replace(left, caches=())
     is_stored = left != Leftovers() and level_of(view) >= LEFTOVERS_SCHEMA
     return replace(record, left=left if is_stored else None)
 

@@ -22,6 +22,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
+from actors.core.files.container_files import FROM_CONTAINER, is_from_container
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
@@ -202,17 +203,17 @@ def secret_places(spec: JobSpec) -> tuple[str, ...]:
 
 def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:
     """Return the test for written files that exist nowhere else, unlike saved artifacts."""
+    saved = spec.artifacts.paths if spec.artifacts is not None and is_saved else ()
     elsewhere = Patterns(
-        (
-            *all_as_collected(
-                spec.artifacts.paths if spec.artifacts is not None and is_saved else ()
-            ),
-            *secret_places(spec),
-            RESULT_FILES,
-            *REPLACEABLE,
-        )
+        (*all_as_collected(saved), *secret_places(spec), RESULT_FILES, *REPLACEABLE)
     )
-    return lambda path: not (elsewhere.covers(path) or is_bytecode_or_metadata(path))
+    in_container = Patterns(FROM_CONTAINER + path for path in saved if path.startswith("/"))
+
+    def is_own(path: str) -> bool:
+        patterns = in_container if is_from_container(path) else elsewhere
+        return not (patterns.covers(path) or is_bytecode_or_metadata(path))
+
+    return is_own
 
 
 def is_uncollected(view: View, attempt: str, spec: JobSpec, exit_: ExitRecord | None) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import platform
 import signal
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -33,7 +33,7 @@ from actors.backends.job_supervisor.containers.engine import (
     Log,
     NoDigestError,
     OnPause,
-    Search,
+    Plan,
     is_same_directory,
 )
 from actors.backends.job_supervisor.containers.images import image_of, time_ms
@@ -90,7 +90,7 @@ class CriEngine:
                 self._client.remove_sandbox(sandbox.id)
         self._site.directories.remove(attempt)
 
-    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> bool:
+    def copy_to_folder(self, attempt: str, directory: Path, plan: Plan) -> bool:
         """Copy nothing, because CRI can't read a container."""
         return False
 

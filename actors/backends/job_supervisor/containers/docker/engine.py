@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -41,7 +41,7 @@ from actors.backends.job_supervisor.containers.engine import (
     Log,
     NoDigestError,
     OnPause,
-    Search,
+    Plan,
     is_same_directory,
 )
 from actors.backends.job_supervisor.containers.saving import ContainerStop, stop_inside
@@ -90,10 +90,10 @@ class DockerEngine:
         with self._client() as client:
             set_aside(client, client.inspect_container(container))
 
-    def copy_to_folder(self, attempt: str, directory: Path, searches: Iterable[Search]) -> bool:
-        """Add files of an attempt's container to its work volume."""
+    def copy_to_folder(self, attempt: str, directory: Path, plan: Plan) -> bool:
+        """Add files of an attempt's container to its folder."""
         with self._client() as client:
-            return fill_volume(client, self._daemon.owner, attempt, directory, searches)
+            return fill_volume(client, self._daemon.owner, attempt, directory, plan)
 
     def keep_folder(self, attempt: str, directory: Path) -> bool:
         """Pin an attempt's work volume with a container that never starts."""

@@ -9,10 +9,12 @@ import shutil
 import tarfile
 from collections.abc import Iterator
 from contextlib import contextmanager
+from decimal import Decimal
 from typing import Any, Final
 
 from docker.api.client import APIClient
 from docker.utils import decode_json_header
+from requests import Response
 from requests.exceptions import HTTPError
 
 from actors.backends.job_supervisor.containers.engine import CopyError
@@ -24,6 +26,7 @@ from actors.folders.archives import TAR_END, tar_padding
 from actors.folders.tar_reader import Readable, TarReader
 
 _ANSWER_S: Final = 60.0
+_STAT: Final = "X-Docker-Container-Path-Stat"
 PIECE_BYTES: Final = 1024 * 1024
 DIRECTORY_BIT: Final = 1 << 31  # of a mode, as the engine reports it
 _LINK_BIT: Final = 1 << 27
@@ -80,12 +83,24 @@ def stat_of(client: APIClient, container: str, path: str) -> dict[str, Any] | No
 
     The package can only fetch a file, for which the engine starts a process.
     """
-    url = client._url("/containers/{0}/archive", container)
-    answer = client.head(url, params={"path": path}, timeout=_ANSWER_S)
+    answer = _head(client, container, path)
     if answer.status_code == 404:
         return None
     answer.raise_for_status()
-    return dict(decode_json_header(answer.headers["X-Docker-Container-Path-Stat"]))
+    return dict(decode_json_header(answer.headers[_STAT]))
+
+
+def link_target(client: APIClient, container: str, path: str) -> str:
+    """Return the absolute path to which a link leads, even if that is missing, or else ""."""
+    header = _head(client, container, path).headers.get(_STAT)
+    found = decode_json_header(header) if header else None
+    return str(found["linkTarget"]) if found and found["mode"] & _LINK_BIT else ""
+
+
+def _head(client: APIClient, container: str, path: str) -> Response:
+    url = client._url("/containers/{0}/archive", container)
+    answer: Response = client.head(url, params={"path": path}, timeout=_ANSWER_S)
+    return answer
 
 
 def real_path(client: APIClient, container: str, path: str) -> str:
@@ -115,6 +130,14 @@ def member_pieces(member: tarfile.TarInfo, data: Readable) -> Iterator[bytes]:
         yield piece
     if padding := tar_padding(member.size):
         yield padding
+
+
+def open_folder(path: str, modified_ns: int) -> bytes:
+    """Return the tar header of a folder that all users may change."""
+    member = tarfile.TarInfo(path)
+    member.type, member.mode = tarfile.DIRTYPE, 0o777
+    member.pax_headers = {"mtime": f"{Decimal(modified_ns).scaleb(-9):f}"}
+    return member.tobuf(tarfile.PAX_FORMAT, "utf-8")
 
 
 class Pieces(io.RawIOBase):

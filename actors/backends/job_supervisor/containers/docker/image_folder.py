@@ -26,10 +26,10 @@ from actors.backends.job_supervisor.containers.docker.files import (
     Pieces,
     archive_at,
     member_pieces,
+    open_folder,
     stat_of,
 )
 from actors.backends.job_supervisor.containers.docker.kept_volumes import (
-    open_folder,
     reader_request,
 )
 from actors.backends.job_supervisor.containers.engine import Image

@@ -10,12 +10,11 @@ stream. Simultaneous downloads from one volume are therefore slow.
 from __future__ import annotations
 
 import io
-import tarfile
 import uuid
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager, suppress
-from decimal import Decimal
-from itertools import starmap
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, closing, contextmanager, suppress
+from functools import partial
+from itertools import chain, starmap
 from pathlib import Path
 from typing import Any, Final
 
@@ -27,17 +26,23 @@ from requests.exceptions import HTTPError
 from actors import limits
 from actors.backends.disk import check_room, sync_path
 from actors.backends.job_supervisor.complaints import complain
+from actors.backends.job_supervisor.containers.docker.contents import DockerContents
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
 from actors.backends.job_supervisor.containers.docker.files import (
     PIECE_BYTES,
     Pieces,
     archive_at,
+    member_pieces,
+    open_folder,
 )
 from actors.backends.job_supervisor.containers.docker.names import (
     FOLDER_OWNER_LABEL,
     inspect,
     own_container,
+    owner_of,
     reader_of,
+    set_aside,
+    volume_prefix,
     volumes_of,
 )
 from actors.backends.job_supervisor.containers.docker.search import Matches
@@ -45,16 +50,18 @@ from actors.backends.job_supervisor.containers.docker.work import is_work_volume
 from actors.backends.job_supervisor.containers.engine import (
     CopyError,
     EngineAwayError,
+    Plan,
     Search,
     is_same_directory,
     name_of,
 )
 from actors.backends.job_supervisor.containers.places import read_places
 from actors.backends.job_supervisor.containers.work import WORK
+from actors.backends.job_supervisor.containers.writes import Outcome, Writes
 from actors.core.files.work_port import IN_CONTAINER, IN_ENGINE
 from actors.errors import NotFound, Unavailable
 from actors.folders.archives import TAR_END
-from actors.folders.tar_reader import Readable
+from actors.folders.tar_reader import Readable, TarReader
 
 EMPTY_IMAGE: Final = "localhost/jobd-empty:latest"  # Podman gives an import no other tag
 _ATTEMPT_LABEL: Final = "jobd.folder_of"
@@ -109,12 +116,20 @@ def _work_volume(container: dict[str, Any], attempt: str) -> str | None:
     return next((name for name in names if is_work_volume(name, attempt)), None)
 
 
+def _late_volume(container: dict[str, Any], attempt: str) -> str:
+    """Return the name of the work volume that a container without one gets for its kept files."""
+    return f"{volume_prefix(attempt)}{container['Id'][:8]}_work"
+
+
 def _create_reader(client: APIClient, owner: str, attempt: str, original: dict[str, Any]) -> None:
-    volume = _work_volume(original, attempt)
+    volume = _work_volume(original, attempt) or _late_volume(original, attempt)
     mount = {"Type": "volume", "Source": volume, "Target": WORK, "VolumeOptions": {"NoCopy": True}}
     labels = {FOLDER_OWNER_LABEL: owner, _ATTEMPT_LABEL: attempt}
-    if inspect(client, reader_of(attempt)) is None:
-        _create_empty(client, mount, labels, reader_of(attempt))
+    if (reader := inspect(client, reader_of(attempt))) is not None:
+        if is_same_directory(owner_of(reader) or "", owner):
+            return
+        set_aside(client, reader)
+    _create_empty(client, mount, labels, reader_of(attempt))
 
 
 @contextmanager
@@ -129,25 +144,42 @@ def temporary_reader(
         remove_if_possible(client.remove_container, reader_of(attempt), v=True, force=True)
 
 
-def fill_volume(
-    client: APIClient, owner: str, attempt: str, directory: Path, searches: Iterable[Search]
-) -> bool:
-    """Copy files of an attempt's container into its work volume, as `copy_to_folder` describes."""
-    original = own_container(client, owner, attempt)
-    if original is None or _work_volume(original, attempt) is None:
+@contextmanager
+def _job_folder_reader(
+    client: APIClient, owner: str, attempt: str, job_folder: str
+) -> Iterator[str]:
+    """Like `temporary_reader`, for the folder of a resumable job."""
+    mount = {"Type": "bind", "Source": job_folder, "Target": WORK}
+    labels = {FOLDER_OWNER_LABEL: owner, _ATTEMPT_LABEL: attempt}
+    remove = partial(remove_if_possible, client.remove_container, reader_of(attempt), force=True)
+    remove()  # a crash may have left it
+    try:
+        yield _create_empty(client, mount, labels, reader_of(attempt))
+    finally:
+        remove()
+
+
+def fill_volume(client: APIClient, owner: str, attempt: str, directory: Path, plan: Plan) -> bool:
+    """Copy files of an attempt's container into its folder, as `copy_to_folder` describes."""
+    if (original := own_container(client, owner, attempt)) is None:
         return False
+    open_reader = partial(temporary_reader, client, owner, attempt, original)
+    if job_folder := read_places(directory).job_folder:
+        open_reader = partial(_job_folder_reader, client, owner, attempt, job_folder)
     has_copied = False
     try:
-        for search in searches:
-            matches = Matches(client, original["Id"], search)
-            if matches.roots:
-                has_copied = True
-                _refuse_partial_copy(client, original["Id"], directory, search)
-                with (
-                    temporary_reader(client, owner, attempt, original) as reader,
-                    closing(matches.pieces()) as pieces,
-                ):
-                    client.put_archive(reader, WORK, _while_there_is_room(directory, pieces))
+        for search in plan(DockerContents(client, attempt, original)):
+            if not (search.written and (search.written.changed or search.written.volumes)):
+                continue
+            if not (matches := Matches(client, original["Id"], search)).roots:
+                continue
+            _refuse_partial_copy(client, original["Id"], directory, search)
+            with closing(matches.pieces()) as pieces:
+                if (first := next(pieces)) != TAR_END:
+                    has_copied = True
+                    archive = _while_there_is_room(directory, chain([first], pieces))
+                    with open_reader() as reader:
+                        client.put_archive(reader, WORK, archive)
     except HTTPError as error:
         raise CopyError(error) from None
     return has_copied
@@ -185,7 +217,10 @@ def keep_volume(client: APIClient, owner: str, attempt: str, directory: Path) ->
     if has_only_copy and original["State"]["Running"]:
         client.kill(original["Id"])
     if _work_volume(original, attempt) is None:
-        return not has_only_copy
+        if read_places(directory).job_folder:
+            return not has_only_copy
+        if not has_only_copy and _late_volume(original, attempt) not in volumes_of(client, attempt):
+            return True
     try:
         (directory / IN_ENGINE).touch()
         sync_path(directory)
@@ -217,12 +252,22 @@ def drop_volume(client: APIClient, attempt: str) -> None:
         remove_if_possible(client.remove_volume, volume)
 
 
-def open_folder(path: str, modified_ns: int) -> bytes:
-    """Return the tar header of a folder that all users may change."""
-    member = tarfile.TarInfo(path)
-    member.type, member.mode = tarfile.DIRTYPE, 0o777
-    member.pax_headers = {"mtime": f"{Decimal(modified_ns).scaleb(-9):f}"}
-    return member.tobuf(tarfile.PAX_FORMAT, "utf-8")
+def _pieces_in_container(
+    client: APIClient, attempt: str, directory: Path, found: dict[str, Any]
+) -> Generator[bytes, None, None]:
+    """Yield the archive of a folder whose files couldn't be copied out of their container."""
+    places = read_places(directory)
+    with (
+        suppress(NotInEngine),
+        archive_at(client, found["Id"], f"{places.built or WORK}/.") as pieces,
+    ):
+        for member in (source := TarReader(io.BufferedReader(Pieces(pieces), PIECE_BYTES))):
+            yield from member_pieces(member, source)
+    if places.keeps_all:
+        writes = Writes(DockerContents(client, attempt, found), directory, places, Outcome())
+        yield from Matches(client, found["Id"], writes.rest()).pieces()
+    else:
+        yield TAR_END
 
 
 class DockerVolumes:
@@ -248,15 +293,16 @@ class DockerVolumes:
     def archive(self, attempt: str, directory: Path) -> Iterator[Readable]:
         """Open the archive of a whole volume. In a deeper path, the engine would follow links."""
         with self._client() as client:
-            if (directory / IN_CONTAINER).exists():  # a reader would have only some of the files
-                found, top = inspect(client, name_of(attempt)), read_places(directory).built or WORK
-            else:
-                found = inspect(client, reader_of(attempt)) or inspect(client, name_of(attempt))
-                top = WORK
-            if found is None:
+            is_in_container = (directory / IN_CONTAINER).exists()  # a reader would lack files
+            reader = None if is_in_container else inspect(client, reader_of(attempt))
+            if (found := reader or inspect(client, name_of(attempt))) is None:
                 raise NotFound("the container that kept the job's folder was removed outside JobD")
-            # Without the dot, Docker puts the folder's name before each path, but Podman doesn't.
-            with archive_at(client, found["Id"], f"{top}/.") as pieces:
+            opened: AbstractContextManager[Iterator[bytes]]
+            if reader is None and (is_in_container or _work_volume(found, attempt) is None):
+                opened = closing(_pieces_in_container(client, attempt, directory, found))
+            else:  # without the dot, Docker puts the folder's name before each path, unlike Podman
+                opened = archive_at(client, found["Id"], f"{WORK}/.")
+            with opened as pieces:
                 yield io.BufferedReader(Pieces(pieces), PIECE_BYTES)
 
     @contextmanager

@@ -9,7 +9,7 @@ from __future__ import annotations
 import io
 import posixpath
 import tarfile
-from collections.abc import Generator, Iterator
+from collections.abc import Collection, Generator, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import BinaryIO, Final
 
@@ -22,14 +22,16 @@ from actors.backends.job_supervisor.containers.docker.files import (
     PIECE_BYTES,
     Pieces,
     archive_at,
+    link_target,
     member_pieces,
+    open_folder,
     real_path,
     stat_of,
 )
 from actors.backends.job_supervisor.containers.engine import Search, Written
 from actors.backends.job_supervisor.containers.images import time_ms
 from actors.backends.job_supervisor.containers.work import WORK, is_within, normal_path
-from actors.backends.sent_files import Stamp
+from actors.backends.sent_files import Stamp, folders_above
 from actors.core.files.patterns import names_of
 from actors.folders.archives import TAR_END
 from actors.folders.tar_reader import TarReader
@@ -37,6 +39,7 @@ from actors.limits import FILE_SET_ENTRIES
 
 _DELETED: Final = 2  # a kind of change
 _FEW_ROOTS: Final = 32  # for more paths, one archive of their folder is faster
+_MANY_ROOTS: Final = 256  # for more, even a folder with an avoided one inside is read whole
 _GLANCE_BYTES: Final = 8 * 1024 * 1024  # of a folder's archive; for more, `changes_of` is faster
 
 _Members = Iterator[tuple[tarfile.TarInfo, TarReader]]  # each with the reader of its data
@@ -59,7 +62,7 @@ class Matches:
         self._client = client
         self._container = container
         self._search = search
-        self._started_s = 0
+        self._created_s = self._started_s = 0
         self._base = search.base
         if search.base != WORK or search.hidden:  # the usual search needs no further requests
             self._base = real_path(client, container, search.base)
@@ -67,6 +70,7 @@ class Matches:
         real_hidden = [real_path(client, container, path) for path in search.hidden]
         self._hidden = {*search.hidden, *real_hidden}
         self._links: dict[str, str] = {}  # whose targets are no matches
+        self._folders: set[str] = set()  # whose headers have been sent
         self._changed: set[str] = set()
         self._mounts: set[str] = set()
         self.roots = search.patterns.roots()
@@ -76,8 +80,8 @@ class Matches:
             found = client.inspect_container(container)
             self._started_s = time_ms(found["State"]["StartedAt"]) // 1000
             self._mounts = {normal_path(mount["Destination"]) for mount in found["Mounts"]}
-            if not self._looks_untouched(search.written, time_ms(found["Created"]) // 1000):
-                self._changed = self._changed_matches(search.written)
+            self._created_s = time_ms(found["Created"]) // 1000
+            self._changed = self._changed_matches(search.written)
         if self._only is not None:
             self.roots = self._written_roots(self._only)
 
@@ -103,41 +107,48 @@ class Matches:
             yield from self._link_targets()
         yield TAR_END
 
+    def files(self) -> Generator[tuple[str, int], None, None]:
+        """Yield the absolute path and the size of each written match, under the same lock."""
+        written = self._only
+        assert written is not None, "the search is for written files"
+        for root in filter(self._has_folders_above, self.roots):
+            with self._members(root) as members:
+                for member, _ in members:
+                    if self._is_match(member.name) and self._is_written(member, written):
+                        yield self._absolute(member.name), member.size
+
     # -- the files that the job wrote
 
-    def _looks_untouched(self, written: Written, created_s: int) -> bool:
-        """Return whether a small folder has only old matches. `changes_of` can take seconds."""
-        if not written.is_for_notice or written.changed is not None:
-            return False
+    def looks_untouched(self) -> bool:
+        """Return whether a small folder has only old matches."""
         if any(is_within(mount, [self._base]) for mount in self._mounts):
             return False
         read_bytes = 0
         with suppress(HTTPError), self._members("") as members:
             for member, _ in members:
                 read_bytes += tarfile.BLOCKSIZE + member.size
-                is_new = member.mtime >= created_s and not member.isdir()
+                is_new = member.mtime >= self._created_s and not member.isdir()
                 if read_bytes > _GLANCE_BYTES or (is_new and self._is_match(member.name)):
                     return False
             return True
         return False
 
     def _changed_matches(self, written: Written) -> set[str]:
-        paths = written.changed
-        if paths is None:
-            paths = changes_of(self._client, self._container)
-        paths -= self._mounts  # the engine has created them, and a checkpoint may be large
+        # The engine has created the mounts, and a checkpoint may be large.
+        paths = written.changed - self._mounts
         inside = (self._relative(path) for path in paths if is_within(path, [self._base]))
         return {path for path in inside if path and self._is_match(path)}
 
     def _written_roots(self, written: Written) -> list[str]:
         """Return a few paths that contain all written matches."""
         paths = {*self._changed, *self._roots_in_volumes(written)}
-        by_top: dict[str, list[str]] = {}
-        for path in sorted(paths):
-            by_top.setdefault(path.partition("/")[0], []).append(path)
-        if "" in paths or (len(by_top) > _FEW_ROOTS and self._base != "/"):
+        avoided = (self._relative(e) for e in written.avoided if is_within(e, [self._base]))
+        holders = {folder for path in avoided if path for folder in ("", *folders_above([path]))}
+        by_top = _grouped(paths, "")
+        most = _MANY_ROOTS if holders else _FEW_ROOTS
+        if "" in paths or (len(by_top) > most and self._base != "/"):
             return [""]
-        return [posixpath.commonpath(group) for group in by_top.values()]
+        return [root for group in by_top for root in _roots_of(group, holders)]
 
     def _roots_in_volumes(self, written: Written) -> Iterator[str]:
         patterns = self._search.patterns
@@ -190,12 +201,24 @@ class Matches:
                         without_data.append(path)
                     continue
                 self._note_if_unwritten(member)
-                yield from member_pieces(member, source)
+                yield from self._placed(member, source)
                 target = patterns.missed_target(path, member.linkname) if member.issym() else ""
                 if target and len(self._links) < FILE_SET_ENTRIES:  # the node refuses more
                     self._links[path] = target
         for path in without_data:  # the engine sends one archive of a container at a time
             yield from self._matches_at(path)
+
+    def _placed(self, member: tarfile.TarInfo, source: TarReader) -> Iterator[bytes]:
+        """Yield a member. In the folder `into`, real folders replace whatever is above it."""
+        target = posixpath.normpath(posixpath.join(posixpath.dirname(member.name), member.linkname))
+        if self._only and member.issym() and names_of(target)[:1] == [".."]:
+            member.linkname = self._absolute(target)  # Docker can't unpack a link that climbs out
+        if self._search.into:
+            member.name = f"{self._search.into}/{member.name}"
+            for folder in sorted(folders_above([member.name]) - self._folders):
+                self._folders.add(folder)
+                yield open_folder(folder, self._started_s * 10**9)
+        yield from member_pieces(member, source)
 
     def _link_targets(self) -> Iterator[bytes]:
         """Yield the files behind links under the links' names, for which the last member counts."""
@@ -227,6 +250,13 @@ class Matches:
         """Give the entries at or below a path, which may be missing."""
         path = self._absolute(root)
         # Podman also follows a link at the end of the path.
+        is_written = self._only is not None and root in self._changed
+        if is_written and (target := link_target(self._client, self._container, path)):
+            link = tarfile.TarInfo(root)
+            link.type, link.mtime = tarfile.SYMTYPE, self._started_s
+            link.linkname = posixpath.relpath(target, posixpath.dirname(path))
+            yield iter([(link, TarReader(io.BytesIO()))])
+            return
         real = real_path(self._client, self._container, path) if self._hidden else path
         if is_within(real, self._hidden):
             yield iter(())
@@ -263,3 +293,24 @@ class Matches:
 
     def _relative(self, path: str) -> str:
         return path.removeprefix(self._base).strip("/")
+
+
+def _grouped(paths: Collection[str], folder: str) -> list[list[str]]:
+    """Group the paths below a folder by the entry of that folder to which they belong."""
+    groups: dict[str, list[str]] = {}
+    for path in sorted(paths):
+        groups.setdefault(path.removeprefix(folder).lstrip("/").partition("/")[0], []).append(path)
+    return list(groups.values())
+
+
+def _roots_of(paths: list[str], holders: Collection[str]) -> list[str]:
+    """Return the folder that has some paths or, if that holds an avoided one, the paths in it."""
+    roots, groups = list[str](), [paths]
+    while groups:
+        common = posixpath.commonpath(group := groups.pop())
+        inner = _grouped(group, common) if common in holders and common not in group else []
+        if inner and len(roots) + len(groups) + len(inner) <= _MANY_ROOTS:
+            groups += inner
+        else:
+            roots.append(common)
+    return sorted(roots)

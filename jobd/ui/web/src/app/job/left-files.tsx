@@ -1,4 +1,4 @@
-// The files that only a job's node has.
+// The files that only a job's node has, and the caches that it didn't keep.
 
 import { Snippet } from "@/components/text";
 import { asJobctl } from "@/lib/command";
@@ -26,13 +26,17 @@ function Place({ job, left }: { job: JobDetail; left: LeftFilesView }) {
 }
 
 export function LeftFiles({ job }: { job: JobDetail }) {
-  const { left_files = [] } = job;
-  if (!left_files.length) return null;
+  const { left_files = [], skipped_caches = [] } = job;
+  if (!left_files.length && !skipped_caches.length) return null;
+  const caches = new Set(skipped_caches.map((each) => `${each.path} (${bytes(each.size_bytes)})`));
   return (
     <div className="stack">
       {left_files.map((left) => (
         <Place key={`${left.task}/${left.attempt}/${left.place}`} job={job} left={left} />
       ))}
+      {caches.size > 0 && (
+        <p>The job&apos;s node didn&apos;t keep these caches: {[...caches].join(", ")}</p>
+      )}
     </div>
   );
 }

@@ -1,0 +1,89 @@
+"""Look into an exited container of Docker or Podman."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Generator
+from contextlib import closing, suppress
+from typing import Any, Final
+
+from docker.api.client import APIClient
+from requests.exceptions import HTTPError
+
+from actors.backends.job_supervisor.containers.docker.files import DIRECTORY_BIT, real_path, stat_of
+from actors.backends.job_supervisor.containers.docker.names import volume_prefix
+from actors.backends.job_supervisor.containers.docker.search import Matches, changes_of
+from actors.backends.job_supervisor.containers.docker.user import homes_in
+from actors.backends.job_supervisor.containers.docker.work import is_work_volume
+from actors.backends.job_supervisor.containers.engine import Search, Written
+from actors.backends.job_supervisor.containers.work import normal_path
+from actors.core.files.patterns import Patterns
+
+_FEW_FILES: Final = 100  # for more, reading their folder is faster than asking for each size
+
+
+class DockerContents:
+    """Implements `Contents`, given the engine's description. Raises as its client does."""
+
+    def __init__(self, client: APIClient, attempt: str, found: dict[str, Any]) -> None:
+        self._client = client
+        self._id = found["Id"]
+        self._variables: list[str] = found["Config"]["Env"] or []
+        names = {normal_path(each["Destination"]): each.get("Name", "") for each in found["Mounts"]}
+        self.mounts = frozenset(names)
+        self.image_volumes = frozenset(
+            path
+            for path, name in names.items()
+            if name.startswith(volume_prefix(attempt)) and not is_work_volume(name, attempt)
+        )
+
+    def changes(self) -> frozenset[str]:
+        """Return the paths outside of volumes that differ from the image."""
+        return changes_of(self._client, self._id)
+
+    def looks_untouched(self, search: Search) -> bool:
+        """Return whether a small folder has only old matches."""
+        return Matches(self._client, self._id, search).looks_untouched()
+
+    def written_in(self, volume: str, hidden: tuple[str, ...]) -> list[str]:
+        """Return the files in a volume that are newer than the container's start."""
+        return [path for path, _ in self._files(volume, hidden, Written({}, (volume,)))]
+
+    def size_of(
+        self, folder: str, paths: Collection[str], hidden: tuple[str, ...], until_s: float
+    ) -> int:
+        """Add up the sizes of some files in a folder, until the monotonic clock has a time."""
+        files = ((path, self._size_at(path) or 0) for path in paths)
+        if len(paths) > _FEW_FILES:
+            files = self._files(folder, hidden, Written({}, (), changed=frozenset(paths)))
+        size_bytes = 0
+        with closing(files):
+            while time.monotonic() < until_s and (file := next(files, None)):
+                size_bytes += file[1]
+        return size_bytes
+
+    def _files(
+        self, folder: str, hidden: tuple[str, ...], written: Written
+    ) -> Generator[tuple[str, int], None, None]:
+        search = Search(folder, Patterns(["."]), hidden, written)
+        yield from Matches(self._client, self._id, search).files()
+
+    def has_file(self, path: str) -> bool:
+        """Return whether there is a file or a link at a path."""
+        return self._size_at(path) is not None
+
+    def _size_at(self, path: str) -> int | None:
+        with suppress(HTTPError):  # Podman can't describe some links
+            found = stat_of(self._client, self._id, path)
+            if found is not None and not found["mode"] & DIRECTORY_BIT:
+                return int(found["size"])
+        return None
+
+    def real_path(self, path: str) -> str:
+        """Return a path without the links in it."""
+        return real_path(self._client, self._id, path)
+
+    def homes(self) -> Collection[str]:
+        """Return `$HOME`, and the homes of the image's users."""
+        chosen = (e.removeprefix("HOME=") for e in self._variables if e.startswith("HOME=/"))
+        return {*map(normal_path, (*chosen, *homes_in(self._client, self._id)))}
