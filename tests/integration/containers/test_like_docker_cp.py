@@ -19,6 +19,7 @@ import pytest
 
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.engines import IMAGE
+from tests.integration.containers.jobs import lines
 from tests.integration.containers.variants import RUNS_ALL
 from tests.integration.job_files.conftest import artifacts
 from tests.integration.node_process import NodeProcess, until
@@ -161,7 +162,7 @@ def run(pc: NodeProcess, jobctl: Laptop, shape: Shape, ending: str) -> dict:
     flags += ["--image", "mine"] * ("--build" not in shape.flags)
     jobctl("run", *flags, *shape.flags, code=0)
     job_id = pc.call("GET", "/jobs?limit=1")["items"][0]["id"]
-    until(lambda: "ready" in str(pc.logs(job_id)) or pc.job(job_id)["finished_at"])
+    until(lambda: "ready" in lines(pc, {"id": job_id}) or pc.job(job_id)["finished_at"])
     if ending == "cancellation":
         pc.call("POST", f"/jobs/{job_id}/cancel")
     job = pc.ended(job_id)
