@@ -14,6 +14,8 @@ from actors.model.spec import JobSpec
 _WORD: Final = re.compile(r"""(?:"[^"]*"|'[^']*'|\S)+""")
 _FLAG: Final = re.compile(r"--?([A-Za-z][\w.-]*)")
 _ASSIGNMENT: Final = re.compile(r"-{0,2}([A-Za-z][\w.-]*)=(.*)", re.DOTALL)
+_EXPANSION: Final = re.compile(r"[$`]")
+_NUMBER: Final = re.compile(r"\d+(?:\.\d+)?(?:[eE][-+]?\d+)?")
 _DEPTH: Final = 4  # a deeper object is one value
 
 
@@ -46,6 +48,25 @@ def arguments(words: Iterable[str]) -> Iterator[tuple[str, str]]:
         flag = begun[1] if begun else ""
     if flag:
         yield flag, "true"
+
+
+def corrected_by_flags(swept: dict[str, str], words: Iterable[str]) -> dict[str, str]:
+    """Return swept values, of which each gives way to a flag of its name that contradicts it.
+
+    Before 0.9.0, a changed copy kept the labels of its original.
+    """
+    flags = texts_by_name(arguments(words))
+    return {
+        name: flags[name] if name in flags and _contradicts(flags[name], value) else value
+        for name, value in swept.items()
+    }
+
+
+def _contradicts(flag: str, value: str) -> bool:
+    """`models/bert.pt` agrees with `bert`, `7b` with `7`, and `$LR` with any value."""
+    if _EXPANSION.search(flag) or value in _NUMBER.findall(flag):
+        return False
+    return not re.search(rf"(?<![^\W_])(?<!\d\.){re.escape(value)}(?![^\W_]|\.\d)", flag)
 
 
 def leaves(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, Any]]:

@@ -10,7 +10,13 @@ from typing import Any, Final, Literal
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.job.parameters import arguments, leaves, texts_by_name, words_in
+from actors.core.job.parameters import (
+    arguments,
+    corrected_by_flags,
+    leaves,
+    texts_by_name,
+    words_in,
+)
 from actors.core.metrics.names import (
     better_end,
     importance,
@@ -39,13 +45,12 @@ def parameters_of(spec: dict[str, Any]) -> dict[str, str]:
     for part in filter(None, map(spec.get, _COMMAND)):
         words += words_in(part) if isinstance(part, str) else map(str, part)
     rest = {key: value for key, value in spec.items() if key not in (*_COMMAND, "name")}
-    named = list(arguments(words))
-    found = texts_by_name((*((flag or "command", text) for flag, text in named), *leaves(rest)))
+    named = ((flag or "command", text) for flag, text in arguments(words))
+    found = texts_by_name((*named, *leaves(rest)))
     found.pop(f"environment.{FROM_PROJECT}", None)  # its hashes only mark the project's packages
     found.pop(f"labels.{SWEEP_ID}", None)  # it only tells sweeps apart
-    # Before 0.9.0, a changed copy kept the labels of its original.
-    flags = texts_by_name((_SWEPT + flag, text) for flag, text in named)
-    return {name: flags.get(name, text) for name, text in found.items()}
+    swept = corrected_by_flags(_swept(found), words)
+    return found | {_SWEPT + name: value for name, value in swept.items()}
 
 
 def origin_values(origin: Origin | None) -> dict[str, Any]:

@@ -12,6 +12,7 @@ from actors.model.job import Job
 from actors.model.job_files import FileSource
 from actors.model.labels import COPY_OF
 from actors.model.origin import Origin
+from jobd.api.view_builders.comparison import parameters_of
 
 SWEEP = {"sweep": "s"}
 
@@ -140,9 +141,18 @@ def test_a_printed_spec_names_a_job_that_has_something_to_pass_on(original, job_
         ("2", "fit lr=12", "12"),
         ("2", "fit --rate 3", "2"),
         ("slow", "fit --lr plans/my_slow.json", "slow"),
+        ("slow", "fit --lr slow2", "slow2"),
+        ("slow", "fit --lr veryslow", "veryslow"),
+        ("7", "fit --lr 7b", "7"),
+        ("50", "fit --lr plan50", "50"),
+        ("1", "fit --lr 1e-5", "1e-5"),
+        ("5", "fit --lr 1e5", "1e5"),
+        ("0.2", "fit --lr $LR", "0.2"),
+        ("0.2", 'fit --lr "${LR}"', "0.2"),
+        ("0.2", "fit --lr `printenv LR`", "0.2"),
     ],
 )
-def test_a_name_shows_a_flag_that_contradicts_its_label(label, shell, shown):
+def test_a_name_and_a_comparison_show_a_flag_that_contradicts_its_label(label, shell, shown):
     job = Job(
         state="pending",
         since_ms=0,
@@ -152,3 +162,5 @@ def test_a_name_shows_a_flag_that_contradicts_its_label(label, shell, shown):
         labels={"sweep.lr": label},
     )
     assert display_name(job, spec(shell)) == f"fit lr={shown}"
+    compared = parameters_of({"shell": shell, "labels": job.labels})
+    assert compared["labels.sweep.lr"] == shown
