@@ -119,13 +119,25 @@ class InlineCluster:
     def map(
         self, function: _Function, items: Iterable[Any], *, return_exceptions: bool
     ) -> Generator[Any, None, None]:
-        """Yield the result for each item."""
+        """Return the result for each item. Raises TypeError where a node takes no key."""
+        app, is_keyed = function._keys.get(APP), function._definition.keys().get("idempotency")
+        if is_keyed and (_has_callers_key(function) or not (app and app.deployed)):
+            name = function.__name__
+            raise TypeError(f"{name} can't be mapped, because its spec has `idempotency`")
+        return self._results(function, items, bool(is_keyed), return_exceptions)
+
+    def _results(
+        self, function: _Function, items: Iterable[Any], is_keyed: bool, return_exceptions: bool
+    ) -> Generator[Any, None, None]:
         if self.record:
             refuse("map", "call it from a child")
         spec = local_spec(function._definition)
         for index, item in enumerate(items):
             try:
-                result = _call_of(function, spec, (item,), {}).run().result()
+                if is_keyed:
+                    result = self.submit(function, (item,), {}).result()
+                else:
+                    result = _call_of(function, spec, (item,), {}).run().result()
             except JobFailed as failed:
                 result = failed.of_item(index)
                 if not return_exceptions:
@@ -154,10 +166,13 @@ def _imported(named: DeployedFunction[Any]) -> _Function:
 def _key_scope(function: _Function, *, is_named: bool) -> str:
     """Return "" if all callers share a key. The key of a call by name belongs to its function."""
     app = function._keys.get(APP)
-    is_own = any("idempotency" in options for options in function._options)
-    if is_own and app and (is_named or app.calls_by_name):
+    if _has_callers_key(function) and app and (is_named or app.calls_by_name):
         return f"{app.name}/{function.__name__}"
     return ""
+
+
+def _has_callers_key(function: _Function) -> bool:
+    return any("idempotency" in options for options in function._options)
 
 
 def _call_of(

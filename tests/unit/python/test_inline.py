@@ -185,6 +185,22 @@ def test_the_key_of_a_call_by_name_belongs_to_its_function():
     assert (bank.pack.call_count, bank.ship.call_count, bank.note.call_count) == (1, 1, 1)
 
 
+@shop.job(idempotency={"key": "label-${input.parcel}"})
+def label(parcel: int):
+    bank.label()
+    return parcel
+
+
+def test_a_map_by_name_honours_the_key_of_each_item():
+    assert (list(label.map([1, 2, 1])), bank.label.call_count) == ([1, 2, 1], 2)
+
+
+@pytest.mark.parametrize("function", [extend, label])
+def test_a_map_refuses_one_key_for_all_items(function):
+    with pytest.raises(TypeError, match="can't be mapped"):
+        function.options(idempotency_key="evt_1").map([1, 2])
+
+
 def test_other_functions_share_their_keys():
     first = extend.options(idempotency_key="evt_1").submit([])
     assert checkout.options(idempotency_key="evt_1").submit("").id == first.id
