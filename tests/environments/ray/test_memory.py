@@ -143,7 +143,9 @@ def test_the_gateway_and_a_small_jobs_save_survive_when_ray_kills_everything(ray
     until(lambda: node.job(small)["attempt"] > 1)
     node.await_line(small, b"ready")
     attempt = node.job(small)["attempt"]
+    connections = node.log().count("pool big is ready")
     node.kill_supervisor()  # its successor has to find the gateway without its Ray job
+    until(lambda: node.log().count("pool big is ready") > connections)
     succeeded(node, node.run("true"))
     (ray.shared / "go").touch()
     assert artifacts(node, succeeded(node, small)) == {"model": b"1\n"}
