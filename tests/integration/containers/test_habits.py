@@ -60,7 +60,7 @@ def test_a_program_behind_a_shell_gets_the_signal_and_the_grace_period(node, tra
 @pytest.mark.parametrize(
     "command",
     [
-        "yes | train 2>&1 | tee /log | cat\necho next line",
+        "yes | train 2>&1 | tee /dev/shm/log | cat\necho next line",
         variant("/own/sh /run.sh\necho next line"),
         ["env", "/own/sh", "/run.sh"],
         ["env", "/own/sh", "-c", "rm /bin/sh; exec train"],
