@@ -146,20 +146,27 @@ def pod_manifest(
         guard[_POLICY] = policy or "IfNotPresent"
     spec["initContainers"] = [*spec.get("initContainers", ()), *lenders, init]
     spec["containers"] = [job | redirected, guard]
-    own = {
-        "name": name,
+    remarks = {
+        WRITTEN_FILES_ANNOTATION: stays and "true",
+        SIGNPOST_ANNOTATION: redirected and signpost,
+        FAILED_PULL_ANNOTATION: failed_pull,
+    }
+    metadata = _merged(template["metadata"], _metadata(holder, key, container, remarks))
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+
+
+def _metadata(holder: Holder, key: str, container: Container, remarks: Json) -> Json:
+    """Return a Pod's name and marks. The `remarks` that have a value become annotations."""
+    return {
+        "name": holder.name_of(key),
         "labels": {POOL_LABEL: holder.label, "app.kubernetes.io/managed-by": "jobd"},
         "annotations": {
             KEY_ANNOTATION: key,
             EPOCH_ANNOTATION: str(holder.epoch),
             "jobd/name": container.name,
-            **({WRITTEN_FILES_ANNOTATION: "true"} if stays else {}),
-            **({SIGNPOST_ANNOTATION: signpost} if redirected else {}),
-            **({FAILED_PULL_ANNOTATION: failed_pull} if failed_pull else {}),
+            **{name: value for name, value in remarks.items() if value},
         },
     }
-    metadata = _merged(template["metadata"], own)
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 
 
 def may_use_copy(settings: KubernetesSettings, container: Container) -> bool:
