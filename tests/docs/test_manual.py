@@ -12,6 +12,15 @@ from tests.docs.pages import ROOT, TOO_LONG, pages_in, words_in
 DOCS = ROOT / "docs"
 MANUAL = pages_in("start", "guides", "recipes", "operations")
 CHANGELOG = (ROOT / "CHANGELOG.md").read_text("utf-8")
+# A generated page begins with a comment, and the generated tables of other pages lie between two.
+GENERATED_TABLES = re.compile(
+    r"(?ms)^<!-- (?:keys|job|task|attempt) -->$.*?^<!-- (?:/keys|end) -->$"
+)
+HAND_WRITTEN_REFERENCE = {
+    page.name: GENERATED_TABLES.sub("", text)
+    for page in pages_in("reference")
+    if not (text := page.read_text("utf-8")).startswith("<!--")
+}
 
 
 def test_the_rules_fit_on_one_page() -> None:
@@ -20,6 +29,16 @@ def test_the_rules_fit_on_one_page() -> None:
 
 def test_the_manual_has_at_most_50_000_words() -> None:
     assert words_in(*MANUAL) <= 50_000, TOO_LONG
+
+
+def test_the_hand_written_reference_has_fewer_than_70_000_words() -> None:
+    assert sum(len(text.split()) for text in HAND_WRITTEN_REFERENCE.values()) < 70_000, TOO_LONG
+
+
+def test_each_hand_written_reference_page_opens_with_an_example() -> None:
+    openings = {name: text.partition("\n## ")[0] for name, text in HAND_WRITTEN_REFERENCE.items()}
+    lacking = [name for name, text in openings.items() if not re.search(r"```|For\sexample", text)]
+    assert lacking == [], "Begin with the page's rule and one example."
 
 
 def test_there_are_at_most_35_guides() -> None:
