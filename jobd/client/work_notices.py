@@ -13,13 +13,16 @@ _FIELDS: Final = ("detail", "notices", "warning", "warnings", "file_warnings", "
 
 def shown_notices(work: Mapping[str, Any]) -> list[Notice]:
     """Return the notices of a response that aren't ignored, each with its task, step or node."""
-    if not work.get("notices"):
+    if "notices" not in work:
         return list(_of_older_node(work))
     return [_placed(listed) for listed in work["notices"] if not listed["ignored"]]
 
 
 def notices_of(work: object) -> list[Notice]:
-    """Do the same as `shown_notices` for a result of the client library."""
+    """Do the same as `shown_notices` for a result of the client library.
+
+    There, an empty list of notices may be the default for an older node's response.
+    """
     fields = {name: value for name in _FIELDS if (value := getattr(work, name, None))}
     if not fields:
         return []

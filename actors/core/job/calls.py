@@ -23,7 +23,6 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.job.states import move
 from actors.core.job.work import Work, load_job, put
-from actors.core.python.durable import WARNING
 from actors.core.security.expired_tokens import has_ended
 from actors.core.security.succession import standing
 from actors.core.store.level import level_of
@@ -34,6 +33,7 @@ from actors.model import keys
 from actors.model.call import CHILDREN_SCHEMA, CallRecord
 from actors.model.job import TERMINAL, Attempt, Job, Task
 from actors.model.keys import Key
+from actors.model.notice import Notice
 
 
 def record_call(
@@ -86,16 +86,18 @@ def children_of(view: View, job_id: str) -> list[str]:
     return [entry.record.job for _, entry in view.scan(keys.calls_of(job_id)) if entry.record.job]
 
 
-def abandonment_warning(view: View, job_id: str) -> str:
-    """Return a warning if a function's return cancels children that it still wanted, or ""."""
+def abandonment_notice(view: View, job_id: str) -> Notice | None:
+    """Return a notice if a function's return cancels children that it still wanted."""
     children = (view.get(keys.job(child)) for child in children_of(view, job_id))
     jobs = (entry.record for entry in children if entry is not None)
     names = {job.name for job in jobs if job.state not in TERMINAL and not job.cancel_ms}
     if not names:
-        return ""
-    return (
-        f"{WARNING}the function returned before these children had finished, so they were "
-        f"cancelled: {', '.join(sorted(names))}; call result() or cancel() on each call"
+        return None
+    return Notice(
+        "abandoned_children",
+        "the function returned before these children had finished, so they were cancelled: "
+        + ", ".join(sorted(names)),
+        "call result() or cancel() on each call",
     )
 
 

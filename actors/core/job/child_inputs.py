@@ -18,7 +18,6 @@ from actors.core.files.datasets import as_seen, contents_of
 from actors.core.job.cache_key import secret_revisions
 from actors.core.job.calls import children_of
 from actors.core.job.work import Work, load_job, put
-from actors.core.python.durable import WARNING
 from actors.core.records.content import Change, combined
 from actors.core.spec.cache import unseen_inputs
 from actors.core.store.level import level_of
@@ -29,6 +28,7 @@ from actors.model.cache import Cache
 from actors.model.call import CHILDREN_SCHEMA, ChildInputs
 from actors.model.cause import Cause
 from actors.model.job import TERMINAL, Job
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
 _UNCACHEABLE: Final = "jobd.uncacheable"  # a label instead of inputs that older nodes can't store
@@ -117,15 +117,16 @@ def _own_inputs(view: View, spec: JobSpec, accepted_revision: float = math.inf) 
     return ChildInputs(versions, "" if has_version else next(unseen_inputs(asdict(spec)), ""))
 
 
-def mixture_warning(inputs: ChildInputs) -> str:
-    """Return a warning if the descendants got several versions of a dataset, or ""."""
+def mixture_notice(inputs: ChildInputs) -> Notice | None:
+    """Return a notice if the descendants got several versions of a dataset."""
     for key, version in inputs.versions.items():
         if version == _MIXED and keys.kind(key) == "dataset":
-            return (
-                f"{WARNING}its children got different contents of the dataset {keys.last(key)}; "
-                "to prevent that, list the dataset in the function's own `files`"
+            return Notice(
+                "mixed_datasets",
+                f"its children got different contents of the dataset {keys.last(key)}",
+                "to prevent that, list the dataset in the function's own `files`",
             )
-    return ""
+    return None
 
 
 def why_uncacheable(view: View, inputs: ChildInputs, cache: Cache) -> str:

@@ -59,7 +59,7 @@ from actors.core.job.usual_node.learning import record_job_success
 from actors.core.job.usual_node.ties import may_be_tied
 from actors.core.job.work import Work, brief, load, part_of, put
 from actors.core.metrics.series import merged
-from actors.core.python.durable import REPLAY
+from actors.core.python.durable import REPLAY, WARNING
 from actors.core.records.content import Change, combined
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.level import level_of
@@ -417,8 +417,16 @@ def _with_children(view: View, job_id: str, job: Job) -> tuple[Job | Task, Child
         job = replace(job, child_inputs=inputs)
     if job.state != "succeeded":
         return job, inputs
-    warnings = calls.abandonment_warning(view, job_id), child_inputs.mixture_warning(of_calls)
-    return _noted(job, *warnings), inputs
+    found = calls.abandonment_notice(view, job_id), child_inputs.mixture_notice(of_calls)
+    return _warned(view, job, tuple(filter(None, found))), inputs
+
+
+def _warned(view: View, job: Job, notices: tuple[Notice, ...]) -> Job | Task:
+    """Add notices to a job's last attempt, and their sentences to the released field `detail`."""
+    *earlier, newest = job.last
+    newest = replace(newest, notices=(*newest.notices, *_storable_notices(view, notices)))
+    sentences = (f"{WARNING}{notice.message}" for notice in notices)
+    return _noted(replace(job, last=(*earlier, newest)), *sentences)
 
 
 def _cached(

@@ -141,7 +141,8 @@ def _of_attempts(record: Job | Task) -> list[Notice]:
     """Return the notices that the attempts of a task have left in its record."""
     notices = list(record.last[-1].notices) if record.last else []
     if record.left:
-        notices = _with_others(notices, list(map(stored_notice, record.left.warnings)))
+        of_folders = [stored_notice(each, notices) for each in record.left.warnings]
+        notices = _with_others(notices, of_folders)
     if record.state != "succeeded":  # its failure explains why it has written nothing
         return [notice for notice in notices if notice.code != "unwritten_artifacts"]
     if not record.detail:
@@ -151,7 +152,9 @@ def _of_attempts(record: Job | Task) -> list[Notice]:
 
 def _image_notice(record: Job | Task) -> Notice | None:
     image = record.last[-1].image if record.last else None
-    return stored_notice(image.warning) if image and image.warning else None
+    if image is None or not image.warning:
+        return None
+    return stored_notice(image.warning, record.last[-1].notices)
 
 
 def _with_others(notices: list[Notice], others: list[Notice]) -> list[Notice]:

@@ -6,6 +6,7 @@ job can get it in a cluster with an older node.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 
 from actors.core.text.unmatched import UNMATCHED
@@ -53,10 +54,15 @@ _CODES_BY_WORDS: Final = {
 _BEFORE_WARNING: Final = "; warning: "
 
 
-def stored_notice(stored: StoredNotice) -> Notice:
-    """Return a notice that was stored in either form. Its message stays the same."""
+def stored_notice(stored: StoredNotice, beside: Iterable[Notice] = ()) -> Notice:
+    """Return a notice that was stored in either form. Its message stays the same.
+
+    A released field may only repeat one of the notices that are stored `beside` it.
+    """
     if not isinstance(stored, str):
         return stored
+    if repeated := next((notice for notice in beside if notice.message == stored), None):
+        return repeated
     text, _, remedy = stored.partition("; ")
     return Notice(_code_of(stored) or "other", text, remedy)
 

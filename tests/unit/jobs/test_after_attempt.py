@@ -13,7 +13,7 @@ from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, NOT_STARTED
 from actors.errors import JobdError
 from actors.model import keys
-from actors.model.call import CallRecord
+from actors.model.call import CallRecord, ChildInputs
 from actors.model.job import Output
 from actors.model.leftovers import Leftovers, Unsaved
 from actors.model.metric import Metric
@@ -291,8 +291,19 @@ def test_when_a_durable_function_is_suspended(records, fields, state):
     }
 )
 def test_when_a_durable_function_is_warned_of_abandoned_children(ending, child, is_warned):
-    detail = job_after(ending, child | call(job=OTHER), durable=True).detail
-    assert ("before these children had finished" in detail) is is_warned
+    ended = job_after(ending, child | call(job=OTHER), durable=True)
+    assert [each.code for each in ended.last[-1].notices] == ["abandoned_children"] * is_warned
+    assert ("warning: the function returned before these children" in ended.detail) is is_warned
+
+
+def test_a_durable_function_is_warned_of_mixed_datasets():
+    children = {}
+    for number, (id_, contents) in enumerate(((OTHER, "a"), (OTHER[:-1] + "z", "b")), 1):
+        inputs = ChildInputs({keys.dataset("corpus"): contents})
+        children |= job(id_=id_, child_inputs=inputs) | call(number, job=id_)
+    ended = job_after(SUCCESS, children, durable=True)
+    (notice,) = ended.last[-1].notices
+    assert (notice.code, ended.detail) == ("mixed_datasets", f"warning: {notice.message}")
 
 
 DURABLE = job("running", durable=True, requeues=2) | open_attempt()

@@ -24,6 +24,7 @@ from actors.core.job.unused_gpu import record_unused_gpu
 from actors.core.notice_codes import CODES, SECTIONS, jobs
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import SHUTDOWN, ExitRecord
+from actors.core.text import stored_notices
 from actors.errors import NodeUnreachable
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -34,6 +35,7 @@ from actors.model.leftovers import Leftovers, SkippedCache
 from actors.model.notice import NOTICES_SCHEMA, Notice
 from actors.model.spec import JobSpec
 from actors.model.used_image import UsedImage
+from jobd.client.work_notices import shown_notices
 from tests.docs.pages import ROOT
 from tests.support.seeds import chosen_seeds
 from tests.unit.cli.jobs import worker
@@ -394,6 +396,42 @@ def test_an_attempt_that_continues_earlier_work_inherits_its_notices(served, mor
     assert [notice["code"] for notice in listed(served, work)] == codes
 
 
+def with_sentence(code, field):
+    """A job supervisor reports these notices twice, because older nodes read only the sentence."""
+    notice = Notice(code, "text", "remedy")
+    return ends(notices=(notice,), **field(notice.message))
+
+
+# These replace the rows that have the sentences of an older job supervisor.
+TODAYS = FINISHED | {
+    "moved_environment": with_sentence(
+        "moved_environment", lambda text: {"left": Leftovers(warnings=(text,))}
+    ),
+    **{
+        code: with_sentence(code, lambda text: {"used_image": UsedImage("sha256:1", warning=text)})
+        for code in ("moved_tag", "outdated_image", "replaced_image")
+    },
+}
+OF_DURABLE_FUNCTIONS = ("abandoned_children", "mixed_datasets")  # see test_after_attempt.py
+
+
+@pytest.mark.parametrize(
+    ("code", "kind"),
+    cases(sorted(TODAYS.keys() - {"other", *OF_DURABLE_FUNCTIONS}), list(KINDS)),
+)
+def test_no_new_warning_needs_the_table_of_phrases(served, monkeypatch, code, kind):
+    monkeypatch.setattr(stored_notices, "_CODES_BY_WORDS", {})
+    work = KINDS[kind](served, JOB)
+    finish(served, TODAYS[code])
+    assert [notice["code"] for notice in listed(served, work)] == [code]
+
+
+@pytest.mark.parametrize(("field", "codes"), [({}, ["skipped_links"]), ({"notices": []}, [])])
+def test_a_client_reads_a_detail_only_if_the_node_is_older(field, codes):
+    job = {"state": "succeeded", "detail": "symbolic links were not uploaded: a", **field}
+    assert [notice.code for notice in shown_notices(job)] == codes
+
+
 def test_the_name_of_a_file_does_not_choose_a_code(served):
     work = KINDS["job"](served, JOB)
     record = ArtifactRecord(set=SET, files=0, size_bytes=0, unmatched=("it skipped x",))
@@ -479,9 +517,12 @@ def _literal_codes(path: Path):
 
 
 @pytest.mark.slow
-def test_the_page_explains_each_code_once():
+def test_each_code_is_explained_once_and_none_exists_only_as_a_phrase():
     sources = [path for package in ("actors", "jobd") for path in (ROOT / package).rglob("*.py")]
-    assert {code for path in sources for code in _literal_codes(path)} - CODES <= {""}
+    written = {code for path in sources for code in _literal_codes(path)}
+    assert written - CODES <= {""}
+    only_phrases = set(stored_notices._CODES_BY_WORDS.values()) - written
+    assert not only_phrases, f"store a Notice for {sorted(only_phrases)}, not only a sentence"
     assert len(CODES) == sum(map(len, SECTIONS.values()))
 
 

@@ -42,6 +42,7 @@ from actors.model import keys
 from actors.model.job import Attempt
 from actors.model.job_files import ArtifactRecord
 from actors.model.keys import Key
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
 SKIPPED_TOLD: Final = 8
@@ -108,12 +109,16 @@ def with_artifacts(ending: Ending, collected: Collected) -> Ending:
             detail=detail,
             output=None,
         )
-    record, notes = collected.artifacts, [ending.detail]
-    if record is not None and record.unmatched and ending.outcome == "succeeded":
-        notes.append(unmatched_note(record.unmatched))
-    if collected.links:
-        notes.append(f"symbolic links were not uploaded: {', '.join(collected.links)}")
-    return replace(ending, detail="; ".join(filter(None, notes)))
+    record, is_success = collected.artifacts, ending.outcome == "succeeded"
+    notices = []
+    if record is not None and record.unmatched and is_success:
+        notices.append(Notice("unmatched_artifacts", unmatched_note(record.unmatched)))
+    if links := ", ".join(collected.links):
+        notices.append(Notice("skipped_links", f"symbolic links were not uploaded: {links}"))
+    detail = "; ".join(filter(None, (ending.detail, *(notice.text for notice in notices))))
+    if is_success:  # the next attempt would inherit the notices of a failure
+        ending = replace(ending, notices=(*ending.notices, *notices))
+    return replace(ending, detail=detail)
 
 
 def first_skipped(skipped: Sequence[tuple[str, str]]) -> tuple[str, ...]:
