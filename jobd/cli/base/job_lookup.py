@@ -16,7 +16,7 @@ from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.job_results import check_artifacts, has_results, warn_of_failure
 from jobd.cli.base.job_text import display_name
-from jobd.cli.base.namesakes import missing_job_remedy
+from jobd.cli.base.namesakes import missing_job_remedy, peek
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import is_watched, remark
 from jobd.cli.base.resumed_job import jobs_to_resume, warn_of_unfinished
@@ -113,6 +113,14 @@ def with_sweep(session: Session, name: str, job_id: str) -> list[str]:
     return ids
 
 
+def whole_broadcast(session: Session, name: str, job_id: str) -> str:
+    """Return the id of a job's broadcast, if the job was found by its name, or else ""."""
+    job = session.listed.get(job_id)
+    if job is None or job["name"] != name or not (group_id := job.get("broadcast")):
+        return ""
+    return str(group_id) if peek(session.client, "broadcast", group_id) else ""
+
+
 def _is_passed_over(session: Session, name: str, job: Job, places: Sequence[str | Path]) -> bool:
     """Return whether a job of this name comes from elsewhere, although your folder has its own."""
     if sent_from(job) in ("", *real_paths(places)):
@@ -160,8 +168,7 @@ def _say_choice(
     """Name the chosen job. Only a terminal is told that a name simply means its newest job."""
     folder = folder_of(job) if need == FROM_JOB else named.sent_from(job)
     is_foreign = folder not in ("", *real_paths(places))
-    is_of_sweep = _is_one_of_sweep(job, name, need)
-    reasons = _reasons(named, job, folder if is_foreign else "", is_of_sweep=is_of_sweep)
+    reasons = _reasons(name, need, named, job, folder if is_foreign else "")
     if need.skips_empty and any(
         each["id"] > job["id"] and each["state"] in STATES["job", True] for each in named.jobs
     ):
@@ -171,7 +178,7 @@ def _say_choice(
     if is_foreign and rival and not need.refuses and need != RESUME:  # they have their own checks
         remedy = f"For the job from {folder_of(rival)}, give its id, "
         warn(Notice("several_folders", text, remedy + hinted_id(session.client, rival["id"])))
-    elif is_of_sweep and need.uses_results:
+    elif _is_one_of_sweep(job, name, need) and need.uses_results:
         remedy = f"To choose among them, run `jobctl job compare {name}`, and give an id"
         warn(Notice("one_job_of_sweep", text, remedy))
     elif reasons or need == FROM_JOB:
@@ -184,7 +191,7 @@ def surprise_in(name: str, named: Named, job: Job, need: Need = NEWEST) -> str:
     """Return the words to follow the chosen job's id, or "" if the choice needs no note."""
     folder = named.sent_from(job)
     foreign_folder = "" if folder in real_paths((".",)) else folder
-    reasons = _reasons(named, job, foreign_folder, is_of_sweep=_is_one_of_sweep(job, name, need))
+    reasons = _reasons(name, need, named, job, foreign_folder)
     return _described(job, reasons) if reasons else ""
 
 
@@ -193,9 +200,11 @@ def _is_one_of_sweep(job: Job, name: str, need: Need) -> bool:
     return bool(sweep_label(job)) and not (is_picked or need.takes_sweep)
 
 
-def _reasons(named: Named, job: Job, foreign_folder: str, *, is_of_sweep: bool) -> list[str]:
+def _reasons(name: str, need: Need, named: Named, job: Job, foreign_folder: str) -> list[str]:
     """Return what you may not expect of the job that a name means."""
-    reasons = ["one job of a sweep"] if is_of_sweep else []
+    reasons = ["one job of a sweep"] if _is_one_of_sweep(job, name, need) else []
+    if job.get("broadcast") and not (need.refuses or need.takes_sweep):
+        reasons.append(f"one job of broadcast {shown_id(job['broadcast'])}")
     if foreign_folder:
         reasons.append(f"sent from {foreign_folder}")
     elif newer := [other for other in named.others if other["id"] > job["id"]]:  # ids sort by time

@@ -16,7 +16,7 @@ from jobd.cli.base.complete import BY_KIND, TARGET
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.ending import naming_in_warnings
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.job_lookup import with_sweep
+from jobd.cli.base.job_lookup import whole_broadcast, with_sweep
 from jobd.cli.base.options import (
     ArgumentsAfterDashes,
     follow_option,
@@ -31,6 +31,7 @@ from jobd.cli.base.stdio import outlive_output
 from jobd.cli.base.watch import watch_option
 from jobd.cli.verbs.kinds import DEFINITIONS, KINDS, WORK, doer, verbs_of
 from jobd.cli.verbs.targets import find_target
+from jobd.client.endpoints import Ops
 
 
 class _Seconds(click.ParamType[float]):
@@ -309,6 +310,11 @@ def _wait(
     deadline = None if timeout is None else time.monotonic() + timeout
     ends = []
     for text, (kind, id_, typed, _) in zip(given, targets, strict=True):
+        awaits_end = fitting[kind].get("until") == "terminal"
+        if awaits_end and (group_id := whole_broadcast(session, typed or text, id_)):
+            _, code = doer("wait", "broadcast")(session, group_id, deadline)
+            ends.append((f"job/{id_}", session.client.call(Ops.get_job(id_)), code))
+            continue
         ids = with_sweep(session, typed or text, id_)
         own = []
         for each in ids:

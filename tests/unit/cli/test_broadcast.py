@@ -12,6 +12,7 @@ from actors.model.broadcast import Policy, Targets
 from jobd.cli.base.failure import CANCELLED, INVALID_SPEC, NOT_FOUND, USAGE
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
+from tests.unit.rules.work import open_tasks, settle
 
 
 def start(jobctl: InProcess, *args: str) -> str:
@@ -83,6 +84,20 @@ def test_list_and_cancel(jobctl: InProcess) -> None:
     jobctl("broadcast", "cancel", second)
     assert first in jobctl("broadcast", "cancel", "true").text
     jobctl("broadcast", "get", first, "--wait", code=CANCELLED)
+
+
+@pytest.mark.slow
+def test_a_name_waits_for_the_whole_broadcast(jobctl: InProcess, served: Facade) -> None:
+    group = start(jobctl, "--name", "check", "true")
+    [(member, _)] = served.do(open_tasks, served.node)
+    served.do(served.node.run, member)
+    jobctl("cancel", f"broadcast/{group}", code=0)  # before it has seen that success
+    served.do(settle, served.node)
+    jobctl("wait", member, code=0)
+    jobctl("wait", "check", "--until", "running", code=0)
+    jobctl("wait", "check", code=CANCELLED)
+    assert json.loads(jobctl("wait", "check", "-o", "json", code=CANCELLED).out)["id"] == member
+    assert f"one job of broadcast {group}" in jobctl("get", "check", code=0).err
 
 
 def test_202_then_the_stream_tells_changes_and_closes(served: Facade) -> None:
