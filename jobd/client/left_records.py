@@ -1,15 +1,16 @@
-"""Delete a definition, and warn about the records that a stream trigger leaves."""
+"""Delete a definition or a topic, and warn about the records that no trigger will process."""
 
 from __future__ import annotations
 
 from contextlib import suppress
 from typing import Any
 
-from actors.core.text.left_records import left_text, takeover_advice
+from actors.core.text.left_records import left_text, records_text, takeover_advice
 from actors.errors import JobdError
 from actors.model.notice import Notice
 from jobd.client.endpoints import Endpoint, Ops
-from jobd.client.flow import Flow
+from jobd.client.flow import Flow, all_items
+from jobd.client.operation import Operation
 from jobd.notices import report
 
 
@@ -27,6 +28,21 @@ def deleting(delete: Endpoint, name: str, if_match: int | None = None) -> Flow[N
     if waiting or letters:
         text = left_text(name, topic, group, waiting, letters)
         report(Notice("left_records", text, takeover_advice(topic, group, letters)))
+
+
+def deleting_topic(topic: str, deletion: Operation[None]) -> Flow[None]:
+    """Perform the deletion of a topic. Raises NotFound."""
+    groups: list[dict[str, Any]] = []
+    with suppress(JobdError):  # the deletion gives the error
+        groups = yield from all_items(Ops.list_groups(topic))
+    yield deletion
+    for group in groups:
+        if group["trigger"] and (waiting := group["lag_records"]):
+            text = (
+                f"deleting the topic {topic} has dropped {records_text(waiting)} that the trigger "
+                f"{group['trigger']} hadn't processed"
+            )
+            report(Notice("left_records", text, "produce that data again if you still need it"))
 
 
 def backlog_of(topic: str, group: str) -> Flow[tuple[int, int]]:

@@ -27,6 +27,7 @@ from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Items, pages
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
+from jobd.client.left_records import deleting_topic
 from jobd.client.nodes import filters_of
 from jobd.client.operation import Operation
 from jobd.client.verb import Section, listing, verb
@@ -130,9 +131,9 @@ class Streams(Section[C]):
         return pages(Ops.list_topics(prefix=prefix), TopicPage)
 
     @verb
-    def delete(self, topic: str) -> Operation[None]:
+    def delete(self, topic: str) -> Flow[None]:
         """Delete a topic with all its records. Raises NotFound."""
-        return Ops.delete_topic(topic)
+        return deleting_topic(topic, Ops.delete_topic(topic))
 
     @verb
     def produce(

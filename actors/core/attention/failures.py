@@ -62,6 +62,8 @@ class PastFailures:
         is_separate = origin.is_separate or key in self._failures
         if not is_separate or is_inconclusive(view, key, work):
             return
+        if subject and spec and spec.batch and view.get(subject) is None:
+            return  # the deletion of its trigger has counted the records that were still left
         name = work.pipeline if isinstance(work, Run) else display_name(work)
         same_work = self._same_work(key, work, spec)
         finding = result_of(view, key, work)

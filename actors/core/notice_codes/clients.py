@@ -55,7 +55,7 @@ CODES: Final[dict[str, str]] = {
         "them, because your clone may be outdated."
     ),
     "left_records": (
-        "You have deleted a stream trigger whose group still has waiting records or dead letters."
+        "You have deleted a stream trigger or its topic, but some records were unprocessed."
     ),
     "log_expired": ("The log that you asked for is older than the retention period."),
     "lost_membership": (

@@ -64,7 +64,7 @@ async def _skipped_by_new_group(gateway: Gateway, source: StreamSource) -> Notic
         is_unused = entry.record.kind == "jobs" and not trigger_of(gateway.view, topic, other)
         if is_unused and (lag := await _lag(gateway, StreamSource(topic, other))):
             text += f", and the unused group {other} has {records_text(lag)} left"
-            remedy += f", or set `group: {other}` to continue where that group has stopped"
+            remedy = f"to continue where that group has stopped, set `group: {other}`"
             break
     return Notice("skipped_records", text, remedy)
 

@@ -41,6 +41,7 @@ from jobd.cli.streams import stream_groups, stream_jobs
 from jobd.cli.streams.stream_member import consume_in_group
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
+from jobd.client.left_records import deleting_topic
 from jobd.client.operation import as_it_is
 
 if TYPE_CHECKING:
@@ -220,7 +221,7 @@ def _warn_of_damage(
 @pass_session
 def delete_topic(session: Session, topic: str, if_match: int | None) -> None:
     """Delete a topic and all its records."""
-    session.client.call(Ops.delete_topic(topic).only_if(if_match))
+    session.client.run(deleting_topic(topic, Ops.delete_topic(topic).only_if(if_match)))
     say_changed(f"stream/{topic}", "deleted")
 
 

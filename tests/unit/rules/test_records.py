@@ -456,7 +456,11 @@ def test_a_trigger_counts_the_records_that_it_leaves(shop, way):
     else:
         said = shop.jobctl(*way.split(), "ship", code=0).err
         shop.write(name="send")
-        assert "the unused group ship has 2 records left" in shop.apply()
+        renamed = shop.apply()
+        assert "the unused group ship has 2 records left" in renamed
+        assert "`group: ship`" in renamed and not COMMANDS.search(
+            renamed
+        )  # a reset repeats records
     [warning] = [line for line in said.splitlines() if "2 waiting records and 1 dead" in line]
 
     [group] = re.findall(r"`group: (\w+)`", warning)
@@ -464,6 +468,26 @@ def test_a_trigger_counts_the_records_that_it_leaves(shop, way):
     shop.apply("--prune", "--yes")
     shop.follow(warning)
     assert not shop.missing
+
+
+@pytest.mark.parametrize("waiting", [(), (1, 2)])
+def test_deleting_a_topic_counts_the_records_that_wait_for_a_trigger(shop, waiting):
+    shop.write()
+    shop.apply()
+    shop.jobctl("pause", "ship", code=0)
+    if waiting:
+        shop.produce(*waiting)
+    said = shop.jobctl("stream", "delete", "orders", code=0).err
+    assert ("2 records that the trigger ship" in said) if waiting else not codes_in(said)
+
+
+def test_deleting_a_trigger_brings_back_no_failure_of_a_redriven_record(shop):
+    with_dead_letter(shop)
+    shop.follow(shop.status())
+    assert not shop.missing and not shop.status("HTTP")
+    shop.jobctl("delete", "ship", code=0)
+    shop.served.do(record_health, shop.node)
+    assert not shop.status("HTTP")
 
 
 def test_deleting_a_group_counts_the_records_that_it_had_not_processed(shop):
