@@ -116,6 +116,8 @@ def warn_of_edits(
             is_saved = placed[copy].is_saved or "jobs" in spec
             flag = shlex.join([_flag_for(job, copy, placed[copy]), _from_here(placed[copy].path)])
             remedy = _remedy(name, flag, occasion, is_saved=is_saved)
+            if "app_call" in job and occasion != "resume":
+                remedy = "to run your files, deploy its app again"
     if paths:
         text = f"{name} gets its stored files, but yours differ: {_some(paths)}"
         if is_outdated:

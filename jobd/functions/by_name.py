@@ -104,7 +104,8 @@ class DeployedFunction(Generic[R]):
         if refused or "${" in (key or "").replace("$${", ""):
             raise TypeError(
                 f"{self._name} is called by name, so a call can't choose "
-                f"{min(refused, default='a template')}; set that in the function's decorator"
+                f"{min(refused, default='a template')}; a call takes only delay, at, expires, "
+                "idempotency_key, queue, priority, labels, client and detached"
             )
         given: dict[str, Any] = {"at": at, "idempotency_key": idempotency_key}
         given |= {"delay": _duration("delay", delay), "expires": _duration("expires", expires)}

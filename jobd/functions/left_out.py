@@ -14,6 +14,7 @@ from actors.core.python.variables import OWN_PACKAGE
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import is_folder
 from jobd.client.sent_again import absolute
+from jobd.files.env_files import read_env_file
 from jobd.files.ignore import IGNORED, JOBDIGNORE, IgnoreRules, data_folders
 from jobd.files.project import code_folder
 from jobd.files.selection import select_folder
@@ -113,8 +114,16 @@ def _unread_env_file(
     root, sent_folders = definitions[0].root, {*map(code_folder, projects), *named}
     for folder in (*sorted(projects), root, *sorted(packages), Path.cwd()):
         file = absolute(folder / ".env")
-        if not file.is_file() or file in named:
+        if not file.is_file() or file in named or _has_all_variables(definitions, file):
             continue
         if folder not in sent_folders or IgnoreRules(folder).leaves_out(Path(".env")):
             return Path(os.path.relpath(file, root)).as_posix()
     return ""
+
+
+def _has_all_variables(definitions: Sequence[Definition], file: Path) -> bool:
+    """Return whether the app sets each variable of an env file itself, for example to a secret."""
+    given = {name for each in definitions for name in each.keys().get("environment") or ()}
+    with suppress(InvalidInput):
+        return read_env_file(file).keys() <= given
+    return False

@@ -10,6 +10,7 @@ from actors.core.job.run_changes import (
     changed_input,
     changed_variables,
 )
+from actors.core.python.app_check import is_check
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.run_changes import RunChanges
@@ -21,6 +22,8 @@ def descriptions_of(view: View, job_id: str, spec: JobSpec, *, is_plain: bool) -
 
     The second still matches after you have fixed the definition's own arguments or input.
     """
+    if is_check(spec.backend):  # a later deploy replaces it, whatever settings that has
+        return [b"check"]
     changes = spec.changes or RunChanges()
     if is_plain and spec.changes is None:  # without a definition, each variable is the job's own
         changes = RunChanges(variables=tuple(filter(_describes_work, spec.environment)))

@@ -6,7 +6,7 @@ must not wait behind a training.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from actors.core.python.variables import APP_ENTRY, DEPLOYER_PYTHON
@@ -48,6 +48,11 @@ def needs_gpu(spec: dict[str, Any]) -> bool:
 def constructed_class(spec: dict[str, Any]) -> str:
     """Return the class that a spec's check constructs, or ""."""
     return spec["function"] if spec.get("methods") is not None and not needs_gpu(spec) else ""
+
+
+def is_check(backend: Mapping[str, Any]) -> bool:
+    """Return whether a job with these keys of its type is the check of a deploy."""
+    return backend.get("function") == _FUNCTION
 
 
 def check_of(

@@ -10,7 +10,7 @@ import pytest
 
 import jobd
 from jobd.client import Client
-from tests.integration.node_process import Refused
+from tests.integration.node_process import Refused, until
 from tests.support.jobctl import MODULE, Jobctl
 
 _HEAD = "import jobd, os, pathlib\napp = jobd.App('depot', deployed=True, {keys})\n"
@@ -27,9 +27,12 @@ class Depot:
 
     def deploy(self, source, *flags, keys="", code=0, token=None, path="depot/tasks.py"):
         self.write({path: _HEAD.format(keys=keys) + source})
+        return self.jobctl("app", "deploy", path, *flags, code=code, token=token).err
+
+    def jobctl(self, *words, code, token=None):
         access = {"JOBD_URL": self.node.url, "JOBD_TOKEN": token or self.node.token}
         env = os.environ | access | {"PYTHONDONTWRITEBYTECODE": "1"}
-        return Jobctl(env, self.folder, MODULE)("app", "deploy", path, *flags, code=code).err
+        return Jobctl(env, self.folder, MODULE)(*words, code=code)
 
     def call(self, name):
         return jobd.get_function("depot", name).options(client=self.client).submit().result(60)
@@ -104,3 +107,24 @@ def test_the_expiry_of_the_deployers_token_is_announced_and_explained(depot, nod
         depot.call("outer")
     assert "token" not in depot.deploy(source)
     assert depot.call("outer") == 1
+
+
+def test_a_later_deploy_with_other_settings_repairs_a_failed_check(depot, node):
+    def listed():
+        items = node.call("GET", "/attention")["items"]
+        return [each for each in items if each["name"].startswith("depot")]
+
+    source = "@app.job\ndef embed():\n    import {}"
+    depot.deploy(source.format("forgotten"), keys="environment={'MODE': 'a'}", code=1)
+    assert listed()
+    depot.deploy(source.format("json"), keys="environment={'MODE': 'b'}")
+    until(lambda: not listed())
+
+
+def test_a_retried_call_advises_a_deploy_of_your_edits(depot, node):
+    depot.write({"words.txt": "old"})
+    depot.deploy("@app.job(files=['words.txt'])\ndef embed(): ...")
+    call = jobd.get_function("depot", "embed").options(client=depot.client).submit()
+    call.result(60)
+    depot.write({"words.txt": "new"})
+    assert "deploy its app again [edited_files]" in depot.jobctl("retry", call.id, code=0).err

@@ -134,3 +134,8 @@ def test_a_map_that_sends_the_local_code_says_so_once(shop, caplog, monkeypatch)
             zeros.options(client=admin, **options).map([])
     assert caplog.text.count('jobd.get_function("site", "zeros").map') == 1
     assert "[map_sends_local_code]" in caplog.text
+
+
+def test_a_refused_option_is_followed_by_those_of_a_call():
+    with pytest.raises(TypeError, match="countdown; a call takes only delay, "):
+        jobd.get_function("shop", "send").options(countdown=2)

@@ -22,10 +22,13 @@ def test_an_ignored_file_that_the_app_names_is_not_left_out(tmp_path):
 
 
 def test_a_projects_env_file_is_named_unless_it_is_sent(tmp_path):
-    for name in ("requirements.txt", ".env"):
-        (tmp_path / name).touch()
+    (tmp_path / "requirements.txt").touch()
+    (tmp_path / ".env").write_text("KEY=hush\nMODE=fast")
     (tmp_path / ".gitignore").write_text(".env")
     assert ".env is left out" in said(project=tmp_path)
+    secret = {"KEY": {"secret": "key"}}
+    assert ".env is left out" in said(project=tmp_path, environment=secret)
+    assert not said(project=tmp_path, environment=secret | {"MODE": "slow"})
     assert not said(project=tmp_path, env_file=str(tmp_path / ".env"))
     (tmp_path / ".jobdignore").write_text("!.env")
     assert not said(project=tmp_path)
