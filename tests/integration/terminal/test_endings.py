@@ -53,10 +53,12 @@ def test_a_first_script_gets_the_line_that_works(terminal, folder):
     check(terminal, line, 0, "Sent 1 file (12 B)", start, "hello", "✓ Succeeded in *s.")
 
 
-def test_a_script_for_jobd_is_not_sent_to_node_js(terminal, folder):
-    (folder / "setup.js").write_text("export function run() { return jobd.store.get('a/b') }")
-    _, lines = terminal.run("jobctl run setup.js")
-    assert lines[-1] == "  jobctl run -t js setup.js"
+@pytest.mark.parametrize("script", ["setup.js", "setup.ts", "ts/setup.ts"])
+def test_a_script_for_jobd_is_not_sent_to_node_js(terminal, folder, script):
+    (folder / "ts").mkdir()
+    (folder / script).write_text("export function run() { return jobd.store.get('a/b') }")
+    _, lines = terminal.run(f"jobctl run {script}")
+    assert lines[-1] == f"  jobctl run -t js {script}"
     exit_code, lines = terminal.run(lines[-1])
     assert exit_code == 0, lines
 

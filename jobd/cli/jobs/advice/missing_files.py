@@ -52,6 +52,8 @@ def _cause_and_line(typed: TypedLine, spec: dict[str, Any]) -> tuple[str, str]:
     script = _script_taken_for_program(typed, spec)
     if script.endswith(".js") and _uses_jobd(Path(script)):
         return f"{script} uses `jobd`, which Node.js lacks.", typed.with_flags("-t", "js")
+    if script.endswith((".ts", ".mts")) and len(typed.command) == 1 and not _start_of(script):
+        return f"{script} is TypeScript, not a program.", typed.with_flags("-t", "js")
     if script:
         if not (start := _start_of(script)):
             return "", ""  # it is no script, so sending it wouldn't help
