@@ -128,4 +128,7 @@ class Searches:
 
 def no_such_name(wanted: Resolve, more: str = "") -> NotFound:
     """Return the error for a name that no actor has."""
-    return NotFound(f"no actor is named {wanted.name[:64]} in {wanted.namespace[:64]}{more}")
+    return NotFound(
+        f"no actor is named {wanted.name[:64]} in {wanted.namespace[:64]}{more}",
+        remedy="A script shares its named actors only after client.connect_actors().",
+    )

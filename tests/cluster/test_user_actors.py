@@ -107,7 +107,7 @@ def test_a_named_actor_is_called_from_any_node(cluster):
     assert actors.get_actor("third").add_by_name.remote("second", 1).get() == 501
     assert list(second.count.remote(300)) == list(range(300))
     assert not process.process().host.cells["/door"].actor._visits, "it may be on another machine"
-    with pytest.raises(actors.NotFound, match=r"no actor is named nobody in default$"):
+    with pytest.raises(actors.NotFound, match=r"named nobody in default\n.*connect_actors"):
         actors.get_actor("nobody")
 
 
