@@ -144,7 +144,8 @@ def _subject(item: _Item) -> str:
 
 
 def _why(item: _Item) -> str:
-    return joined(problem_text(item), "" if _has_steps(item) else item["detail"], by=": ")
+    detail = "" if _has_steps(item) else " ".join(item["detail"].split())
+    return joined(problem_text(item), detail, by=": ")
 
 
 def _next_step(attention: Attention) -> list[str]:

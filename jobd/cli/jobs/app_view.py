@@ -87,7 +87,7 @@ def _commit(version: _Item) -> str:
 
 def _call_state(call: _Item) -> str:
     if call["finished_at"] and call["detail"]:
-        return str(call["detail"])
+        return " ".join(call["detail"].split())
     return str(call["sentence"])
 
 

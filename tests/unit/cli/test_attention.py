@@ -417,6 +417,13 @@ def test_only_the_same_variables_repair_a_plain_job(site, variable):
     assert site.listed() == []
 
 
+def test_status_shows_a_message_of_several_lines_in_one():
+    failed = {"kind": "job", "name": "train", "problem": "failed", "detail": "invalid:\n  no price"}
+    failed |= {"work": "job/a", "failures": 1, "since": None}
+    overview = Overview("host", Attention([failed], 1), "", [], [], [])
+    assert "invalid: no price" in "".join(status_screen({"jobs": {}, "version": "1"}, overview))
+
+
 def test_status_leads_to_the_advice_on_placement_that_a_row_cuts_off():
     failed = {"kind": "job", "name": "train", "problem": "failed", "detail": "exit code 1"}
     failed |= {"work": "job/a", "failures": 1, "since": None}
