@@ -60,6 +60,7 @@ JOBS = {
 # These codes need a container engine, a package index, a pool or another rare setting.
 OWN_TESTS = {
     "dependencies_skipped": "integration/python/test_later_installations.py",
+    "files_left_in_container": "integration/containers/test_like_docker_cp.py",
     "files_left_in_pool": "unit/pool_runner/test_runner.py",
     "files_left_in_worker": "integration/containers/test_costly_files.py",
     "finished_registration": "integration/scripts/test_register.py",
