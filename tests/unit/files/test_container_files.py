@@ -8,6 +8,7 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
+from actors.backends.job_supervisor.containers.engine import Found
 from actors.backends.job_supervisor.containers.places import Places
 from actors.backends.job_supervisor.containers.writes import Outcome, Writes, has_searches
 from actors.core.files.container_files import system_folder_of
@@ -166,3 +167,8 @@ def test_a_record_sums_up_the_smallest_of_many_caches():
 def test_only_a_large_cache_of_a_container_gets_advice(spec, cache, cure):
     notices = volume_advice(spec, [cache])
     assert [cure in notice.remedy for notice in notices] == [True] * bool(cure)
+
+
+@pytest.mark.parametrize(("ended_ms", "ran_ms"), [(1007, 7), (993, 0)])
+def test_a_gpu_job_is_costly_even_if_docker_dates_its_start_after_its_exit(ended_ms, ran_ms):
+    assert Found("id", False, 1000, ended_ms, 0, False, "").ran_ms == ran_ms

@@ -331,7 +331,7 @@ class Container:
         files = ContainerFiles(handle, launch.work, launch.folder) if launch.work else None
         uncopied = files.copy_out() if files is not None else ""
         why = handle.loss(was_away=self._was_engine_away)
-        ran_ms = found.ended_ms - found.started_ms
+        ran_ms = found.ran_ms
         is_costly = launch.keeps_all_after_ms is not None and ran_ms >= launch.keeps_all_after_ms
         if files is not None or (is_costly and self._directory.exists()):
             has_succeeded = not (found.code or why)

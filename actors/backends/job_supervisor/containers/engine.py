@@ -79,6 +79,11 @@ class Found(NamedTuple):
     out_of_memory: bool
     image: str
 
+    @property
+    def ran_ms(self) -> int:
+        """How long it has run. Docker may date the start of a quick container after its exit."""
+        return max(self.ended_ms - self.started_ms, 0)
+
 
 class Written(NamedTuple):
     """How to tell the files that a job wrote from the other files in its container."""
