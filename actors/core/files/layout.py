@@ -36,7 +36,10 @@ def lay_out(parts: Iterable[Part], work: str = "") -> list[FileEntry]:
             placed = [replace(entry, path=f"{top}/{entry.path}") for entry in placed]
         tree.update({entry.path: entry for entry in placed})
         outermost = len(names_of(source.target if is_absolute else top))
-        for parent in {entry.path.rpartition("/")[0] for entry in placed}:
+        parents = {entry.path.rpartition("/")[0] for entry in placed}
+        if is_absolute and not placed:  # such as the copy of a volume for the job's results
+            parents.add("/".join(names_of(source.target)))
+        for parent in parents:
             for folder in _folders_down_to(parent, outermost):
                 tree.setdefault(folder, FileEntry(folder, "directory"))
     ordered = [tree[path] for path in sorted(tree)]

@@ -57,7 +57,7 @@ def test_the_results_of_a_project_arrive_in_the_project(run, tmp_path):
 )
 def test_an_output_folder_arrives_where_the_note_says(run, tmp_path, target, said, result):
     (tmp_path / "out").mkdir()
-    flags, script = ("-v", f"./out:{target}"), f"touch {target}/a"
+    flags, script = ("-v", f"./out:{target}", "-w", "/"), f"touch {target}/a"
     first = run(*flags, script=script)
     assert said in first.err
     run(*flags, *advised(first), script=script)

@@ -36,6 +36,8 @@ RESULTS = "log m/ m/w"
         "all files": ({}, RESULTS, RESULTS),
         "in a folder": ({"target": "a/b"}, "log", "a/ a/b/ a/b/log"),
         "an empty set": ({"target": "a/"}, "", ""),
+        "an empty copy of a volume": ({"target": "/a/out/"}, "", "a/out/"),
+        "an empty copy at the top": ({"target": "/"}, "", ""),
         "an artifact keeps its path": ({"artifact": "m/w"}, RESULTS, "m/ m/w"),
         "a file is renamed": ({"artifact": "m/w", "target": "best"}, RESULTS, "best"),
         "a file goes into a folder": ({"artifact": "m/w", "target": "in/"}, RESULTS, "in/ in/w"),
