@@ -42,6 +42,9 @@ class KeptVolumes(Unlocker, Protocol):
     def sizes(self, attempts: Collection[str]) -> Mapping[str, int]:
         """Return the size of each attempt's volume."""
 
+    def empty_folders(self, attempt: str, paths: Collection[str]) -> None:
+        """Delete everything in some folders of an attempt's volume."""
+
     def drop(self, attempt: str) -> None:
         """Remove an attempt's volume."""
 

@@ -31,6 +31,7 @@ from actors.core.files.work_port import (
     ARCHIVE,
     DIGESTS,
     FILES,
+    IN_CONTAINER,
     IN_ENGINE,
     LEFT_FOLDER,
     MOUNTED,
@@ -49,6 +50,7 @@ from actors.folders.environments import moved_warnings
 from actors.folders.in_place import ArchiveInPlace, FolderInPlace, InPlace, OpenArchive
 from actors.folders.known_digests import KnownDigests
 from actors.folders.packing import Packed, Progress, Skipped, Store, is_folder, pack
+from actors.folders.removing import remove_tree
 from actors.folders.tar_reader import Readable, TarReader
 from actors.model.leftovers import SkippedCache
 from actors.model.notice import Notice
@@ -214,6 +216,21 @@ class FolderContents:
     def skipped_caches(self, attempt: str) -> Sequence[SkippedCache]:
         """Return the caches that weren't copied out of an attempt's container."""
         return read_cache_report(self._work.path(attempt)).skipped
+
+    @refusing(_WHAT)
+    def drop_caches(self, attempt: str, paths: Collection[str], check: Check) -> bool:
+        """Delete some folders among an attempt's files. Return False if these are in an archive."""
+        if not isinstance(top := self._place(Selection(attempt, (".",))), Path):
+            names = self._work.names(attempt)
+            if IN_ENGINE not in names or IN_CONTAINER in names:
+                return False
+            self._connect().empty_folders(attempt, paths)
+            return True
+        top = top.parent.resolve() / top.name
+        for cache in (top / path for path in paths):
+            if Path(os.path.realpath(cache)) == cache:  # a link might lead out of the folder
+                remove_tree(cache, check)
+        return True
 
     @refusing(_WHAT)
     def copy_written(self, selection: Selection, top: Path, check: Check) -> None:

@@ -53,7 +53,12 @@ from actors.core.job.kept_files.folder_fate import (
     was_given_up,
     with_recorded_times,
 )
-from actors.core.job.kept_files.skipped_caches import FolderCaches, as_recorded, volume_advice
+from actors.core.job.kept_files.skipped_caches import (
+    FolderCaches,
+    as_recorded,
+    path_in_folder,
+    volume_advice,
+)
 from actors.core.job.work import load
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.level import level_of
@@ -112,6 +117,9 @@ class ContentStore(Protocol):
 
     def skipped_caches(self, attempt: str) -> Sequence[SkippedCache]:
         """Return the caches that weren't copied out of an attempt's container."""
+
+    def drop_caches(self, attempt: str, paths: Collection[str], check: Check) -> bool:
+        """Delete some folders among an attempt's files. Return False if these are in an archive."""
 
     def copy_written(self, selection: Selection, top: Path, check: Check) -> None:
         """Put the written artifacts of an attempt into a directory."""
@@ -300,7 +308,7 @@ class AttemptFolders:
     async def _with_caches(
         self, attempt: str, spec: JobSpec, left: Leftovers | None
     ) -> Leftovers | None:
-        """Add the caches that weren't copied out of a container to those that go with a folder."""
+        """Add the caches that weren't copied out of a container to those that its folder loses."""
         caches = left.caches if left is not None else ()
         if spec.type == "container":
             caches += tuple(await self._threads.run(self.contents.skipped_caches, attempt))
@@ -402,12 +410,24 @@ class AttemptFolders:
             is_saved = are_artifacts_saved(ending, is_carried)
             tally = await self._tally_own(Selection(attempt, _ALL), spec, is_saved=is_saved)
             stay = fate(has_own_files=bool(tally))
+        gone = tuple(tally.caches)
         if stay is not None:
+            # An artifact that hasn't been collected yet may be a link into a cache.
+            if gone and (stay.is_uncollected or not await self._drop_caches(attempt, gone)):
+                gone = ()
             await self.kept.keep(
                 attempt, stay.is_uncollected, is_left=not stay.has_failed, work_ms=stay.work_ms
             )
-        gone = tuple(tally.caches) if stay is None else ()
         return Leftovers(self._named(attempt, {"folder": tally}), tuple(warnings), caches=gone)
+
+    async def _drop_caches(self, attempt: str, caches: Sequence[SkippedCache]) -> bool:
+        """Delete the caches in a folder that no attempt uses again. Return whether they're gone."""
+        drop = partial(self.contents.drop_caches, attempt, list(map(path_in_folder, caches)))
+        try:
+            return await self._threads.run_long("disk", lambda worker: drop(worker.check))
+        except JobdError as error:
+            _log.warning("the caches of %s stay in its folder: %s", attempt, error.message)
+            return False
 
     async def _leave_shared(
         self, attempt: str, spec: JobSpec, work_ms: int, ending: Ending, left: Leftovers

@@ -72,6 +72,15 @@ def test_the_advised_volume_saves_the_download(costly_node, engine, tmp_path, ca
     ]
 
 
+def test_a_folder_that_stays_for_other_files_loses_its_cache(costly_node, engine):
+    script = f"mkdir -p /jobd/work; cd /jobd/work; HF=a/hub; {DOWNLOAD}; echo 1 | tee log a/hub2"
+    before = used_bytes(*engine.directory.glob("data/**/volumes"))
+    job = ended(costly_node, script, artifacts=["log"])
+    assert [each["path"] for each in job["skipped_caches"]] == ["/jobd/work/a/hub"]
+    assert kept_files(costly_node, job["id"]) == {"log": b"1\n", "a/hub2": b"1\n"}
+    assert used_bytes(*engine.directory.glob("data/**/volumes")) - before < MIB
+
+
 def test_secrets_volumes_and_the_checkpoint_are_not_copied(costly_node):
     node = costly_node
     node.call("PUT", "/secrets/key", b"swordfish", {"Content-Type": "application/octet-stream"})
@@ -126,4 +135,19 @@ def test_without_room_for_a_copy_the_download_reads_the_container():
         assert engine.containers() == [f"jobd-{job['id']}.00000.0001"]
         assert len(kept_files(node, job["id"])["jobd-container/out/model"]) == size_mib * MIB
         node.call("DELETE", f"/jobs/{job['id']}")
+        until(lambda: not engine.containers())
+
+
+@outside_ci
+def test_a_resumable_job_without_room_for_a_copy_keeps_its_folder_and_says_what_went():
+    with (
+        running_engine(ENGINE, disk_mib=200) as engine,
+        running(disk := engine.directory / "data" / "pc", environment=engine.environment) as node,
+    ):
+        size_mib = shutil.disk_usage(disk).free // MIB * 6 // 10
+        script = f"echo 1 >step; mkdir /out; dd if=/dev/zero of=/out/model bs=1M count={size_mib}"
+        job = node.ended(submit(node, script, image=IMAGE, checkpoint={"folder": True}))
+        assert job["state"] == "succeeded"
+        assert "files_left_in_container" in [each["code"] for each in job["notices"]]
+        assert kept_files(node, job["id"]) == {"step": b"1\n"}
         until(lambda: not engine.containers())

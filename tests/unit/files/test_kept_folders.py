@@ -225,7 +225,10 @@ async def test_a_cache_is_no_reason_to_keep_a_folder(tmp_path, others, stays):
         await bench.kept.settle(attempt, False)
         assert top.exists() == stays
         assert [path for each in left.files for path in each.paths] == others
-        assert left.caches == (() if stays else (SkippedCache("hf", 15),))
+        is_found = bool(others) or not stays
+        assert left.caches == ((SkippedCache("hf", 15),) if is_found else ())
+        assert (top / "hf").exists() != is_found
+        assert all((top / path).exists() for path in others)
 
 
 @on_loop

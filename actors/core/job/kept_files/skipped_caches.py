@@ -47,6 +47,11 @@ class FolderCaches:
         return [SkippedCache(self._top + path, size) for path, size in self._sizes.items()]
 
 
+def path_in_folder(cache: SkippedCache) -> str:
+    """Return the relative path of a cache that `FolderCaches` has measured."""
+    return cache.path.removeprefix(_WORK)
+
+
 def as_recorded(caches: Iterable[SkippedCache]) -> tuple[SkippedCache, ...]:
     """Return the largest caches. The last entry sums up any others."""
     ordered = sorted(caches, key=lambda each: (-each.size_bytes, each.path))

@@ -10,6 +10,7 @@ stream. Simultaneous downloads from one volume are therefore slow.
 from __future__ import annotations
 
 import io
+import tarfile
 import uuid
 from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager, suppress
@@ -337,6 +338,15 @@ class DockerVolumes:
             each: sum(max(0, size) for name, size in sizes.items() if is_work_volume(name, each))
             for each in attempts
         }
+
+    def empty_folders(self, attempt: str, paths: Collection[str]) -> None:
+        """Replace some folders with files, and those with folders, as no request deletes files."""
+        headers = (tarfile.TarInfo(e).tobuf(tarfile.PAX_FORMAT) + open_folder(e, 0) for e in paths)
+        with self._client() as client:
+            try:
+                client.put_archive(reader_of(attempt), WORK, b"".join(headers) + TAR_END)
+            except APIError as error:
+                raise Unavailable(f"the container engine failed: {error.explanation}") from None
 
     def drop(self, attempt: str) -> None:
         """Remove an attempt's volume."""
