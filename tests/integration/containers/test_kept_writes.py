@@ -22,6 +22,7 @@ pytestmark = pytest.mark.skipif(ENGINE == "containerd", reason="CRI can't read a
 MIB = 2**20
 DOWNLOAD = """test -e $HF/blobs/1 && exit; echo downloading; mkdir -p $HF/blobs $HF/.locks
 touch $HF/CACHEDIR.TAG $HF/.locks/1; head -c 2097152 /dev/urandom >$HF/blobs/1"""
+FILL = "mkdir /out; dd if=/dev/zero of=/out/model bs=1M count={}"
 
 
 def used_bytes(*tops) -> int:
@@ -122,32 +123,33 @@ def test_a_quick_job_and_a_costly_one_without_files_leave_nothing(node, costly_n
     until(lambda: engine.things() <= before)
 
 
-@outside_ci
-def test_without_room_for_a_copy_the_download_reads_the_container():
+@pytest.fixture
+def tight():
+    """A node and its engine on a small disk, and the MiB of a file that fits there only once."""
     with (
         running_engine(ENGINE, disk_mib=200) as engine,
         running(disk := engine.directory / "data" / "pc", environment=engine.environment) as node,
     ):
-        size_mib = shutil.disk_usage(disk).free // MIB * 6 // 10
-        script = f"mkdir /out; dd if=/dev/zero of=/out/model bs=1M count={size_mib}"
-        job = node.ended(submit(node, script, image=IMAGE, checkpoint={}))
-        assert [each["paths"] for each in job["left_files"]] == [["jobd-container/out/model"]]
-        assert engine.containers() == [f"jobd-{job['id']}.00000.0001"]
-        assert len(kept_files(node, job["id"])["jobd-container/out/model"]) == size_mib * MIB
-        node.call("DELETE", f"/jobs/{job['id']}")
-        until(lambda: not engine.containers())
+        yield node, engine, shutil.disk_usage(disk).free // MIB * 6 // 10
 
 
 @outside_ci
-def test_a_resumable_job_without_room_for_a_copy_keeps_its_folder_and_says_what_went():
-    with (
-        running_engine(ENGINE, disk_mib=200) as engine,
-        running(disk := engine.directory / "data" / "pc", environment=engine.environment) as node,
-    ):
-        size_mib = shutil.disk_usage(disk).free // MIB * 6 // 10
-        script = f"echo 1 >step; mkdir /out; dd if=/dev/zero of=/out/model bs=1M count={size_mib}"
-        job = node.ended(submit(node, script, image=IMAGE, checkpoint={"folder": True}))
-        assert job["state"] == "succeeded"
-        assert "files_left_in_container" in [each["code"] for each in job["notices"]]
-        assert kept_files(node, job["id"]) == {"step": b"1\n"}
-        until(lambda: not engine.containers())
+def test_without_room_for_a_copy_the_download_reads_the_container(tight):
+    node, engine, size_mib = tight
+    job = node.ended(submit(node, FILL.format(size_mib), image=IMAGE, checkpoint={}))
+    assert [each["paths"] for each in job["left_files"]] == [["jobd-container/out/model"]]
+    assert engine.containers() == [f"jobd-{job['id']}.00000.0001"]
+    assert len(kept_files(node, job["id"])["jobd-container/out/model"]) == size_mib * MIB
+    node.call("DELETE", f"/jobs/{job['id']}")
+    until(lambda: not engine.containers())
+
+
+@outside_ci
+def test_without_room_for_a_copy_a_resumable_job_keeps_its_folder_and_warns(tight):
+    node, engine, size_mib = tight
+    script = f"echo 1 >step; {FILL.format(size_mib)}"
+    job = node.ended(submit(node, script, image=IMAGE, checkpoint={"folder": True}))
+    assert job["state"] == "succeeded"
+    assert "files_left_in_container" in [each["code"] for each in job["notices"]]
+    assert kept_files(node, job["id"]) == {"step": b"1\n"}
+    until(lambda: not engine.containers())
