@@ -154,6 +154,12 @@ class TestJobs(scenarios.Jobs):
         assert node.written(succeeded(node, job)) == b"127.0.0.1:6379 ***\n"
         assert [each["code"] for each in node.job(job)["notices"]] == ["ray_driver_holds_gpu"]
 
+    def test_an_output_with_rays_token_is_refused(self, node, ray):
+        script = 'echo "\\"$(cat "$RAY_AUTH_TOKEN_PATH")\\"" >"$JOBD_OUTPUT"'
+        job = node.ended(node.run(script, environment={"RAY_ADDRESS": "auto"}))
+        assert (job["state"], job["reason"]) == ("failed", "output")
+        assert ray.secrets()["ray"] not in str(job)
+
     def test_ray_never_sees_a_secret(self, node, ray):
         node.put_secret("api", "never-in-ray-4711")
         job = node.run("yes $KEY | head -20000", environment={"KEY": {"secret": "api"}})

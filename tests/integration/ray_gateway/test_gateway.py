@@ -64,6 +64,13 @@ def test_an_attempt_ends_as_a_command_does(holder, launch, end, log):
     assert holder.logs[key] == log
 
 
+def test_rays_token_is_masked_in_an_exception(holder):
+    code = "import jobd, os\n@jobd.job\ndef f(): raise ValueError(os.environ['RAY_AUTH_TOKEN'])"
+    python = Python(module="job.py", code=code, function="f")
+    key = holder.attach(Launch(argv=(), python=python, environment={"RAY_ADDRESS": "auto"}))
+    assert holder.end_of(key).detail == "ValueError: ***"
+
+
 def test_an_output_stays_recognisable_as_too_large_or_no_file(holder):
     large = holder.attach(shell("seq 1000 > $JOBD_OUTPUT", output_bytes=100))
     holder.end_of(large)

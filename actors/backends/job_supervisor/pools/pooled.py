@@ -158,6 +158,7 @@ class Pooled:
             obstacle=end.obstacle,
             image=end.image,
             artifacts_error=end.artifacts_error,
+            output_error=end.output_error,
             warning=end.warning,
             has_folder_terms=end.has_folder_terms,
             lacks_state=self.has_started and not Path(attempt.directory, HAS_LAST_STATE).exists(),

@@ -67,6 +67,7 @@ class End(NamedTuple):
     artifacts_error: str = ""
     warning: str = ""
     has_folder_terms: bool = False
+    output_error: str = ""
 
     def without_state(self, launch: Launch, cause: object) -> End:
         """Add that the last save is missing. A resumable job's artifacts are part of it."""

@@ -208,7 +208,8 @@ class Attempt:
         end["state_error"] = await self._send_state()
         if not self._cause and (damage := await self._home.dataset_damage()):
             end |= {"reason": "spawn", "obstacle": "files", "detail": damage}
-        output_bytes = await self._send_output()
+        end["output_error"] = self._access.output_problem(self._home.output)
+        output_bytes = 0 if end["output_error"] else await self._send_output()
         end |= {
             "artifacts_error": await self._send_artifacts(end),
             "warning": moved[0].message if moved else "",
@@ -218,6 +219,8 @@ class Attempt:
         self._report_end(end, output_bytes)
 
     def _report_end(self, end: Message, output_bytes: int = 0) -> None:
+        if end.get("detail"):
+            end["detail"] = self._access.masker.masked(end["detail"])
         self._channel.post("ended", end=end, output_bytes=output_bytes)
 
     # -- before it starts

@@ -9,7 +9,8 @@ from typing import Final
 
 from actors.backends.ray_gateway.wire import Launch
 from actors.core.security.redact import Redactor
-from actors.core.security.secret_forms import forms_of
+from actors.core.security.secret_forms import Masker, forms_of
+from actors.limits import INLINE_OUTPUT_BYTES
 from actors.model.notice import Notice
 
 _ADDRESS: Final = "RAY_ADDRESS"
@@ -25,7 +26,7 @@ _HOLDS_GPU: Final = Notice(
 
 
 class RayAccess:
-    """A job's `variables` and `notices`, and the mask for Ray's token. Most jobs have none."""
+    """A job's `variables` and `notices`, and the `masker` of Ray's token. Most jobs have none."""
 
     def __init__(self, launch: Launch, address: str) -> None:
         own, tokens = launch["environment"], set[str]()
@@ -36,6 +37,7 @@ class RayAccess:
             self.variables = {name: os.environ[name] for name in passed_on} | {_ADDRESS: address}
             self.notices = [_HOLDS_GPU] if launch["gpus"] else []
             tokens = _tokens()
+        self.masker = Masker(tokens)
         self._forms = {form for token in tokens for form in forms_of(token)}
         self._redactors: dict[int, Redactor] = {}
 
@@ -48,6 +50,14 @@ class RayAccess:
         if not data:
             return self._redactors.pop(stream).close()
         return self._redactors[stream].feed(data) + self._redactors[stream].flush()
+
+    def output_problem(self, output: Path) -> str:
+        """Return why a job's output must stay on the worker, as one with a secret would."""
+        with suppress(OSError):
+            is_searched = self._forms and 0 < output.stat().st_size <= INLINE_OUTPUT_BYTES
+            if is_searched and self.masker.finds(output.read_bytes()):
+                return "$JOBD_OUTPUT contains Ray's token, which would be stored unencrypted"
+        return ""
 
 
 def _tokens() -> set[str]:
