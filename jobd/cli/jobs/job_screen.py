@@ -185,7 +185,7 @@ def _history(job: _Job, run: dict[str, Any]) -> Facts:
     return {
         "Attempt": str(job["attempt"]) if job["attempt"] > 1 else "",
         "Run": f"{run['pipeline']} ({short(run['id'])})" if run else short(job["run"]),
-        "Started": when(job["started_at"]),
+        "Started": "" if job.get("pool_wait") else when(job["started_at"]),
         "Started by": starter_text((run or job)["cause"]),
         "Date": other_date(job.get("date"), job["submitted_at"]),
         "Changes": [_change(part, names) for part, names in changes.items() if names],

@@ -131,3 +131,4 @@ def test_lists_and_counts_do_not_call_a_waiting_job_running(served, jobctl, monk
     screen = jobctl("get", "new").text
     assert "new is waiting, and was submitted" in screen
     assert (screen.count("waiting for a Ray worker"), "running" in screen) == (1, False)
+    assert not re.search(r"Started  +\w+ \d", screen)
