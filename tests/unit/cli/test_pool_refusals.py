@@ -95,6 +95,15 @@ def test_a_workspaces_run_continues_from_its_artifacts(served, jobctl, kind):
     assert re.search(f"--from-job \\w+ --gpu 1 --get model/ .*{TRAIN}$", line)
 
 
+@pytest.mark.parametrize(("get", "is_told"), [((), True), (("--get", "model/"), False)])
+def test_a_line_that_cannot_continue_a_workspaces_run_says_so(served, jobctl, get, is_told):
+    served.node.pools["big"] = replace(BIG, kind="ray")
+    made = jobctl("run", "-d", "--name", "train", "--workspace", ".", *get, "--", "true", code=0)
+    jobctl("cancel", made.text.strip(), code=0)
+    said = " ".join(jobctl("run", "--pool", "big", "--resume", "train").err.split())
+    assert ("starts from scratch" in said) is is_told
+
+
 @pytest.mark.parametrize(
     ("kind", "keys", "advice"),
     [

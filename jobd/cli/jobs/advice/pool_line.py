@@ -19,6 +19,9 @@ _IMAGE: Final = "IMAGE"
 _OF_PROJECTS: Final = ("--workspace", "--project", "--extra", "--group")
 _OF_BUILDS: Final = ("--build", "--build-arg", "--target", "--dockerfile")
 _OF_CONTAINERS: Final = ("--image", "-v", "--volume", "-w", "--workdir", "--cwd", "-t", "--type")
+_FROM_SCRATCH: Final = (
+    " That job starts from scratch, unless you first download the workspace's saves to your folder."
+)
 
 _Spec = dict[str, Any]
 
@@ -31,12 +34,14 @@ def check_pool(client: Client, typed: TypedLine, spec: _Spec, resume: str | None
     has_line = kind in KINDS and spec.get("type") in ("command", "container")
     if kind is None or not has_line or not (cause := _cause(kind, spec)):
         return
+    caveat = ""
     if resume and spec.get("workspace"):
         typed = _from_artifacts(typed, spec, resume)
+        caveat = "" if artifact_paths(spec) else _FROM_SCRATCH
     advice = _on_kubernetes if kind == "kubernetes" else _on_ray
     raise Failure(
         f"{name} is a {KINDS[kind].title} pool, which {cause}",
-        remedy=advice(typed, spec),
+        remedy=advice(typed, spec) + caveat,
         exit_code=INVALID_SPEC,
     )
 
