@@ -8,13 +8,15 @@ All paths are relative to the top of a search, and a tag in that top never count
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from itertools import accumulate
 from typing import Final
 
 from actors.core.files.patterns import Patterns, names_of
+from actors.core.text.named_paths import shown_path
 
 CACHE_TAG: Final = "CACHEDIR.TAG"
+NAMED_CACHES: Final = 16  # in a record
 
 
 def is_cache_tag(path: str) -> bool:
@@ -43,6 +45,26 @@ class Caches:
         if not self._folders:
             return ""
         return next(filter(self._folders.__contains__, _down_to(path)), "")
+
+    def split(self, sizes: Mapping[str, int]) -> tuple[dict[str, int], dict[str, int]]:
+        """Return the sizes of the files that are in no cache, and the size of each cache."""
+        others: dict[str, int] = {}
+        caches: dict[str, int] = {}
+        for path, size in sizes.items():
+            if cache := self.around(path):
+                caches[cache] = caches.get(cache, 0) + size
+            else:
+                others[path] = size
+        return others, caches
+
+
+def largest_caches(sizes: Iterable[tuple[str, int]]) -> tuple[tuple[str, int], ...]:
+    """Return the paths and sizes for a record. The last entry sums up any smaller caches."""
+    ordered = sorted(sizes, key=lambda each: (-each[1], each[0]))
+    named = [(shown_path(path), size) for path, size in ordered[:NAMED_CACHES]]
+    if others := ordered[NAMED_CACHES:]:
+        named.append((f"{len(others):,} more", sum(size for _, size in others)))
+    return tuple(named)
 
 
 def _down_to(path: str) -> Iterable[str]:

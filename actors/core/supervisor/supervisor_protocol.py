@@ -132,6 +132,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     notices: tuple[Notice, ...] = ()
     stopping_ms: int = 0  # how long it took to end after a kill or a limit
     has_folder_terms: bool = False  # its pool has applied `InPool.folder_terms`
+    skipped_caches: tuple[tuple[str, int], ...] = ()  # by its pool, as `largest_caches` names them
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):

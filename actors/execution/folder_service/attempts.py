@@ -290,7 +290,7 @@ class AttemptFolders:
             )
             return Leftovers(warnings=warnings, has_state=True)
         left = await self._keep_folders(attempt, spec, exit_, ending, bool(stray_notices))
-        left = await self._with_caches(attempt, spec, left)
+        left = await self._with_caches(attempt, spec, exit_, left)
         if stray_notices:
             left = left or Leftovers()
             left = replace(left, warnings=(*stray_notices, *left.warnings))
@@ -306,9 +306,12 @@ class AttemptFolders:
         return left
 
     async def _with_caches(
-        self, attempt: str, spec: JobSpec, left: Leftovers | None
+        self, attempt: str, spec: JobSpec, exit_: ExitRecord, left: Leftovers | None
     ) -> Leftovers | None:
-        """Add the caches that weren't copied out of a container to those that its folder loses."""
+        """Add the caches that stayed in a pool or a container to those that a folder loses."""
+        if exit_.skipped_caches:
+            in_pool = tuple(SkippedCache(*each) for each in exit_.skipped_caches)
+            return replace(left or Leftovers(), caches=in_pool)
         caches = left.caches if left is not None else ()
         if spec.type == "container":
             caches += tuple(await self._threads.run(self.contents.skipped_caches, attempt))

@@ -109,12 +109,15 @@ class Jobs:
 
     def test_costly_work_keeps_an_unnamed_file(self, node):
         files = [upload(node, {"code": b""})]
+        script = "echo weights >model.pt; mkdir hub; echo tag >hub/CACHEDIR.TAG"
         resumable, plain, cheap = [
-            node.run("echo weights >model.pt", files=files, **keys)
+            node.run(script, files=files, **keys)
             for keys in ({"checkpoint": {"folder": True}}, {"checkpoint": {}}, {})
         ]
         assert kept_files(node, succeeded(node, resumable))["model.pt"] == b"weights\n"
         assert kept_files(node, succeeded(node, plain)) == {"model.pt": b"weights\n"}
+        (cache,) = node.job(plain)["skipped_caches"]
+        assert (cache["path"].removeprefix("/jobd/work/"), cache["size_bytes"]) == ("hub", 4)
         for job in (resumable, plain, cheap):
             assert "files_left_in_pool" not in str(node.job(succeeded(node, job))["notices"])
 

@@ -56,7 +56,8 @@ FILES = {
 @pytest.mark.parametrize("name", FILES)
 def test_only_the_jobs_own_files_return(name):
     path, stamp, returns = FILES[name]
-    sizes = written_sizes(TAGS | {path: stamp}, LAUNCH, SENT, 100)
+    sizes, caches = written_sizes(TAGS | {path: stamp}, LAUNCH, SENT, 100)
+    assert caches == {"cache": stamp[0] if name == "a cache" else 0}
     assert sizes.get(path) == (stamp[0] if returns else None)
 
 

@@ -161,6 +161,7 @@ class Pooled:
             output_error=end.output_error,
             warning=end.warning,
             has_folder_terms=end.has_folder_terms,
+            skipped_caches=end.skipped_caches,
             lacks_state=self.has_started and not Path(attempt.directory, HAS_LAST_STATE).exists(),
             left_in=str(folder) if folder.exists() else "",
         )

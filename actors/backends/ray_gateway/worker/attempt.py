@@ -215,6 +215,7 @@ class Attempt:
             "warning": moved[0].message if moved else "",
             "folder_error": await self._send_folder(ran_ms, process.code),
             "has_folder_terms": self._home.terms is not None,
+            "skipped_caches": self._home.skipped_caches,
         }
         self._report_end(end, output_bytes)
 

@@ -25,6 +25,7 @@ from actors.backends.ray_gateway.worker.archives import (
 from actors.backends.ray_gateway.worker.datasets import CachedDataset
 from actors.backends.ray_gateway.worker.saved_state import SavedState
 from actors.backends.ray_gateway.worker.written_files import WrittenFiles
+from actors.core.files.caches import largest_caches
 from actors.core.files.patterns import Patterns
 from actors.core.files.pool_folder import (
     Outcome,
@@ -50,6 +51,7 @@ class Home:
         self.state = SavedState(channel, state, path) if state else None
         terms = launch.get("folder_terms")
         self.terms = FolderTerms(*terms) if terms else None
+        self.skipped_caches: tuple[tuple[str, int], ...] = ()
         self._written: WrittenFiles | None = None
         self._channel = channel
         self._launch = launch
@@ -128,7 +130,8 @@ class Home:
         outcome = Outcome(ran_ms, exit_code, was_stopped, patterns, has_unmatched)
         if self._written is None or not is_searched(self.terms, outcome):
             return ""
-        sizes = await asyncio.to_thread(self._written.sizes, patterns)
+        sizes, caches = await asyncio.to_thread(self._written.sizes, patterns)
+        self.skipped_caches = largest_caches(caches.items())
         if not is_worth_returning(sizes, outcome):
             return ""
         if not (problem := size_problem(self.terms, sum(sizes.values()))):

@@ -18,11 +18,10 @@ class WrittenFiles:
         self._top = top
         self._given = dict(self._stamps())
 
-    def sizes(self, artifacts: Sequence[str]) -> dict[str, int]:
-        """Return the size of each written file outside caches. An unreadable folder counts too."""
+    def sizes(self, artifacts: Sequence[str]) -> tuple[dict[str, int], dict[str, int]]:
+        """Return the sizes of the written files and unreadable folders, and those of the caches."""
         sizes = {path: stamp[0] for path, stamp in self._stamps() if self._given.get(path) != stamp}
-        caches = Caches(sizes, self._given, artifacts)
-        return {path: size for path, size in sizes.items() if not caches.around(path)}
+        return Caches(sizes, self._given, artifacts).split(sizes)
 
     def _stamps(self) -> Iterator[tuple[str, tuple[int, int]]]:
         is_there = self._top.is_dir() and not self._top.is_symlink()  # the job may have removed it

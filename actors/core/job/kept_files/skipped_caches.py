@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Collection, Iterable, Iterator
+from itertools import starmap
 from typing import Final
 
 from actors import limits
-from actors.core.files.caches import Caches
+from actors.core.files.caches import NAMED_CACHES, Caches, largest_caches
 from actors.core.files.kept import WrittenFile
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.job.kept_files.artifacts import works_in_node_folder
@@ -20,7 +21,6 @@ from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
 _WORK: Final = f"/{CONTAINER_WORK}/"
-_NAMED: Final = 16  # in a record
 
 
 class FolderCaches:
@@ -54,11 +54,8 @@ def path_in_folder(cache: SkippedCache) -> str:
 
 def as_recorded(caches: Iterable[SkippedCache]) -> tuple[SkippedCache, ...]:
     """Return the largest caches. The last entry sums up any others."""
-    ordered = sorted(caches, key=lambda each: (-each.size_bytes, each.path))
-    named = [SkippedCache(shown_path(each.path), each.size_bytes) for each in ordered[:_NAMED]]
-    if others := ordered[_NAMED:]:
-        named.append(SkippedCache(f"{len(others):,} more", sum(e.size_bytes for e in others)))
-    return tuple(named)
+    largest = largest_caches((each.path, each.size_bytes) for each in caches)
+    return tuple(starmap(SkippedCache, largest))
 
 
 def volume_advice(spec: JobSpec, caches: Collection[SkippedCache]) -> tuple[Notice, ...]:
@@ -67,7 +64,7 @@ def volume_advice(spec: JobSpec, caches: Collection[SkippedCache]) -> tuple[Noti
     if not large or spec.type != "container" or not works_in_node_folder(spec):
         return ()
     size = size_text(sum(each.size_bytes for each in caches if each.path in large))
-    paths = large[:_NAMED]
+    paths = large[:NAMED_CACHES]
     cure = "mount a volume there"
     if all(shown_path(path) == path and ":" not in path for path in paths):
         cure = f"add `{' '.join(map(_volume_flag, paths))}`, or the same in `volumes`"

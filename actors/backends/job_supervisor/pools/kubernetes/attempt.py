@@ -443,7 +443,11 @@ class PodAttempt:
         has_terms = await self._folder.fetch(
             pod, was_stopped=bool(cause), has_unmatched=has_unmatched
         )
-        return end._replace(artifacts_error=artifacts_error, has_folder_terms=has_terms)
+        return end._replace(
+            artifacts_error=artifacts_error,
+            has_folder_terms=has_terms,
+            skipped_caches=self._folder.skipped_caches,
+        )
 
     async def _fetch_artifacts(self, pod: Pod) -> tuple[bool, str]:
         """Return whether a pattern has no match, and why the artifacts can't be fetched."""

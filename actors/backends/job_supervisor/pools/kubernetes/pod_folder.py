@@ -17,7 +17,7 @@ from actors.backends.job_supervisor.pools.kubernetes.script import mount_points
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.backends.job_supervisor.pools.port import Events, Handover
 from actors.backends.job_supervisor.work_files import entries_of
-from actors.core.files.caches import Caches
+from actors.core.files.caches import Caches, largest_caches
 from actors.core.files.layout import CONTAINER_WORK, inside_work
 from actors.core.files.listing import FileEntry
 from actors.core.files.pool_folder import (
@@ -39,6 +39,7 @@ class PodFolder:
     """The folder of one attempt. Both methods return whether the node can rely on its terms."""
 
     def __init__(self, transfers: Transfers, events: Events, handover: Handover) -> None:
+        self.skipped_caches: tuple[tuple[str, int], ...] = ()
         self._transfers = transfers
         self._events = events
         self._handover = handover
@@ -81,7 +82,8 @@ class PodFolder:
         launch = self._launch
         stamps = await self._transfers.look_at_folder(pod, mount_points(launch))
         entries = await asyncio.to_thread(entries_of, launch.work) if launch.work else []
-        sizes = await asyncio.to_thread(written_sizes, stamps, launch, entries, started_at)
+        sizes, caches = await asyncio.to_thread(written_sizes, stamps, launch, entries, started_at)
+        self.skipped_caches = largest_caches((f"{_TOP}/{path}", n) for path, n in caches.items())
         if not is_worth_returning(sizes, outcome):
             return
         if problem := size_problem(self._terms, sum(sizes.values())):
@@ -92,18 +94,19 @@ class PodFolder:
 
 def written_sizes(
     stamps: Stamps, launch: Launch, entries: Sequence[FileEntry], started_at: float
-) -> dict[str, int]:
-    """Return the sizes of the files in a job's folder that are its own work."""
+) -> tuple[dict[str, int], dict[str, int]]:
+    """Return the sizes of the files in a job's folder that are its own work, and of its caches."""
     sent = {entry.path: entry for entry in inside_work(entries)}
     start = posixpath.relpath(launch.cwd or _TOP, _TOP)
     caches = Caches(stamps, (start, *sent), launch.work.artifacts if launch.work else ())
     secrets = mount_points(launch)
-    return {
+    written = {
         path: stamp[0]
         for path, stamp in stamps.items()
         if not (path in sent and _is_as_sent(sent[path], stamp, started_at))
-        and not (path in secrets or is_replaceable(path) or caches.around(path))
+        and not (path in secrets or is_replaceable(path))
     }
+    return caches.split(written)
 
 
 def _is_as_sent(entry: FileEntry, stamp: tuple[int, float], started_at: float) -> bool:
