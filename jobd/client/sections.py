@@ -36,7 +36,7 @@ from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Items, pages
 from jobd.client.json_value import json_of
 from jobd.client.operation import Operation
-from jobd.client.short_ids import id_with_end
+from jobd.client.token_names import token_id_of
 from jobd.client.verb import Section, listing, verb
 from jobd.client.work_notices import log_notices
 
@@ -196,14 +196,14 @@ class Tokens(Section[C]):
     def revoke(
         self, token_id: str, *, recursive: bool = False, replace_with: str | None = None
     ) -> Flow[None]:
-        """Revoke a token and its unused invites. Raises NotFound.
+        """Revoke a token, by its id or name, and its unused invites. Raises NotFound, Conflict.
 
         `recursive` also revokes the tokens that it has created, except for this client's token.
-        `replace_with` is the id of a token that takes over its jobs and definitions.
+        `replace_with` is a token that takes over its jobs and definitions.
         """
-        token_id = (yield from id_with_end("token", token_id)) or token_id
+        token_id = yield from token_id_of(token_id)
         if replace_with:
-            replace_with = (yield from id_with_end("token", replace_with)) or replace_with
+            replace_with = yield from token_id_of(replace_with)
         yield Ops.revoke_token(token_id, recursive=recursive or None, replace_with=replace_with)
 
 

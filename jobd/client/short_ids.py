@@ -28,7 +28,7 @@ def id_with_part(noun: str, part: str) -> _Search[str | None]:
 
 
 def id_with_end(noun: str, text: str) -> _Search[str | None]:
-    """Return the id of the job, run, broadcast, node, token or invite whose short id is this text.
+    """Return the id of the job, run, broadcast, node or join token whose short id is this text.
 
     Raises InvalidInput if there are several.
     """
@@ -40,7 +40,7 @@ def id_with_end(noun: str, text: str) -> _Search[str | None]:
     if noun in _FILTERS:
         listed = listed.with_query(limit=_PAGE, **{_FILTERS[noun]: text})
     found: list[str] = []
-    # Nodes of 0.3.0 can't search their runs, and older nodes have no invites.
+    # Nodes of 0.3.0 can't search their runs.
     with suppress(InvalidInput, NotFound):
         found = yield from _ending(listed, text)
     return _only(noun, text, found)

@@ -51,6 +51,16 @@ def lineage(view: View, principal: str) -> list[str]:
     return list(found)
 
 
+def replaced_namesakes(view: View) -> dict[str, list[str]]:
+    """Return the ids of the revoked tokens whose work a token of the same name has, by its id."""
+    found: dict[str, list[str]] = {}
+    for key, entry in view.scan(keys.REVOKED_TOKENS):
+        heir = standing(view, keys.last(key))
+        if heir and heir.token.name == entry.record.name:
+            found.setdefault(heir.token_id, []).append(keys.last(key))
+    return found
+
+
 def key_owner(
     view: View, token_id: str, record_of: Callable[[str], Key[IdempotencyKey]], now_ms: int
 ) -> str:

@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from actors import limits
+from actors.core.security.succession import replaced_namesakes
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.errors import InvalidInput
 from actors.model import keys
@@ -48,7 +49,7 @@ class RevokeQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=
 @ROUTES.add("GET", "/tokens", "admin", "List tokens", returns=TokenPage)
 async def list_tokens(call: Call[ReadQuery, None]) -> Reply:
     """List API tokens, without their secret values."""
-    items = []
+    items, namesakes = [], replaced_namesakes(call.gateway.view)
     for key, entry in call.gateway.view.scan(keys.token("")):
         token = entry.record
         items.append(
@@ -62,6 +63,7 @@ async def list_tokens(call: Call[ReadQuery, None]) -> Reply:
                 only=token.only,
                 created_by=token.creators,
                 subject=token.identity.subject if token.identity else "",
+                replaced_namesakes=tuple(namesakes.get(keys.last(key), ())),
             )
         )
     return Reply(TokenPage(items, None))

@@ -52,6 +52,7 @@ class TokenView(msgspec.Struct, frozen=True, kw_only=True):
 
     `created_by` has the ids of the tokens that it comes from, and ends with its direct creator.
     After single sign-on, `subject` is the id of the account at the identity provider.
+    `replaced_namesakes` has the ids of the revoked tokens of this name whose work it took over.
     """
 
     id: str
@@ -63,6 +64,7 @@ class TokenView(msgspec.Struct, frozen=True, kw_only=True):
     only: tuple[str, ...] = ()
     created_by: tuple[str, ...] = ()
     subject: str = ""
+    replaced_namesakes: tuple[str, ...] = ()
 
 
 class TokenPage(Page[TokenView], frozen=True):

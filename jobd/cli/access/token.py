@@ -22,7 +22,7 @@ from jobd.cli.base.output import age, note, output_option, print_items, print_on
 from jobd.cli.base.remarks import say_changed, say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
-from jobd.client.short_ids import id_with_end
+from jobd.client.token_names import token_id_of
 from jobd.client.work_notices import shown_notices
 
 SCOPES: Final = click.Choice(["read", "run", "write", "admin"])
@@ -136,7 +136,7 @@ def list_(session: Session, form: str) -> None:
 
 
 @token.command()
-@click.argument("token_id", metavar="ID", type=TOKEN)
+@click.argument("reference", metavar="NAME|ID", type=TOKEN)
 @click.option(
     "--recursive",
     is_flag=True,
@@ -145,28 +145,30 @@ def list_(session: Session, form: str) -> None:
 @click.option(
     "--replace-with",
     "successor",
-    metavar="ID",
+    metavar="NAME|ID",
     type=TOKEN,
     help="Hand its jobs and definitions over to this token. This also works after a revocation.",
 )
 @pass_session
-def revoke(session: Session, token_id: str, recursive: bool, successor: str | None) -> None:
-    """Revoke the API token with this id.
+def revoke(session: Session, reference: str, recursive: bool, successor: str | None) -> None:
+    """Revoke an API token, or withdraw an invite.
 
     Its sessions, login links and unused invites end too. The tokens that it has created are listed,
     and stay valid unless you add --recursive, which you can also do later. Its jobs and definitions
     are listed too. They keep running, but can no longer call JobD unless you add --replace-with.
     Without that option, the command also lists every change that the revoked tokens have made, and
-    you can repeat it to see that list again.
+    you can repeat it with the full id to see that list again.
+
+    You need the id if several tokens have the name, or if the token has replaced a namesake.
     """
+    if successor is not None and (recursive or not successor):
+        raise click.UsageError("--replace-with needs an id, and can't be combined with --recursive")
     client = session.client
+    token_id = client.run(token_id_of(reference))
     if successor is None:
         revoke_all(client, [token_id], recursive=recursive)
-    elif recursive or not successor:
-        raise click.UsageError("--replace-with needs an id, and can't be combined with --recursive")
     else:
-        successor = client.run(id_with_end("token", successor)) or successor
-        _revoke(client, token_id, recursive=False, successor=successor)
+        _revoke(client, token_id, recursive=False, successor=client.run(token_id_of(successor)))
 
 
 def revoke_all(client: Client, ids: list[str], *, recursive: bool) -> None:
@@ -197,8 +199,6 @@ def _note_changes(client: Client, family: set[str]) -> None:
 def _revoke(
     client: Client, token_id: str, *, recursive: bool, successor: str | None = None
 ) -> None:
-    for noun in ("token", "invite"):
-        token_id = client.run(id_with_end(noun, token_id)) or token_id
     before, work = _offspring(client, token_id), _dependents(client, token_id)
     try:
         client.call(Ops.revoke_token(token_id, recursive=recursive or None, replace_with=successor))
