@@ -21,6 +21,7 @@ class Row(NamedTuple):
     definition: str
     jobs: Counter[str]  # by state
     successes: list[str]  # their ids, except in the row of a map
+    runs: dict[str, str]  # in a pipeline's row, the id of each step's outermost run
 
 
 class Rows:
@@ -37,7 +38,7 @@ class Rows:
         self._folds_successes = folds_successes
         self._folds_maps = folds_maps
         self._rows: dict[str, Row] = {}
-        self._pipelines: dict[str, str] = {}  # by the id of a run
+        self._successes: dict[str, tuple[str, str]] = {}  # by the id of a run
         self.ids: set[str] = set()
 
     def map_of(self, job: Job) -> str:
@@ -51,13 +52,15 @@ class Rows:
         self.ids.add(job_id)
         map_id = self.map_of(job)
         is_folded = self._folds_successes and job.state == "succeeded" and not map_id
-        definition = self._definition_of(job) if is_folded else ""
+        definition, run_id = self._success_of(job) if is_folded else ("", "")
         key = f"map/{map_id}" if map_id else definition or job_id
         if key not in self._rows:
-            self._rows[key] = Row(job_id, job.state, definition, Counter(), [])
+            self._rows[key] = Row(job_id, job.state, definition, Counter(), [], {})
         self._rows[key].jobs[job.state] += 1
         if job.state == "succeeded" and not map_id:
             self._rows[key].successes.append(job_id)
+        if run_id:
+            self._rows[key].runs[job_id] = run_id
 
     def first(self, limit: int) -> list[Row]:
         """Return the running, the other unfinished and the finished rows, each newest first.
@@ -74,11 +77,19 @@ class Rows:
     def _runs(self, row: Row) -> bool:
         return row.state == "running" and row.id not in self._unstarted
 
-    def _definition_of(self, job: Job) -> str:
+    def _success_of(self, job: Job) -> tuple[str, str]:
+        """Return the definition that has succeeded with a job, if any, and the id of its run."""
         if not job.run:
-            return starter_of(self._view, job.cause)
-        if job.run not in self._pipelines:
-            run = self._view.get(keys.run(job.run))
-            around = list(runs_around(self._view, run.record)) if run else []
-            self._pipelines[job.run] = keys.pipeline(around[-1].pipeline) if around else ""
-        return self._pipelines[job.run]
+            return starter_of(self._view, job.cause), ""
+        if job.run not in self._successes:
+            self._successes[job.run] = self._success_of_run(job.run)
+        return self._successes[job.run]
+
+    def _success_of_run(self, run_id: str) -> tuple[str, str]:
+        entry = self._view.get(keys.run(run_id))
+        if entry is None:
+            return "", ""
+        *inner, outermost = runs_around(self._view, entry.record)
+        if outermost.state != "succeeded":
+            return "", ""
+        return keys.pipeline(outermost.pipeline), inner[-1].of_run if inner else run_id

@@ -30,6 +30,7 @@ from jobd.api.jobs.pools import jobs_waiting_in_pools
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.view_builders.jobs import job_view
+from jobd.api.view_builders.runs import run_view
 from jobd.api.views.job_views import JobOverview, JobRow, JobView
 
 _STATES: Final[frozenset[JobState]] = frozenset(get_args(JobState))
@@ -64,6 +65,7 @@ async def get_job_overview(call: Call[OverviewQuery, None]) -> Reply:
     """List the running jobs, the other unfinished jobs and the finished jobs, each newest first.
 
     The successes of a definition share a row, unless you filter by state, name, id, run or step.
+    A step counts as a success of its pipeline only once its run has succeeded.
     The choice of rows is for people, so it may change. A narrow token must set `run`.
     """
     query, view, as_of = call.query, call.gateway.view, call.gateway.view.revision
@@ -117,12 +119,16 @@ class _Reading:
     async def item_of(self, row: Row, job: JobView) -> JobRow:
         """Return a row with its newest job."""
         warned = [job_id async for job_id in paced(row.successes) if self._is_warned(job_id)]
+        view, run_id = self._gateway.view, max(row.runs.values(), default="")
+        last_run = view.get(keys.run(run_id)) if run_id else None
         return JobRow(
             **asdict(job),
             definition=row.definition or None,
             jobs=row.jobs.total(),
-            warned=len(warned),
+            warned=len({row.runs.get(job_id, job_id) for job_id in warned}),
             last_warned=max(warned, default=None),
+            runs=len(set(row.runs.values())),
+            last_run=run_view(view, run_id, last_run) if last_run else None,
         )
 
     def _is_warned(self, job_id: str) -> bool:

@@ -23,12 +23,12 @@ def jobs_layout(session: Session, *, is_filtered: bool) -> Layout:
     titles = JobTitles(session.client)
     layout = Layout(
         columns=(
-            ("ID", cells.short_id()),
-            ("NAME", lambda job: _folded(job).partition("/")[2] or titles.of(job)),
+            ("ID", lambda job: short(_work(job)["id"])),
+            ("NAME", lambda job: _name(job) or titles.of(job)),
             ("STATE", _state),
-            ("NODE", session.place_of),
-            ("AGE", lambda job: age(job["submitted_at"])),
-            ("TOOK", took),
+            ("NODE", lambda job: "" if job.get("last_run") else session.place_of(job)),
+            ("AGE", lambda job: age(_work(job).get("created_at") or job["submitted_at"])),
+            ("TOOK", lambda job: took(_work(job))),
             ("DETAIL", _detail),
         ),
         drop=("NODE", "TOOK", "AGE"),
@@ -78,11 +78,23 @@ def queue_layout(session: Session) -> Layout:
 
 def _folded(job: dict[str, Any]) -> str:
     """Return the definition for whose successes a row stands, or "" for a single job."""
-    return (job["definition"] or "") if job.get("jobs", 1) > 1 else ""
+    return (job["definition"] or "") if job.get("last_run") or job.get("jobs", 1) > 1 else ""
+
+
+def _work(job: dict[str, Any]) -> dict[str, Any]:
+    """Return the job that a row describes, or the newest run in the row of a pipeline."""
+    return job.get("last_run") or job
+
+
+def _name(job: dict[str, Any]) -> str:
+    """Return the name of a row's definition. Older nodes fold steps, however their runs end."""
+    kind, _, name = _folded(job).partition("/")
+    return f"{name}/*" if kind == "pipeline" and not job.get("runs") else name
 
 
 def _state(job: dict[str, Any]) -> str:
-    times = f" ×{job['jobs']:,}" if _folded(job) else ""
+    count = (job.get("runs") or job["jobs"]) if _folded(job) else 1
+    times = f" ×{count:,}" if count > 1 else ""
     is_warned = job["state"] == "succeeded" and (job.get("warned") or shown_notices(job))
     return (mark("warning", "succeeded") if is_warned else state_label(shown_state(job))) + times
 
@@ -91,7 +103,7 @@ def _detail(job: dict[str, Any]) -> str:
     if _folded(job) and job.get("warned"):
         return f"{job['warned']:,} with warnings, most recently {short(job['last_warned'])}"
     if _folded(job).startswith("pipeline/"):
-        return f"steps, most recently {job['step']}"
+        return ""
     if job["state"] == "scheduled" and job["due_at"]:
         return joined(cause_text(job), f"due {relative(job['due_at'])}")
     if job["state"] == "succeeded":

@@ -10,7 +10,7 @@ from tests.environments.ui.tab import Tab
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.wasm.conftest import run
 from tests.integration.wasm.guests import program
-from tests.unit.cli.saved_jobs import beat, failed, named_job, warned
+from tests.unit.cli.saved_jobs import beat, failed, named_job, run_etl, warned
 from tests.unit.http.jobs import forget
 from tests.unit.pipelines.over_http import advance
 
@@ -176,6 +176,18 @@ def test_successes_with_warnings_are_marked(memory_tab) -> None:
     expect(tab.row("train")).to_contain_text("succeeded with warnings")
     tab.link("1 with warnings").click()
     tab.sees("The disk was slow")
+
+
+def test_the_row_of_a_pipeline_counts_its_successful_runs(memory_tab) -> None:
+    tab, served = memory_tab, memory_tab.node
+    run_etl(served)
+    newest = run_etl(served)
+    run_etl(served, load=failed)
+    tab.log_in("/jobs")
+    rows = tab.main.locator("tbody tr[aria-rowindex]")
+    expect(rows).to_have_count(3)
+    expect(rows.last).to_contain_text("×2")
+    expect(rows.last).to_contain_text(newest[-6:])
 
 
 def test_unfinished_jobs_come_first_and_a_definition_has_one_row_of_successes(memory_tab) -> None:

@@ -7,6 +7,7 @@ from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
 from actors.model.notice import Notice
 from tests.unit.http.jobs import submit
+from tests.unit.pipelines.over_http import advance
 
 JOB = {"name": "ship", "type": "command", "cmd": "echo", "args": ["old"], "trigger": "manual"}
 OPEN = {"path": "in", "auth": {"scheme": "none"}}
@@ -75,3 +76,16 @@ def beat(served, times):
         ids.append(served.api("GET", "/jobs?limit=1").json["items"][0]["id"])
         succeed(served, ids[-1])
     return ids
+
+
+def run_etl(served, extract=succeed, load=succeed, **more_steps) -> str:
+    """Run a pipeline whose two steps end in these ways, and return the run's id."""
+    ends = {"extract": extract, "load": load}
+    steps = {name: {"cmd": "true"} for name in ends} | more_steps
+    served.api("PUT", "/pipelines/etl", {"name": "etl", "jobs": steps})
+    run: str = served.api("POST", "/pipelines/etl/trigger", {}).json["run_id"]
+    served.do(advance, served, run)
+    for job in served.api("GET", f"/jobs?run={run}").json["items"]:
+        ends[job["step"]](served, job["id"])
+    served.do(advance, served, run)
+    return run

@@ -11,7 +11,7 @@ import pytest
 from actors import limits
 from actors.core.job.task_set import advance as advance_tasks
 from actors.model.ids import short_id
-from tests.unit.cli.saved_jobs import beat, failed, jobs, named_job, save, succeed, warned
+from tests.unit.cli.saved_jobs import beat, failed, jobs, named_job, run_etl, save, succeed, warned
 from tests.unit.http.jobs import forget, make_members, submit
 from tests.unit.pipelines.over_http import advance
 
@@ -133,19 +133,33 @@ def test_the_list_fits_the_window(served, ps, monkeypatch):
     assert len(ps()) == 13 and len(ps("--limit", 50)) == 14
 
 
-def test_the_successful_steps_of_a_pipeline_share_a_row(served, ps):
-    steps = {name: {"type": "command", "cmd": "true"} for name in ("extract", "load")}
-    served.api("PUT", "/pipelines/etl", {"name": "etl", "jobs": steps})
-    for end in (succeed, failed):
-        run = served.api("POST", "/pipelines/etl/trigger", {}).json["run_id"]
-        served.do(advance, served, run)
-        ids = {
-            each["step"]: each["id"] for each in served.api("GET", f"/jobs?run={run}").json["items"]
-        }
-        succeed(served, ids["extract"])
-        end(served, ids["load"])
-    begin(sorted(ps()), "etl ✓ succeeded ×3", "etl/load ✗ failed")
-    begin(sorted(ps("--run", run)), "etl/extract ✓ succeeded", "etl/load ✗ failed")
+def test_a_pipeline_has_one_row_for_its_successful_runs(served, ps, jobctl):
+    first = run_etl(served)
+    begin(ps(), "etl ✓ succeeded")
+    assert "×" not in ps()[0]
+    newest = run_etl(served)
+    failing = run_etl(served, load=failed)
+    begin(sorted(ps()), "etl ✓ succeeded ×2", "etl/extract ✓ succeeded", "etl/load ✗ failed")
+    with on_terminal():
+        assert f"{short_id(newest)}  etl " in jobctl("ps").text
+    begin(sorted(ps("--run", first)), "etl/extract ✓ succeeded", "etl/load ✓ succeeded")
+    begin(sorted(ps("--run", failing)), "etl/extract ✓ succeeded", "etl/load ✗ failed")
+
+
+def test_the_steps_before_a_gate_are_no_success_of_their_pipeline(served, ps, jobctl):
+    steps = ("etl/extract ✓ succeeded", "etl/load ✓ succeeded")
+    run = run_etl(served, ok={"gate": {"timeout": "1h"}, "needs": ["load"]})
+    begin(sorted(ps()), *steps)
+    jobctl("runs", "approve", f"{run}/ok", "--reject", code=0)
+    served.do(advance, served, run)
+    assert served.api("GET", f"/runs/{run}").json["state"] == "failed"
+    begin(sorted(ps()), *steps)
+
+
+def test_a_pipeline_counts_its_runs_with_warnings(served, ps):
+    run_etl(served, extract=warned, load=warned)
+    run_etl(served)
+    assert ps()[0].startswith("etl ! succeeded ×2") and "1 with warnings" in ps()[0]
 
 
 def test_jobs_in_the_history_are_listed_or_missed_aloud(served, ps):

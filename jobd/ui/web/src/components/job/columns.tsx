@@ -2,14 +2,14 @@ import type { ReactNode } from "react";
 import { pageOf, type Kind } from "@/lib/address";
 import { displayName, number, UNKNOWN } from "@/lib/format";
 import { useApi } from "@/lib/queries";
-import type { JobRow, JobView } from "@/lib/schema";
+import type { JobRow, JobView, RunView } from "@/lib/schema";
 import { Empty } from "../feedback";
 import { Link } from "../link";
 import { State } from "../state";
 import { jobCount, MapDuration, MapState, OfMap } from "./map";
 import { StateWithProgress } from "./progress";
 import { durationColumn, linkColumn, timeColumn, type Column } from "../table";
-import { Cut, Id, useNodeName, Value } from "../text";
+import { Cut, Id, Time, useNodeName, Value } from "../text";
 
 /** The pipeline that a job is a step of, and its item if the step is a map. */
 function Pipeline({ run, step }: { run: string; step: string | null }) {
@@ -40,9 +40,9 @@ const MAP_CELLS: Record<string, (id: string, job: JobView) => ReactNode> = {
 /** The definition for whose successes a row of `/jobs/overview` stands, such as `schedule/etl`. */
 export const definitionOf = (job: Partial<JobRow>) => job.definition ?? undefined;
 
-/** Return a row's definition if the row stands for several of its successes. */
+/** Return a row's definition if the row stands for runs, or for several jobs. */
 export const foldedSuccesses = (job: Partial<JobRow>) =>
-  (job.jobs ?? 1) > 1 ? definitionOf(job) : undefined;
+  job.runs || (job.jobs ?? 1) > 1 ? definitionOf(job) : undefined;
 
 /** The cells that differ in such a row. The others describe the newest success. */
 const SUCCESS_CELLS: Record<string, (kind: Kind, name: string, row: JobRow) => ReactNode> = {
@@ -51,13 +51,10 @@ const SUCCESS_CELLS: Record<string, (kind: Kind, name: string, row: JobRow) => R
       <Cut text={name} />
     </Link>
   ),
-  State: (kind, _, { jobs, warned, last_warned }) => (
+  State: (_kind, _name, { jobs, runs, warned, last_warned }) => (
     <>
       <State state="succeeded" />{" "}
-      <span className="mute">
-        ×{number(jobs)}
-        {kind === "pipeline" && " steps"}
-      </span>{" "}
+      {(runs || jobs) > 1 && <span className="mute">×{number(runs || jobs)}</span>}{" "}
       {last_warned && (
         <Link className="ask" href={pageOf("job", last_warned)}>
           {number(warned)} with warnings
@@ -67,9 +64,21 @@ const SUCCESS_CELLS: Record<string, (kind: Kind, name: string, row: JobRow) => R
   ),
 };
 
+/** In the row of a pipeline, these cells describe its newest successful run instead of a step. */
+const RUN_CELLS: Record<string, (run: RunView) => ReactNode> = {
+  Pipeline: ({ id }) => <Link href={pageOf("run", id)}>newest run</Link>,
+  Command: () => UNKNOWN,
+  Node: () => UNKNOWN,
+  Id: ({ id }) => <Id id={id} />,
+  Duration: durationColumn<RunView>().cell,
+  Submitted: ({ created_at }) => <Time at={created_at} />,
+};
+
 function withSuccessCell(column: Column<JobView>): Column<JobView> {
   const ofSuccesses = SUCCESS_CELLS[column.title];
+  const ofRun = RUN_CELLS[column.title];
   function cell(job: JobView & Partial<JobRow>) {
+    if (job.last_run && ofRun) return ofRun(job.last_run);
     const [kind, name] = foldedSuccesses(job)?.split("/") ?? [];
     return name && ofSuccesses ? ofSuccesses(kind as Kind, name, job as JobRow) : column.cell(job);
   }
