@@ -1,10 +1,11 @@
-"""Tell the kind of a spec, and the type of a job, from its keys."""
+"""Tell the kind of a spec from its keys, and expand the short forms of a job."""
 
 from __future__ import annotations
 
 from typing import Any, Final
 
 IMPLIED_TYPE: Final = "command"
+MOST_RETRIES: Final = 999
 KIND_BY_KEY: Final = {  # the first key that a spec has decides
     "jobs": "pipeline",
     "type": "job",
@@ -22,19 +23,28 @@ def kind_of_spec(values: object) -> str:
     return next((kind for key, kind in KIND_BY_KEY.items() if key in values), "job")
 
 
-def with_implied_type(spec: Any) -> Any:
-    """Return a job, or a hook with its job, with the type that `shell` or `cmd` implies.
+def in_long_form(spec: Any) -> Any:
+    """Return a job, or a hook with its job, with its implied type and the long form of `retry`.
 
     Anything else stays as it is. Readers call this first, so that all later code and every stored
-    value has the type, which nodes before 0.8.0 need.
+    value has the form that older nodes need.
     """
     if not isinstance(spec, dict):
         return spec
     kind = kind_of_spec(spec)
-    if kind == "hook" and "job" in spec:
-        return spec | {"job": with_implied_type(spec["job"])}
+    if kind == "hook":
+        return spec | {key: in_long_form(spec[key]) for key in ("job", "js") if key in spec}
+    spec = with_long_retry(spec)
     if kind != "job" or spec.get("type") is not None:
         return spec
     if spec.get("shell") is None and spec.get("cmd") is None:
         return spec
     return spec | {"type": IMPLIED_TYPE}
+
+
+def with_long_retry(keys: dict[str, Any]) -> dict[str, Any]:
+    """Return keys in which `retry: 3` has become four attempts. An invalid number stays."""
+    retries = keys.get("retry")
+    if type(retries) is not int or not 0 <= retries <= MOST_RETRIES:
+        return keys
+    return keys | {"retry": {"max_attempts": retries + 1}}

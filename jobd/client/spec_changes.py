@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from actors.core.supervisor.volume import volumes_of
+from actors.model.spec_kind import with_long_retry
 from jobd.client.sent_again import with_sent
 
 # The key for which a mapping's short form stands: `cache: 7d` is `cache: {ttl: 7d}`.
@@ -42,9 +43,10 @@ class Setting(NamedTuple):
 
 def changed(spec: dict[str, Any], keys: Mapping[str, Any]) -> dict[str, Any]:
     """Return a spec in which `keys` replace single values, and add to mappings and lists."""
+    keys = with_long_retry(dict(keys))
     if "retry" in keys and spec.get("on_failure"):
         keys = {"on_failure" if key == "retry" else key: value for key, value in keys.items()}
-    result: dict[str, Any] = _merged("", spec, dict(keys))
+    result: dict[str, Any] = _merged("", spec, keys)
     return result
 
 
@@ -84,6 +86,8 @@ def _merged(key: str, old: Any, new: Any) -> Any:
 
 
 def _long_form(key: str, value: Any) -> Any:
+    if key == "retry":
+        return with_long_retry({key: value})[key]
     return {_SHORT_FOR[key]: value} if key in _SHORT_FOR and not isinstance(value, dict) else value
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from actors.model.spec_kind import with_implied_type
+from actors.model.spec_kind import in_long_form
 from actors.model.spec_warning import SpecWarning
 
 _VARIABLES: Final = ("env_file", "environment")
@@ -17,7 +17,7 @@ def read_spec_values(text: bytes, filename: str = "") -> Any:
 
     values = read_document(text, filename, AS_WRITTEN).value
     if not isinstance(values, dict) or "jobs" not in values:
-        return with_implied_type(values)
+        return in_long_form(values)
     from actors.core.pipeline_spec.reader import read_pipeline_document
 
     return with_whole_jobs(read_pipeline_document(text, filename).value)
@@ -29,12 +29,12 @@ def with_whole_jobs(spec: dict[str, Any]) -> dict[str, Any]:
     If there are env files, the variables stay in `defaults` until `with_env_files` has read those.
     """
     if "jobs" not in spec:
-        job: dict[str, Any] = with_implied_type(spec)
+        job: dict[str, Any] = in_long_form(spec)
         return job
-    from actors.core.pipeline_spec.defaults import with_step_types, with_valid_defaults
+    from actors.core.pipeline_spec.defaults import with_long_steps, with_valid_defaults
     from jobd.files.local_paths import has_env_files
 
-    spec = with_step_types(spec)
+    spec = with_long_steps(spec)
     if "defaults" not in spec:
         return spec
     if "defaults" in (whole := with_valid_defaults(spec)) or not has_env_files(spec):

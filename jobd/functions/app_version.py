@@ -24,7 +24,7 @@ from jobd.functions.app_progress import follow
 from jobd.functions.app_settings import DEFAULTS, Settings, packed, portable, with_settings
 from jobd.functions.definition import Definition
 from jobd.functions.left_out import left_out_of
-from jobd.functions.spec_keys import with_class_names
+from jobd.functions.spec_keys import with_stored_retries
 from jobd.notices import ignoring, report
 
 _CODE_KEYS: Final = ("type", "module", "code", "dependencies", "python", "files")
@@ -141,7 +141,7 @@ class Version:
 
     def add_settings(self, member: str, keys: dict[str, Any], root: Path) -> None:
         """Record the keys with which a function or a class was declared."""
-        self._settings[member] = portable(with_class_names(keys), root)
+        self._settings[member] = portable(with_stored_retries(keys), root)
 
     @property
     def root(self) -> Path:

@@ -130,14 +130,14 @@ class JobFunction(Generic[P, R, Returned]):
             check_has_cluster(os.environ)
         from jobd.functions.changed_constants import warn_of_changed_constants
         from jobd.functions.definition import Definition
-        from jobd.functions.spec_keys import with_class_names
+        from jobd.functions.spec_keys import with_stored_retries
         from jobd.notices import ignoring
 
         now = self._current()
         now._follow_stored_settings()
         if now._cached is None or now._cached.code != now._loaded.text():
             keys = now._keys
-            keys = with_class_names(
+            keys = with_stored_retries(
                 keys[APP].as_stored(now, keys, now._options) if APP in keys else keys
             )
             now._cached = Definition(now._function, now._loaded, keys, now._client)

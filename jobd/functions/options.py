@@ -49,7 +49,7 @@ class _Shared(TypedDict, total=False):
     concurrency: _Section | Sequence[_Section] | None
     idempotency: _Section | None
     idempotent: bool | None
-    retry: _Section | None
+    retry: int | _Section | None
     retry_for: _Error | Sequence[_Error] | None
     on_failure: _Section | None
     poll: _Section | None

@@ -9,6 +9,7 @@ from typing import Any, Final
 from actors.core.python.app_name import APP
 from actors.core.python.failures import class_name
 from actors.model.notice import Notice
+from actors.model.spec_kind import with_long_retry
 from jobd.functions.app_keys import AppKeys
 from jobd.notices import ignoring, report_once
 
@@ -25,8 +26,9 @@ def name_for(function: Callable[..., Any]) -> str:
     return re.sub(r"[^a-z0-9_]+", "-", function.__name__.lower()).strip("-_")[:63] or "function"
 
 
-def with_class_names(keys: dict[str, Any]) -> dict[str, Any]:
-    """Return keys whose `retry_for` has names instead of classes. Raises TypeError."""
+def with_stored_retries(keys: dict[str, Any]) -> dict[str, Any]:
+    """Return keys with a long `retry`, and names for `retry_for`'s classes. Raises TypeError."""
+    keys = with_long_retry(keys)
     retry = keys.get("retry")
     kinds = _listed(retry.get("retry_on")) if isinstance(retry, Mapping) else []
     if any(isinstance(each, type) for each in kinds):

@@ -53,6 +53,7 @@ CODES: Final[dict[str, str]] = {
         "A definition or a grant names something that doesn't exist, such as a secret or a "
         "pipeline. A missing topic gets this warning only if another topic has a similar name."
     ),
+    "line_in_cmd": "A job has a whole command line in `cmd`, which takes only a program.",
     "namesake": "`apply` has left a job or a definition with the same name as it is.",
     "no_alerts": "A spec has `notify`, but the cluster has no alert that could deliver a message.",
     "no_fitting_node": "No node or pool can run this job, so it will wait until you add one.",

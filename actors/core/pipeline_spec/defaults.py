@@ -26,7 +26,7 @@ from actors.core.supervisor.volume import volumes_of
 from actors.limits import SPEC_REPEATED_BYTES
 from actors.model.json_path import MISSING, follow
 from actors.model.notice import Notice
-from actors.model.spec_kind import IMPLIED_TYPE, with_implied_type
+from actors.model.spec_kind import IMPLIED_TYPE, in_long_form, with_long_retry
 
 # Completes the defaults or a step by itself. Its second argument has the keys of both.
 Level = Callable[[dict[str, Any], dict[str, Any]], dict[str, Any]]
@@ -50,16 +50,15 @@ _REPLACES: Final = {
 }
 
 
-def with_step_types(pipeline: dict[str, Any]) -> dict[str, Any]:
-    """Return a pipeline whose defaults and steps have the types that their own keys imply."""
+def with_long_steps(pipeline: dict[str, Any]) -> dict[str, Any]:
+    """Return a pipeline whose defaults and steps have their own keys in the long form."""
     typed = {key: dict(item) if type(item) is dict else item for key, item in pipeline.items()}
     if "defaults" in typed:
-        typed["defaults"] = with_implied_type(typed["defaults"])
-    if follow(typed, ("defaults", "type")) == IMPLIED_TYPE:
-        return typed  # its steps get that type from there
+        typed["defaults"] = in_long_form(typed["defaults"])
+    has_default_type = follow(typed, ("defaults", "type")) == IMPLIED_TYPE
     for section, name, step in steps_as_written(pipeline):
-        if not _is_gate(step):
-            typed[section][name] = with_implied_type(step)
+        needs_no_type = has_default_type or _is_gate(step)
+        typed[section][name] = with_long_retry(step) if needs_no_type else in_long_form(step)
     return typed
 
 

@@ -31,7 +31,7 @@ from actors.core.dag.trigger import NotBegun, inputs_of
 from actors.core.pipeline_spec.defaults import (
     ignored_defaults,
     with_defaults,
-    with_step_types,
+    with_long_steps,
     written_at,
 )
 from actors.core.pipeline_spec.edges import edge_problems
@@ -44,7 +44,7 @@ from actors.core.pipeline_spec.unsatisfiable import constant_comparisons, missin
 from actors.core.spec.document import Document, read_document
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.foreign_keys import PIPELINE_HINTS
-from actors.core.spec.form import AS_WRITTEN
+from actors.core.spec.form import AS_WRITTEN, PROGRAM_KEYS
 from actors.core.spec.hidden_failures import hidden_failures
 from actors.core.spec.ignored_codes import unknown_codes
 from actors.core.spec.job import job_warnings
@@ -75,6 +75,7 @@ from actors.model.trigger import WebhookSource
 Values = dict[str, Any]
 
 _SHOWN_STEPS: Final = 8
+_OWN_STEP: Final = "put the gate into a step of its own, and name that step in `needs`"
 # `${input.x}` is their own: the job's input, JavaScript's
 _OWN: Final = ("concurrency", "code", "modules")
 _PAST_TIME: Final = Notice(
@@ -170,7 +171,7 @@ class _Reader:
     def read(self, shared: SharedFiles) -> PipelineSpec | None:
         """Return the spec, None when something is wrong."""
         problems = self._problems
-        obj = shared.added_to(with_defaults(with_step_types(self._obj), problems), problems)
+        obj = shared.added_to(with_defaults(with_long_steps(self._obj), problems), problems)
         values = read_fields(PIPELINE, obj, (), problems, PIPELINE_HINTS)
         for key in ("name", "jobs"):
             if obj.get(key) is None:
@@ -282,6 +283,7 @@ class _Reader:
                 continue
             if type(step) is not dict:
                 self._problems.add(path, f"expected a mapping, got {shown(step)}")
+                self._problems.add_example(path, f"{name}: {{shell: date}}")
                 continue
             self._where[name] = path
             yield self._step(name, step, path, is_final=key == "finally")
@@ -337,9 +339,9 @@ class _Reader:
                     hint = f"list them in the steps of {step.pipeline}"
                     problems.add((*path, key), f"a pipeline passes on all its artifacts; {hint}")
                 elif key not in allowed:
-                    problems.add(
-                        (*path, key), f"{key} applies only to jobs, but this step is a {kind}"
-                    )
+                    cause = f"{key} applies only to jobs, but this step is a {kind}"
+                    is_beside_job = is_gate and (key in PROGRAM_KEYS or key == "type")
+                    problems.add((*path, key), f"{cause}; {_OWN_STEP}" if is_beside_job else cause)
             if is_gate and (step.map is not None or step.input_from):
                 key = "map" if step.map is not None else "input_from"
                 problems.add((*path, key), f"a gate can't have {key}")

@@ -29,7 +29,7 @@ from actors.errors import TooLarge
 from actors.model.broadcast import BroadcastSpec, Policy, Reduce, Strategy, Targets
 from actors.model.codec import encode
 from actors.model.spec import JobSpec, NodeLost
-from actors.model.spec_kind import with_implied_type
+from actors.model.spec_kind import in_long_form
 from actors.model.spec_warning import SpecWarning
 
 _NODES: Final = integer(1, limits.BROADCAST_NODES)
@@ -111,7 +111,7 @@ def parse_broadcast(
     Raises InvalidSpec with all problems, each with line and column, and TooLarge.
     """
     written, reading = read_document(source, "", AS_WRITTEN)
-    value = with_implied_type(written)
+    value = in_long_form(written)
     spec = None
     with suppress(TooManyProblemsError):
         spec = _read(value, reading.problems, now_ms)

@@ -38,6 +38,7 @@ from actors.core.spec.problems import Path, Problems
 from actors.core.spec.trigger import TRIGGER
 from actors.limits import DURATION_MS, TASKS
 from actors.model.spec import NodeLost, Placement, Retry
+from actors.model.spec_kind import MOST_RETRIES
 
 ALSO: Final = {"javascript": "js"}  # other words for types
 # Keys whose plain YAML scalars stay text: nobody means a number by `VERSION: 1.10`.
@@ -66,7 +67,10 @@ _LABELS: Final = map_of(_LABEL, either("text", PLAINS))
 
 _RETRY: Final = {
     "max_attempts": Field(
-        "max_attempts", integer(1, 1000), "maximum number of attempts, including the first", "1"
+        "max_attempts",
+        integer(1, MOST_RETRIES + 1),
+        "maximum number of attempts, including the first",
+        "1",
     ),
     "backoff": Field(
         "backoff",
@@ -188,6 +192,16 @@ def _retry(**given: Any) -> Retry:
     return Retry(**given)
 
 
+def _retries() -> Kind:
+    count = integer(0, MOST_RETRIES)
+
+    def read(value: Any, path: Path, problems: Problems) -> Retry | None:
+        retries = count.read(value, path, problems)
+        return None if retries is None else Retry(max_attempts=retries + 1)
+
+    return Kind(count.schema, read)
+
+
 COMMON: Final[dict[str, Field]] = {
     "name": Field("name", NAME, "the job's name, which need not be unique"),
     "type": Field(
@@ -269,7 +283,11 @@ COMMON: Final[dict[str, Field]] = {
         "[]",
     ),
     **durations("expires", "expires_ms", "the job expires if it has not started by then"),
-    "retry": Field("retry", record(_RETRY, _retry), "how failures are retried"),
+    "retry": Field(
+        "retry",
+        either("a number or a mapping", {int: _retries(), dict: record(_RETRY, _retry)}),
+        "how failures are retried; `retry: 3` means three retries, or `max_attempts: 4`",
+    ),
     "poll": Field("poll", POLL, "repeat the job until it succeeds; it holds no slot in between"),
     "on_failure": Field("retry", record(_ON_FAILURE, _retry, ("type",)), "a short form of `retry`"),
     "node_lost": Field(

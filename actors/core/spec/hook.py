@@ -55,7 +55,7 @@ from actors.limits import (
 from actors.model.hook import Alert, Sending
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
-from actors.model.spec_kind import with_implied_type
+from actors.model.spec_kind import in_long_form
 from actors.model.spec_warning import SpecWarning
 from actors.model.trigger import EventSource
 
@@ -195,7 +195,7 @@ def parse_hook(source: bytes, *, now_ms: int, name: str = "") -> HookSpec:
     Raises InvalidSpec with all problems, each with line and column, and TooLarge.
     """
     document = read_document(source, "", AS_WRITTEN)
-    document = document._replace(value=with_implied_type(document.value))
+    document = document._replace(value=in_long_form(document.value))
     if type(document.value) is dict and "js" in document.value:  # it may bring its code
         if len(source) > SPEC_BYTES:
             raise TooLarge(

@@ -73,7 +73,7 @@ from actors.model.labels import COPY_OF, without_original
 from actors.model.notice import Notice
 from actors.model.resources import Resources
 from actors.model.spec import SAVE_GRACE_MS, Concurrency, JobSpec, NodeLost, Trigger
-from actors.model.spec_kind import with_implied_type
+from actors.model.spec_kind import in_long_form
 from actors.model.spec_warning import SpecWarning
 
 _KEYS: Final = {type_: COMMON | own.form for type_, own in JOB_TYPES.items()}
@@ -98,6 +98,11 @@ _NOT_OF_BATCHES: Final = {
     "idempotency": "each batch is a separate job",
 }
 _AT_ONCE: Final = Trigger()
+_LINE_IN_CMD: Final = Notice(
+    "line_in_cmd",
+    "`cmd` takes only a program, so the job will look for a program with this whole name",
+    "give its arguments in `args`, or the whole line as `shell`",
+)
 
 
 def parse_job(
@@ -117,7 +122,7 @@ def parse_job(
     that names its job, and the caller must remove it.
     """
     written, reading = read_document(source, filename, AS_WRITTEN)
-    job = with_implied_type(written)
+    job = in_long_form(written)
     spec = _accept(job, reading.problems, reading.place, now_ms, may_be_copy=may_be_copy)
     check_size(_without_shared_code(spec) if shares_code and not spec.trigger.defines else spec)
     if warnings is not None:
@@ -136,7 +141,7 @@ def job_from_mapping(obj: dict[str, Any], *, now_ms: int, is_stored: bool = Fals
     With `is_stored`, the spec has been accepted before, so checks that older versions lacked are
     skipped. Raises InvalidSpec with all problems (at line and column 0), or TooLarge.
     """
-    spec = _accept(with_implied_type(obj), Problems(), nowhere, now_ms, is_stored=is_stored)
+    spec = _accept(in_long_form(obj), Problems(), nowhere, now_ms, is_stored=is_stored)
     check_size(spec)
     return spec
 
@@ -230,6 +235,8 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, Notice]]:
         yield ("retry_for",), _without_attempts("retry.max_attempts")
     if overruled := overruled_checkpoint(obj):
         yield ("checkpoint",), overruled
+    if _has_line_in_cmd(obj):
+        yield ("cmd",), _LINE_IN_CMD
     yield from gpu_variable_warnings(obj)
     yield from cache_warnings(obj)
     yield from pool_warnings(obj)
@@ -239,6 +246,13 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, Notice]]:
     yield from date_warnings(obj.get("input_schema"), obj.get("input"), ("input",))
     yield from parameter_warnings(obj)
     yield from unknown_codes(obj)
+
+
+def _has_line_in_cmd(obj: Values) -> bool:
+    """Return whether `cmd` has several words, of which the first is no path and no template."""
+    cmd = obj.get("cmd")
+    first, *others = (cmd.split() if isinstance(cmd, str) else ()) or [""]
+    return bool(others) and not obj.get("args") and "/" not in first and "${" not in first
 
 
 def _without_attempts(key: str) -> Notice:
@@ -296,9 +310,10 @@ def _read_values(
     values = read_fields(
         _KEYS.get(type_, _ALL), obj, (), problems, _ELSEWHERE.get(type_, JOB_HINTS)
     )
-    for key in ("name", "type"):
-        if obj.get(key) is None:
-            problems.add((key,), f"{key} is missing")
+    if obj.get("name") is None:
+        problems.add(("name",), "name is missing")
+    if obj.get("type") is None:
+        problems.add(("type",), "type is missing; put a command line in `shell`, or add a `type`")
     if type_:
         take_pool(obj, values, type_, problems)
         _take_own(obj, values, JOB_TYPES[type_], problems)

@@ -16,6 +16,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple
 
 from actors.core.spec.json_text import INTEGERS
+from actors.core.spec.key_examples import EXAMPLES, as_written
 from actors.core.spec.problems import Path, Problems, shown
 from actors.core.spec.quantity import (
     DURATION_PATTERN,
@@ -363,7 +364,18 @@ def read_fields(
         result = kind.read(item, here, problems)
         if result is not None:
             found[target] = result
+        elif example := _example(key, kind):
+            problems.add_example(here, example)
     return found
+
+
+def _example(key: str, kind: Kind) -> str:
+    """Return the key with a value that is valid in this place, or ""."""
+    for example in EXAMPLES.get(key, ()):
+        kind.read(example, (key,), wrong := Problems())
+        if not wrong:
+            return as_written(key, example)
+    return ""
 
 
 def _unknown(key: str, fields: Mapping[str, Field], elsewhere: Mapping[str, str]) -> str:

@@ -48,6 +48,11 @@ class Problems:
             raise TooManyProblemsError
         self._found[path] = message
 
+    def add_example(self, path: Path, example: str) -> None:
+        """Show a valid example, if the value at a path isn't the kind of value that is expected."""
+        if self._found.get(path, "").startswith("expected "):
+            self._found[path] += f"; for example, `{example}`"
+
     def take(self, other: Problems, where: Path) -> None:
         """Add the problems of a part that lies at `where`. Raises TooManyProblemsError."""
         for path, message in other._found.items():

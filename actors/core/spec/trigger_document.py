@@ -23,7 +23,7 @@ from actors.core.webhook.holes import wrong_hole
 from actors.errors import InvalidSpec, Problem, TooLarge
 from actors.limits import HOOK_BYTES
 from actors.model.spec import JobSpec, Trigger
-from actors.model.spec_kind import with_implied_type
+from actors.model.spec_kind import in_long_form
 from actors.model.spec_warning import SpecWarning
 from actors.model.target import Target
 from actors.model.trigger import EventSource, ServeSource, StreamSource, WebhookSource
@@ -88,7 +88,7 @@ def trigger_schema() -> dict[str, Any]:
 
 def parse_trigger_or_job(source: bytes, name: str, now_ms: int) -> TriggerSpec:
     """Read a standalone trigger, or a job spec that defines one. Raises InvalidSpec, TooLarge."""
-    value = with_implied_type(read_document(source, "", AS_WRITTEN).value)
+    value = in_long_form(read_document(source, "", AS_WRITTEN).value)
     if type(value) is not dict or "type" not in value:
         return parse_trigger(source, name=name)
     warnings: list[SpecWarning] = []

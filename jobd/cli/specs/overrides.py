@@ -11,7 +11,7 @@ from typing import Any
 from actors.core.spec.document import read_document
 from actors.core.spec.form import AS_WRITTEN
 from actors.errors import InvalidSpec, TooLarge
-from actors.model.spec_kind import with_implied_type
+from actors.model.spec_kind import in_long_form
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.specs.documents import Document, relative_paths
 from jobd.cli.specs.settings import with_settings
@@ -32,7 +32,7 @@ def overridden(document: Document, keys: dict[str, Any], settings: Sequence[str]
         return document
     if reading.problems or not isinstance(spec, dict):
         return document
-    spec = with_implied_type(spec)
+    spec = in_long_form(spec)
     given = with_settings(keys, settings) | {"type": spec.get("type")}
     _check_paths(Path(document.file), given)
     if isinstance(given.get("project"), str) and _has_stored_files(spec):

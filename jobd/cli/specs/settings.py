@@ -10,7 +10,7 @@ from typing import Any, Final
 from actors.core.spec.document import read_document
 from actors.core.spec.form import AS_WRITTEN
 from actors.errors import InvalidSpec, TooLarge
-from actors.model.spec_kind import with_implied_type
+from actors.model.spec_kind import in_long_form
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.client.spec_changes import Setting, with_setting
 
@@ -28,7 +28,7 @@ def with_settings(spec: dict[str, Any], texts: Sequence[str]) -> dict[str, Any]:
         except ValueError as error:
             remedy = "Set its whole value, as in `--set 'args=[a, b]'`."
             raise Failure(f"--set {text}: {error}", remedy=remedy, exit_code=USAGE) from None
-    typed: dict[str, Any] = with_implied_type(spec)  # a setting may have removed the type
+    typed: dict[str, Any] = in_long_form(spec)  # a setting may have removed the type
     return typed
 
 

@@ -444,6 +444,7 @@ ROWS = {
         *third_edit(SAVE, lambda event: JOB | {"trigger": {"event": event}}),
         *third_edit(SUBMIT, lambda event: JOB | {"trigger": {"event": event}}),
     ],
+    "line_in_cmd": job({"name": "a", "type": "command", "cmd": "python backup.py --full"}),
     "retry_without_attempts": [
         *anywhere(retry={"delay": "1s"}),
         *job({"pipeline": "b", "retry": {"delay": "1s"}}, ("step", "pipeline"), [OTHER_PIPELINE]),
