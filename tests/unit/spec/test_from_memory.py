@@ -91,7 +91,7 @@ LINES = {
     "a path among the arguments": ({"cmd": "python tools/backup.py"}, True),
     "a program": ({"cmd": "date"}, False),
     "arguments": ({"cmd": "my tool", "args": ["x"]}, False),
-    "a path with a space": ({"cmd": "/opt/my tools/run"}, False),
+    "a path with a space": ({"cmd": "./my tools/run"}, False),
     "a template": ({"cmd": "${ inputs.program }"}, False),
     "a shell": ({"shell": "python backup.py"}, False),
 }
