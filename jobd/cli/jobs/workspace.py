@@ -100,8 +100,9 @@ def delete_workspace(
 
 def _id_of(local: LocalWorkspace) -> str:
     if (mark := local.mark()) is None:
-        remedy = "`jobctl workspace list` shows the ids of all workspaces."
-        raise Failure(f"{local.folder} has no workspace", remedy=remedy, exit_code=NOT_FOUND)
+        cause = f"this machine knows of no workspace for {local.folder}"
+        remedy = "If `jobctl workspace list` shows one, name its id instead of the folder."
+        raise Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
     if not local.is_own(mark):
         raise Failure(
             f"this folder is a copy of {mark.folder} or has moved, and names that workspace",
