@@ -12,7 +12,6 @@ import { useApi } from "@/lib/queries";
 const EXAMPLE = `name: hello
 type: command
 shell: echo "Hello from $(hostname)"
-timeout: 1m
 `;
 
 export default function NewJob() {
