@@ -29,7 +29,7 @@ OF_FLAGS: Final = {
     "api: -q= --jq=": "jobctl has no built-in jq. Use `jobctl LINE | jq VALUE`.",
     "api: --paginate": "Use `jobctl LINE`, and pass each page's `next_cursor` as `?cursor=`.",
     "apply: --dry-run": "To preview the changes, use `jobctl diff -f FILE`.",
-    "cancel: --all": "Use `jobctl cancel TARGET…`. `jobctl ps -o name` prints the targets.",
+    "cancel: --all": "Use `jobctl cancel TARGET…`. `jobctl queue -o name` prints the active jobs.",
     "cancel: -s= --signal= -t= --time= --timeout= -9 -f --force": (
         "Only a job's spec can choose its `kill_signal` and `kill_grace`. Use `jobctl LINE`."
     ),
