@@ -38,7 +38,7 @@ from jobd.files.project_files import tables_of, workspace_root
 from jobd.files.project_marks import marks_of
 from jobd.files.project_python import python_of
 from jobd.files.project_warnings import warn_of_foreign_indexes, warn_of_own_index
-from jobd.notices import mention, report_once
+from jobd.notices import report_once
 
 _PYPROJECT: Final = "pyproject.toml"
 _REQUIREMENTS: Final = "requirements.txt"
@@ -312,9 +312,6 @@ def _check_no_other_list(folder: Path, *, is_command: bool) -> None:
             raise InvalidInput(problem, remedy=f'{remedy}, or see "{recipe}" in the manual.')
     if not is_command:
         raise InvalidInput(problem, remedy=f"{remedy}, or run `uv lock`.")
-    mention(
-        f"the project has no {_REQUIREMENTS} or other list of packages, so the job gets only Python"
-    )
 
 
 def _keys_of(

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors.core.python.failures import library_remedy
+from actors.core.python.variables import LOCAL_PROJECTS
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice
 from jobd.cli.jobs.advice.typed_line import TypedLine
@@ -38,11 +39,15 @@ def missing_packages_advice(
         if library_remedy(job["detail"]):  # the node adds the remedy to a Python job's exception
             return Advice("The job's node lacks a system library.")
         return Advice(f"You need to {remedy}.")
-    if not typed or job["type"] != "command" or (file := requirements_file(Path())) is None:
+    if not typed or job["type"] != "command":
         return None
-    spec = job["spec"]
+    spec, file = job["spec"], requirements_file(Path())
     if not (_lacks_program(spec) if job["reason"] == "spawn" else _LACK.search(log)):
         return None
+    if file is None:
+        has_project = LOCAL_PROJECTS in spec.get("environment", ())
+        text = "If the job lacks a package, list it in a requirements.txt in your project."
+        return Advice(text) if has_project else None
     if "dependencies" in spec.get("backend", {}):
         file = "pyproject.toml" if file == "uv.lock" else file
         return Advice(f"If the job lacks a package, add it to {file}, or choose an --extra.")
