@@ -33,7 +33,7 @@ from jobd.files.sizes import some_of
 _ANY_NAME: Final = ".\1"  # only wildcards match it
 _HOW_TO_SEND: Final = f"`!PATH` in {DOCKERIGNORE} sends it"
 _CREDENTIALS: Final = f"{CREDENTIALS}; {_HOW_TO_SEND}"
-_HISTORY: Final = f"Git's history; if a step uses Git, add `!.git` to {DOCKERIGNORE}"
+_HISTORY: Final = f"Git's history; `!.git` in {DOCKERIGNORE} sends it"
 _DOWNLOADED: Final = f"downloaded earlier; {_HOW_TO_SEND}"
 _OUTER_LINK: Final = "a link that leads out of the folder"
 _ADVISED_LINES: Final = 20

@@ -29,6 +29,16 @@ def name_for(folder: Path) -> str:
     return digest_of(os.fsencode(os.path.normcase(os.path.realpath(folder))))[:16]
 
 
+def is_news(kind: str, path: Path, version: str) -> bool:
+    """Note the version of a local path, and return whether it differs from the last one noted."""
+    file = cache_of(kind) / name_for(path)
+    with suppress(OSError):
+        if file.read_bytes() == version.encode():
+            return False
+    save(file, version.encode())
+    return True
+
+
 def save(file: Path, data: bytes, *, kept: int = _KEPT) -> None:
     """Write a file atomically, and delete the oldest files in its folder."""
     with suppress(OSError):

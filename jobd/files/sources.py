@@ -23,9 +23,10 @@ from actors.errors import InvalidInput
 from actors.folders.first_line import SHELL_SUFFIXES, has_windows_line_ending
 from actors.folders.packing import Found, Packed, link_of, pack, walk
 from actors.folders.script_modules import read_modules
-from actors.model.build import DOCKERFILE, DOCKERIGNORE
+from actors.model.build import DOCKERFILE, DOCKERIGNORE, dockerfile_in_set
 from actors.model.notice import Notice
 from jobd.files.build_context import BuildChoices, select_context
+from jobd.files.cache_files import is_news
 from jobd.files.digest_cache import DigestFile
 from jobd.files.ignore import JOBDIGNORE, is_never_needed
 from jobd.files.large_script import with_modules_sent
@@ -82,14 +83,21 @@ class Prepared(NamedTuple):
 
     def omissions(self) -> Iterator[str]:
         """Name the paths that were left out, except for those that nobody expects in a job."""
+        # Docker would send `.git`, and `RUN git describe` needs it.
+        expected = (".git",) if self._has_new_dockerfile() else ()
         for reason, paths in sorted(self.left_out.items()):
-            if notable := list(filter(self._may_be_expected, paths)):
+            if notable := [
+                e for e in paths if PurePath(e).name in expected or not is_never_needed(e)
+            ]:
                 yield f"left out ({reason}): {some_of(notable)}"
 
-    def _may_be_expected(self, path: str) -> bool:
-        if self.source.build is not None and PurePath(path).name == ".git":
-            return True  # Docker would send it, and `RUN git describe` needs it
-        return not is_never_needed(path)
+    def _has_new_dockerfile(self) -> bool:
+        if self.source.build is None:
+            return False
+        name = dockerfile_in_set(self.source.build.dockerfile)
+        chunks = (entry.chunks for entry in self.packed.entries if entry.path == name)
+        dockerfile = self.source.path / self.source.build.dockerfile
+        return is_news("dockerfiles", dockerfile, "".join(next(chunks, ())))
 
 
 def with_sets(

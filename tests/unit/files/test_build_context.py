@@ -136,9 +136,13 @@ def test_ignored_credentials_are_sent_with_a_notice_whose_lines_leave_them_out(f
     assert not prepared(folder).notices
 
 
-def test_the_repository_is_listed_as_left_out(folder):
+def test_the_repository_is_listed_as_left_out_once_for_each_dockerfile(folder):
     write(folder, {".git/HEAD": "", ".jobd-replaced/a": ""})
     (omission,) = prepared(folder).omissions()
-    assert omission.endswith("add `!.git` to .dockerignore): .git/")
+    assert omission.endswith("`!.git` in .dockerignore sends it): .git/")
+    write(folder, {"app.py": "edited"})
+    assert not list(prepared(folder).omissions())
+    write(folder, {"Dockerfile": "FROM scratch\nRUN git describe"})
+    assert list(prepared(folder).omissions()) == [omission]
     write(folder, {".dockerignore": "!.git"})
     assert ".git/HEAD" in sent(folder)
