@@ -5,11 +5,14 @@ from __future__ import annotations
 import os
 import stat
 from collections.abc import Callable, Collection, Iterable, Sequence
+from contextlib import suppress
 from pathlib import Path, PurePosixPath
 from typing import Any, Final, NamedTuple
 
-from actors.folders.packing import Found, is_folder
+from actors.errors import InvalidInput
+from actors.folders.packing import Found, is_folder, walk
 from jobd.files.earlier_downloads import earlier_downloads, named_results
+from jobd.files.ignore import IGNORED
 from jobd.files.local_paths import artifact_paths, entries_with, jobs_in
 from jobd.files.output_folders import OutputFolders, output_folders
 from jobd.files.received import with_jobs
@@ -70,6 +73,9 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
     if superseded := [path for path in outputs.superseded if path in found]:
         selection.left_out[_SUPERSEDED] = superseded
     found = _without(found, (*outputs.superseded, *outputs.in_workspace))
+    if outputs.in_workspace and (ignored := selection.left_out.get(IGNORED)):
+        downloads = set(outputs.in_workspace)
+        ignored[:] = [path for path in ignored if not _has_only(folder, path, downloads)]
     known = _folders_of(outputs.in_workspace)  # a job may have deleted them there since
     for path in outputs.folders.made:
         parent = path.rpartition("/")[0]
@@ -80,6 +86,18 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
     if sent := {path: job for path, job in outputs.downloads if path in found}:
         mention(f"the job starts with an earlier download of {with_jobs(sent)}")
     return selection._replace(found=list(found.values()))
+
+
+def _has_only(folder: Path, path: str, downloads: Collection[str]) -> bool:
+    """Return whether a file is a download, or a folder has downloads and no other files."""
+    if not path.endswith("/"):
+        return path in downloads
+    if not any(download.startswith(path) for download in downloads):
+        return False
+    with suppress(InvalidInput):  # the folder is ignored, so it needn't be readable
+        files = (entry for entry in walk(folder / path) if not is_folder(entry.stat))
+        return all(path + entry.path in downloads for entry in files)
+    return False
 
 
 def _without(found: dict[str, Found], paths: Collection[str]) -> dict[str, Found]:
