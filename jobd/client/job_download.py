@@ -179,8 +179,8 @@ class JobDownload:
                 again = partial(plan, files)
                 done.append(write_replanning(planned, again, tries, self.warn, self.progress))
                 self.written += planned.paths
-                for skipped in files.skipped:
-                    self.warn(skipped_file(f"the node could not keep {skipped}"))
+                if files.skipped:
+                    self.warn(skipped_file(f"the node could not keep {'; '.join(files.skipped)}"))
         is_current = before is not None or self.is_kept or self.live is not None
         note_choices(self.call, folder, self.job_id, job, plans, is_current=is_current)
         unmatched = [path for path in self.paths if all(path in task.unmatched for task in done)]
