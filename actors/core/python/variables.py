@@ -54,3 +54,12 @@ RESULTS: Final = "JOBD_RESULT_FILES"  # a variable with the folder from which th
 SMALL_OUTPUT: Final = "JOBD_SMALL_OUTPUT"  # a variable that moves large plain JSON there too
 # A variable that is set if changes to a call's files are discarded. It lists the datasets' folders.
 DISCARDED: Final = "JOBD_DISCARDS_FILES"
+# The variables that a client puts into a spec by itself, for a project, an env file or a function.
+ADDED_BY_CLIENT: Final = frozenset(
+    (
+        *INSTALLER_FILES,
+        *(PROJECT, PROJECT_CHOICES, PROJECT_PYTHON, PROJECT_ROOT, FROM_PROJECT, LOCAL_PROJECTS),
+        *(WITH_CLIENT, ENV_FILE, CONVERT, METHODS, MARK_UNSET, SETUP, AROUND, RETRY_FOR),
+        *(SMALL_OUTPUT, DEPLOYED, DEPLOYER_PYTHON, APP_SETTINGS, APP_ENTRY),
+    )
+)

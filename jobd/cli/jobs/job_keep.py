@@ -70,13 +70,14 @@ def kept_rows(session: Session, job: dict[str, Any]) -> dict[str, str]:
 
 
 def kept_facts(session: Session, job: dict[str, Any]) -> Facts:
-    """Return where and how long the parts of a job are kept, for a terminal."""
-    kinds_by_terms: dict[str, list[str]] = {}
-    for part in _parts(job, "kept"):
-        kinds_by_terms.setdefault(_terms(session, part, day), []).append(part["kind"])
+    """Return where and how long a job's main result is kept, for a terminal.
+
+    The node lists that part first. The other parts and the limits are left to `kept_rows`.
+    """
+    parts = [(part["kind"], _terms(session, part, day)) for part in _parts(job, "kept")]
+    kinds = [kind for kind, terms in parts if terms == parts[0][1]]
     return {
-        "Kept": [f"{', '.join(kinds)} {terms}" for terms, kinds in kinds_by_terms.items()],
-        "Kept within": job.get("result_limits", []),
+        "Kept": f"{', '.join(kinds)} {parts[0][1]}" if parts else "",
         "Deleted": [f"{part['kind']}: {part['detail']}" for part in _parts(job, "deleted")],
     }
 

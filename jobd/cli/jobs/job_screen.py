@@ -6,6 +6,7 @@ import shlex
 from functools import partial
 from typing import Any, Final
 
+from actors.core.python.variables import ADDED_BY_CLIENT
 from actors.core.text.sizes import size_text
 from jobd.cli.base.drawing.details import (
     Facts,
@@ -136,6 +137,7 @@ def _results(job: _Job, texts: dict[str, Any]) -> Facts:
 def _settings(job: _Job, texts: dict[str, Any]) -> Facts:
     spec = job.get("spec") or {}
     timeout_ms = spec.get("timeout_ms")
+    variables = [*spec.get("environment", ()), *spec.get("secrets", ())]
     return {
         "Description": spec.get("description"),
         "Type": "" if job["type"] == "command" else job["type"],
@@ -144,7 +146,7 @@ def _settings(job: _Job, texts: dict[str, Any]) -> Facts:
         "Directory": spec.get("cwd"),
         "Code": texts.get("origin"),
         "Input": value_text(spec.get("input")),
-        "Variables": ", ".join([*spec.get("environment", ()), *spec.get("secrets", ())]),
+        "Variables": ", ".join(name for name in variables if name not in ADDED_BY_CLIENT),
         "Needs": _needs(spec),
         "Timeout": job.get("timeout") or (span(timeout_ms / 1000) if timeout_ms else ""),
         "Priority": priority_text(job),
@@ -215,11 +217,12 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
         return next_step("To see its run", f"jobctl get {id_of(job['run'])}")
     if job.get("batch"):  # only its consumer group can run it again
         return _next_step_for_records(session, job)
-    if (job.get("spec") or {}).get("server"):  # only a request starts it again
+    # Only a request starts a server again. In a workspace, you repeat your own command.
+    if any((job.get("spec") or {}).get(key) for key in ("server", "workspace")):
         return []
     if has_checkpoint(job):
-        place = "in its workspace" if "workspace" in job["spec"] else "from its checkpoint"
-        return next_step(f"To continue {place}", f"jobctl run --resume {id_of(job['id'])}")
+        resume = f"jobctl run --resume {id_of(job['id'])}"
+        return next_step("To continue from its checkpoint", resume)
     return next_step("To run it again", retry_line(job, id_of(job["id"])))
 
 

@@ -38,7 +38,7 @@ def remedies(
         yield _empty_start_advice(job["spec"])
     if job["state"] == "failed":
         yield old_path_advice(client, job)
-    if has_checkpoint(job):
+    if has_checkpoint(job) and "workspace" not in job["spec"]:  # there, you repeat your command
         yield _resume_advice(client, job, typed)
 
 
@@ -61,5 +61,4 @@ def _empty_start_advice(spec: dict[str, Any]) -> Advice | None:
 def _resume_advice(client: Client, job: dict[str, Any], typed: TypedLine | None) -> Advice:
     flags = typed.sending_flags if typed else ()
     command = jobctl_line("run", "--resume", hinted_id(client, job["id"]), *flags)
-    place = "in the workspace" if "workspace" in job["spec"] else "from the checkpoint"
-    return Advice(needing_run_scope(client, f"To continue {place}"), command)
+    return Advice(needing_run_scope(client, "To continue from the checkpoint"), command)
