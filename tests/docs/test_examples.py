@@ -196,7 +196,6 @@ def test_a_terminal_keeps_nothing_of_its_alternate_screen(tmp_path: Path) -> Non
 def test_a_screen_may_differ_only_in_its_ids_and_times() -> None:
     said = "404tpg  passed  0.1s\nended just now"
     assert shows(said, "abcdef  passed   1m 04s\nended 3s ago\n")
-    assert shows(said, f"Waited 4s for the job to start\n{said}")
     assert shows("at 127.0.0.1:8443", "at 127.0.0.1:44727")
     assert not shows(said, "404tpg  parsed  0.1s\nended just now")
     assert not shows(said, "404tpg  passed  0.1s ended just now")

@@ -230,7 +230,15 @@ def note(*lines: str) -> None:
 
 def warn(notice: Notice, place: str = "") -> None:
     """Print a warning on stderr. `place` is a position in a spec file."""
+    warned_codes().add(notice.code)
     note(warning_line(notice, place))
+
+
+def warned_codes() -> set[str]:
+    """Return the codes of the warnings that the running command has printed."""
+    ctx = click.get_current_context(silent=True)
+    codes: set[str] = ctx.meta.setdefault("warned_codes", set()) if ctx else set()
+    return codes
 
 
 def warning_line(notice: Notice, place: str = "") -> str:

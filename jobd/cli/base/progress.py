@@ -1,6 +1,7 @@
 """Show a temporary status line on stderr while a command waits, if stderr is a terminal.
 
-If no node can run the job, waiting won't help, so that message is always printed and stays visible.
+If no node can run the job, waiting won't help, so that message stays visible. On a terminal, the
+warning of the submission is enough.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ import click
 from actors.errors import Forbidden, JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.job_text import display_name, sentence
-from jobd.cli.base.output import because, note
+from jobd.cli.base.output import because, note, warned_codes
 from jobd.cli.base.status_line import StatusLine
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
@@ -51,6 +52,7 @@ def telling_why(
     A thread asks, since the waiting one is in a read. While the job runs, `on_running` gets it.
     """
     line, may_explain = StatusLine(), True
+    was_warned = line.on and "no_fitting_node" in warned_codes()
 
     def explain(job: dict[str, Any]) -> dict[str, Any]:
         nonlocal may_explain
@@ -62,7 +64,7 @@ def telling_why(
         return {"reasons": []}
 
     def tell() -> None:
-        began, pause, is_told = time.monotonic(), FIRST_S, False
+        began, pause, is_told = time.monotonic(), FIRST_S, was_warned
         while not line.closed.wait(pause):
             pause = AGAIN_S if line.on else min(2 * pause, SELDOM_S)
             with suppress(JobdError), without_waiting():

@@ -18,6 +18,7 @@ from jobd.cli.base.drawing.words import capitalized, joined
 from jobd.cli.base.ending import Advice
 from jobd.cli.base.failure import NOT_FOUND, of_error
 from jobd.cli.base.output import note
+from jobd.cli.base.remarks import is_watched, remark, with_short_ids
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.jobs.job_ending import Arrival
 from jobd.cli.jobs.leaving import staying_for_artifacts
@@ -44,8 +45,12 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
         again = f"Run `jobctl job download {job_id}` to try the download again."
         error.remedy = f"{error.remedy} {again}".strip()
         return Arrival(error=error)
-    sentences = [_arrived(done, before.paths), *(f"{capitalized(fact)}." for fact in facts)]
-    return Arrival(joined(*sentences, by=" "), done.unmatched, step)
+    sentences = [f"{capitalized(fact)}." for fact in facts]
+    if is_watched():  # they would push the outcome over several lines
+        for sentence in sentences:
+            remark(with_short_ids(sentence))
+        sentences = []
+    return Arrival(joined(_arrived(done, before.paths), *sentences, by=" "), done.unmatched, step)
 
 
 def _may_have_artifacts(job: dict[str, Any]) -> bool:

@@ -5,13 +5,12 @@ from __future__ import annotations
 import threading
 from collections import deque
 from contextlib import suppress
-from datetime import datetime
 from itertools import takewhile
 from typing import Any, Final
 
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
-from jobd.cli.base.drawing.words import capitalized, joined, short, span
+from jobd.cli.base.drawing.words import capitalized, joined, short
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import warn
 from jobd.cli.base.progress import lines_of
@@ -22,7 +21,6 @@ from jobd.cli.jobs.log_warnings import LogWarnings, warning_in
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
-_NOTABLE_WAIT_S: Final = 3
 _HELD_RECORDS: Final = 30
 _UV_ERROR: Final = ("error", "\u00d7")
 _UV_WARNING: Final = "warning:"
@@ -52,12 +50,6 @@ class Narrator:
                     self._show_start(self._client.call(Ops.get_job(self._job_id)))
 
     def _show_start(self, job: dict[str, Any]) -> None:
-        if job["started_at"]:
-            start, submission = map(
-                datetime.fromisoformat, (job["started_at"], job["submitted_at"])
-            )
-            if (waited_s := (start - submission).total_seconds()) >= _NOTABLE_WAIT_S:
-                remark(f"Waited {span(waited_s)} for the job to start")
         running = joined("Running", title_of(job), place_of(self._client, job), by=" ")
         remark(joined(running, _gpu_of(self._client, job), self._purpose))
         self.has_shown_start = True

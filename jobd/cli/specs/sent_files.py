@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import click
 
@@ -14,7 +14,7 @@ from actors.core.text.sizes import size_text
 from jobd.api.base.origin_header import origin_headers
 from jobd.cli.base.drawing.words import capitalized, dim
 from jobd.cli.base.output import is_attended
-from jobd.cli.base.remarks import is_watched
+from jobd.cli.base.remarks import is_watched, with_short_ids
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.cli.specs.file_notes import note_files
@@ -29,6 +29,8 @@ from jobd.files.sizes import files_text
 from jobd.files.sources import Prepared, Source, prepare
 from jobd.files.upload import upload
 from jobd.notices import collecting_facts, ignoring, report_once
+
+_COLUMNS: Final = 100
 
 
 class _Upload(NamedTuple):
@@ -108,11 +110,12 @@ def _discard(uploads: list[_Upload], paths: Sequence[Path]) -> None:
 
 
 def _report(uploads: list[_Upload], facts: list[str], *, is_dry_run: bool) -> None:
-    """Print one line on a terminal, and otherwise a line for each source."""
+    """Print a summary on a terminal, and otherwise a line for each source."""
     if uploads and is_watched() and not is_dry_run:
         omissions = [text for sent in uploads for text in sent.prepared.omissions()]
         outcome = capitalized(_outcome(uploads, is_dry_run=False))
-        note_files(dim("; ".join([outcome, *omissions, *facts]), err=True))
+        brief = map(with_short_ids, facts)
+        note_files(*(dim(line, err=True) for line in _fitted(outcome, [*brief, *omissions])))
         return
     for sent in uploads:
         outcome = _outcome([sent], is_dry_run=is_dry_run)
@@ -121,6 +124,17 @@ def _report(uploads: list[_Upload], facts: list[str], *, is_dry_run: bool) -> No
             note_files(f"  {omission}")
     for fact in facts:
         note_files(f"  {fact}")
+
+
+def _fitted(first: str, parts: Sequence[str]) -> list[str]:
+    """Add the parts that fit to the first line, and give the others a line each."""
+    others = []
+    for part in parts:
+        if len(longer := f"{first}; {part}") <= _COLUMNS:
+            first = longer
+        else:
+            others.append(capitalized(part))
+    return [first, *others]
 
 
 def _outcome(uploads: list[_Upload], *, is_dry_run: bool) -> str:

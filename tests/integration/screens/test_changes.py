@@ -88,8 +88,7 @@ def test_a_retry_by_name_begins_with_its_start_line(node, retry):
     on_terminal(node, f"job create {name} --cron '0 0 29 2 *' -- true")
     job = said(node, f"start {name}")[0]
     said(node, f"wait {job}")
-    rows = said(node, f"{retry} {name} --follow")
-    start, _ = [row for row in rows if not row.startswith("Waited")]  # on a busy machine
+    start, _ = said(node, f"{retry} {name} --follow")
     assert start.startswith(f"Running {name} ") and start.endswith(f", repeating {job}")
 
 

@@ -154,9 +154,17 @@ def test_only_a_terminal_gets_the_confirmation_of_a_change(terminal, node, line)
     assert Jobctl(node.data)(*line.split(), code=0).err == ""
 
 
-def test_a_long_wait_leaves_one_line(terminal):
-    lines = ("Waited *s for the job to start", "Running true * on vm", "✓ Succeeded in *s.")
+def test_a_long_wait_leaves_no_line(terminal):
+    lines = ("Running true * on vm", "✓ Succeeded in *s.")
     check(terminal, "jobctl run --delay 3s --wait true", 0, *lines)
+
+
+def test_a_job_that_fits_no_node_gets_only_the_warning_and_the_live_line(terminal):
+    terminal.type("jobctl run --gpu 1 -- true")
+    *warning, live = terminal.until("job true is queued").strip().splitlines()
+    assert warning[-1].endswith("[no_fitting_node]") and live.startswith("job true is queued")
+    terminal.press("C-c")
+    terminal.until("cancelled")
 
 
 def test_the_log_of_a_failed_item_in_a_sub_pipeline_reaches_a_pipe_too(node, tmp_path):
