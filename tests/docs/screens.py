@@ -36,15 +36,14 @@ _ERASED = (
     r"\x1b\[\?1049h(?s:.*?)\x1b\[\?1049l",  # the alternate screen of a live table
     rf"[^\x00-\x1a\x1c-\x1f]*{re.escape(ERASE)}",
 )
-_DELAY = re.compile(r"^Waited .* for the job to start\n", re.MULTILINE)  # on a busy machine
 
 
 def on_screen(
-    command: Sequence[str], directory: Path, variables: Mapping[str, str]
+    command: Sequence[str], directory: Path, variables: Mapping[str, str], columns: int = COLUMNS
 ) -> tuple[int, str]:
     """Return a command's exit status and its text, without colors and erased lines of progress."""
     written = bytearray()
-    with pseudo_terminal(written, COLUMNS, "utf-8") as terminal:
+    with pseudo_terminal(written, columns, "utf-8") as terminal:
         done = subprocess.run(
             command,
             cwd=directory,
@@ -67,4 +66,4 @@ def shows(said: str, screen: str) -> bool:
         return patterns[index] if index < len(patterns) else re.escape(part[0])
 
     wanted = _PART.sub(pattern_of, said.rstrip())
-    return re.fullmatch(wanted, _DELAY.sub("", screen).rstrip()) is not None
+    return re.fullmatch(wanted, screen.rstrip()) is not None
