@@ -121,6 +121,8 @@ def filled(kind, where, texts):
             return filled(kind.types[0], where, texts)
         case inspect.VarTupleType():
             return (filled(kind.item_type, where, texts),)
+        case inspect.TupleType():
+            return tuple(filled(each, where, texts) for each in kind.item_types)
         case inspect.StrType():
             texts.append(where)
             return where
