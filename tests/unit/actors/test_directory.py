@@ -161,7 +161,7 @@ def test_a_search_skips_a_frozen_node_and_goes_no_further_than_one_node() -> Non
     began_ms = world.host.now_ms()
     assert world.says("a", Resolve("far")).address == "jobd://b/counter"
     assert 0 <= world.host.now_ms() - began_ms - 1000 * limits.SEARCH_S < 500
-    with pytest.raises(NotFound, match=r"didn't respond: laptop, pc$"):
+    with pytest.raises(NotFound, match=r"didn't respond: laptop, pc\n"):
         world.says("a", Resolve("nobody"))
     assert world.says("a", ListActors()).entries == ()
 
