@@ -6,6 +6,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from actors.core.dag.definition import plan_of
+from actors.core.dag.template import Ref, TemplateError, fill
+from actors.core.dag.trigger import defaults_of
 from actors.core.spec.job_types.build import BUILD
 from actors.core.spec.problems import Problems
 from actors.core.store.view import View, walk
@@ -21,13 +23,28 @@ def images_by_definition(view: View) -> Iterator[set[str]]:
         yield {template.record.image} - {""}
     for _, pipeline in walk(view, keys.PIPELINES):
         if (plan := plan_of(view, pipeline.record.definition)) is not None:
-            yield {_image_of(node.spec.job) for node in plan.graph.nodes.values()} - {""}
+            defaults = defaults_of(plan.spec)
+            yield {_image_of(node.spec.job, defaults) for node in plan.graph.nodes.values()} - {""}
 
 
-def _image_of(step: Mapping[str, Any]) -> str:
+def _image_of(step: Mapping[str, Any], defaults: Mapping[str, Any]) -> str:
     """Return the image of a step's job, whose keys are stored as they were written."""
     if "build" not in step:
-        return str(step.get("image", ""))
+        return _with_defaults(str(step.get("image", "")), defaults)
     problems = Problems()
     build = BUILD.read(step["build"], (), problems)
     return "" if problems or build is None else BuildKeys(**build).image
+
+
+def _with_defaults(name: str, defaults: Mapping[str, Any]) -> str:
+    """Fill a name with the defaults of a pipeline's inputs. Return "" if only a run can fill it."""
+
+    def default_of(ref: Ref) -> Any:
+        if ref.root != "inputs" or len(ref.path) != 1 or ref.path[0] not in defaults:
+            raise TemplateError(f"{ref} has no default")
+        return defaults[str(ref.path[0])]
+
+    try:
+        return str(fill(name, default_of))
+    except TemplateError:
+        return ""

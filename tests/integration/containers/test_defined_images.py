@@ -21,6 +21,10 @@ pytestmark = pytest.mark.skipif(ENGINE == "containerd", reason="containerd build
 PUBLISHED = "127.0.0.1:5000/monthly:1"
 JOB = {"type": "container", "registry_auth": "secret/monthly", "command": ["cat", "/made"]}
 BUILT = JOB | {"build": {"context": ".", "args": {"A": 1.5}}}
+TAGGED = {
+    "inputs": {"type": "object", "properties": {"tag": {"default": "1"}}},
+    "jobs": {"step": JOB | {"image": "127.0.0.1:5000/monthly:${inputs.tag}"}},
+}
 
 
 class Monthly:
@@ -71,6 +75,7 @@ class Monthly:
         variant(JOB | {"image": PUBLISHED}, f"registry has another {PUBLISHED}", id="pulled"),
         pytest.param(BUILT, f"build has another {PUBLISHED}", id="built"),
         variant({"jobs": {"step": BUILT}}, f"build has another {PUBLISHED}", id="a step"),
+        variant(TAGGED, f"registry has another {PUBLISHED}", id="an input"),
     ],
 )
 def test_an_image_stays_for_its_definition_or_is_replaced_aloud(engine, node, tmp_path, spec, said):
