@@ -70,12 +70,13 @@ class WorkspaceUpdate:
         arriving |= {path: [] for path in going}
         was_isolated = self._before.was_isolated or self._visit.is_isolated
         sends = self._visit.changes.sends
+        earlier = self._before.sendings.items()
         begun = SentFiles(
             dict(self._received),
             arriving,
             path=self._before.path,
             was_isolated=was_isolated,
-            sendings={path: it for path, it in self._before.sendings.items() if path not in sends},
+            sendings={p: it for p, it in earlier if p not in sends and not self._is_covered(p)},
         )
         commit(self._folder, begun)
         for path in going:
@@ -152,7 +153,13 @@ class WorkspaceUpdate:
             time.sleep(min(max(max(times.values()) - file_clock_ns(), 0) / SECOND_NS, _WAIT_S))
 
     def _must_go(self, path: str) -> bool:
-        return is_deleted(path, self._received[path].version, self._visit.changes)
+        version = self._received[path].version
+        return is_deleted(path, version, self._visit.changes) or self._is_covered(path)
+
+    def _is_covered(self, path: str) -> bool:
+        """Return whether the link of a dataset or a volume takes a path, or a folder above it."""
+        places = map(self._new.get, map(str, (path, *PurePosixPath(path).parents)))
+        return any(new and new.version.startswith(MOUNT) for new in places)
 
     def _delete(self, path: str) -> None:
         self._check()

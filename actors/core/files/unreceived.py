@@ -88,7 +88,7 @@ def _of_job(job_id: str, downloads: Sequence[Download]) -> Unreceived:
 
 def lost_sending(path: str) -> Unreceived:
     """Describe an ignored path that the workspace doesn't have as you last sent it."""
-    detail = "the run that sent it never started, or another run has sent an older version"
+    detail = "the run that sent it never started, or another run has replaced it"
     return Unreceived("your latest version of", [path], [path], detail)
 
 

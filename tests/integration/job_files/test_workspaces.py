@@ -503,3 +503,26 @@ def test_a_run_that_lacks_the_dataset_of_an_earlier_run_gets_the_flag(project, t
     failed = project.run("cat audio/crow", "--name", "listen", code=1)
     (line,) = re.findall(r"jobctl run --dataset .*", failed.err)
     assert follow_advice(project, line).text == "caw"
+
+
+@pytest.mark.parametrize("flag", ["--dataset=calls:audio", "--volume=calls:audio"])
+def test_a_mount_covers_sent_files_only_for_its_own_run(project, tmp_path, flag):
+    (tmp_path / "calls").mkdir()
+    (tmp_path / "calls/crow").write_text("caw")
+    project.jobctl("dataset", "push", "calls", tmp_path / "calls", code=0)
+    project.write(audio__crow="mine", audio__owl="mine")
+    project.run("true")
+    project.write(**{".jobdignore": "audio"})
+    assert "warning" not in project.run("! test -e audio/owl", flag).err
+    Path(".jobdignore").unlink()
+    again = project.run("cat audio/*; ! test -e .jobd-replaced")
+    assert again.text == "minemine" and "warning" not in again.err
+
+
+def test_a_run_is_told_that_a_mount_has_replaced_its_ignored_files(project):
+    project.write(**{".jobdignore": "audio", "audio__owl": "mine"})
+    project.run("true", "--send", "audio")
+    assert "warning" not in project.run("true", "--volume=calls:audio").err
+    assert "[workspace_lacks_files]" in project.run("true").err
+    again = project.run("cat audio/owl", "--send", "audio")
+    assert again.text == "mine" and "warning" not in again.err
