@@ -234,8 +234,8 @@ def force_epoch(data: str, new_cluster_id: bool, yes: bool) -> None:
 
     This turns one stopped node into a new cluster in which it is the only voter. Any write that
     reached only the lost nodes is gone, even if it was acknowledged. The other nodes can't rejoin
-    with their old data: delete everything in their data directories except keys/ and work/, and
-    add them as new nodes.
+    with their old data: delete everything in their data directories except keys/, work/, .cache/,
+    isolated/ and containers/volumes/, and add them as new nodes.
     """
     require_linux("jobd force-epoch")
     from jobd.node.offline import force_alone

@@ -7,6 +7,8 @@ import shutil
 
 import pytest
 
+from actors.core.files.volumes import CACHES, VOLUME_PREFIX
+from actors.core.supervisor.isolation import ISOLATED_HOME
 from tests.cluster.home import MIB, home_with
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
@@ -52,9 +54,14 @@ def test_an_evacuation_names_the_new_node_and_leaves_what_exceeds_its_share(tmp_
 def _follow(advice, data):
     """Delete what a message says to delete."""
     exceptions = re.search(r"data directory except ([^;]*)", advice)
-    kept = re.findall(r"(\w+)/", exceptions[1]) if exceptions else ()
-    for entry in data.iterdir():
-        if entry.name not in kept:
+    _delete_except(data, [data / path for path in re.findall(r"[\w./]+/", exceptions[1])])
+
+
+def _delete_except(folder, kept):
+    for entry in set(folder.iterdir()).difference(kept):
+        if any(path.is_relative_to(entry) for path in kept):
+            _delete_except(entry, kept)
+        else:
             shutil.rmtree(entry) if entry.is_dir() else entry.unlink()
 
 
@@ -73,8 +80,13 @@ def test_a_removed_node_that_follows_its_advice_brings_its_workspace_back(tmp_pa
         pc.node.launch()
         advice = until(lambda: re.search(r"if this node was removed.*", pc.node.log()))[0]
         pc.node.end()
+        homes = (".", ISOLATED_HOME)  # the first is that of an older service
+        volumes = [*(f"{each}/{CACHES}/{VOLUME_PREFIX}a" for each in homes), "containers/volumes/a"]
+        for volume in volumes:
+            (pc.node.data / volume).mkdir(parents=True)
         _follow(advice, pc.node.data)
         home.install("pc")
+        assert [volume for volume in volumes if not (pc.node.data / volume).is_dir()] == []
         until(lambda: "(removed)" not in home.jobctl("workspace", "list", code=0).text)
         assert "trained" in run("cat model").text
 

@@ -9,7 +9,8 @@ from tests.docs.pages import ROOT
 EMPTYING = re.compile(
     r"\bempty (its|their|the|this) (data director|directory|one\b)"
     r"|(join|start),? (again )?(with|on) an empty"
-    r"|delete everything in [^.]*?data director\w+ (?!except `?keys/`? and `?work/)",
+    r"|delete everything in [^.]*?data director\w+ "
+    r"(?!except `?keys/`?, `?work/[^;]{,50}containers/volumes/)",
     re.IGNORECASE,
 )
 

@@ -4,5 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-# A workspace has no other copy. The new node finds it in `work/`, and records it again.
-CLEAR_DATA: Final = "delete everything in its data directory except keys/ and work/"
+# Workspaces and named volumes have no other copy. The new node finds the workspaces in `work/`.
+# The volumes are those of commands in an older service, of isolated jobs, and of containerd.
+CLEAR_DATA: Final = (
+    "delete everything in its data directory except keys/, work/, .cache/, isolated/ and "
+    "containers/volumes/"
+)

@@ -203,8 +203,9 @@ def test_a_node_whose_log_is_gone(tmp_path: Path) -> None:
     assert refusal(tmp_path / "data") == Refusal(
         DATA_DIRECTORY,
         f"{tmp_path}/data belonged to a node, but its log is missing",
-        "delete everything in its data directory except keys/ and work/, and join the cluster "
-        "again; or restore a backup into another directory, and move work/ there",
+        "delete everything in its data directory except keys/, work/, .cache/, isolated/ and "
+        "containers/volumes/, and join the cluster again; or restore a backup into another "
+        "directory, and move work/ there",
     )
 
 
