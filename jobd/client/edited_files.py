@@ -136,7 +136,8 @@ def _remedy(name: str, flag: str, occasion: Occasion, *, is_saved: bool) -> str:
     if occasion == "start":
         return f"to run your files, apply or save {name} again"
     if occasion == "resume":
-        return f"to resume with your files, use `jobctl run --resume {name} {flag}`"
+        line = f"jobctl run --resume {name} {flag}"
+        return f"to resume with your files, cancel the new job and run `{line}`"
     if is_saved:
         return f"to run your files, apply or save {name} again, and retry with --latest"
     return "to run your files, submit the job anew"

@@ -130,6 +130,6 @@ def _required(folder: Path, extras: Sequence[str]) -> Iterator[str]:
                 f"the job doesn't get the extra {extra} of {folder}, because no pyproject.toml "
                 "lists its packages"
             )
-            remedy = "add them to requirements.txt"
+            remedy = "add them to requirements.txt, and leave out the extra"
             report_once(Notice("dependency_not_installed", text, remedy))
         yield from optional.get(extra, ())

@@ -65,7 +65,7 @@ def _guessed_marks(spec: dict[str, Any], current: Packages) -> set[str]:
     replaced = [each for each in listed if name_of(each) in known]
     if pins := [each for each in listed if "==" in each and each not in replaced]:
         text = "the project's packages replace all pinned dependencies of the old job"
-        remedy = "if you had added pins of your own, set `dependencies` again"
+        remedy = "to keep pins of your own, cancel the new job, and resume it with `dependencies`"
         report_once(Notice("pins_replaced", text, remedy))
     marks = {_mark(requirement) for requirement in (*replaced, *pins)}
     marks |= {_mark(name, variables[name]) for name in _INTERNAL & variables.keys()}

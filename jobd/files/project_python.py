@@ -39,7 +39,9 @@ def python_of(folder: Path, resumed: str | None) -> ProjectPython:
     if resumed is not None and resumed != local:
         if local:
             text = f"your project uses Python {local}, but a resumed job keeps its Python"
-            remedy = f"To change that, put {local} in {folder / '.python-version'}"
+            remedy = (
+                f"To change that, put {local} in {folder / '.python-version'} before you resume"
+            )
             report_once(Notice("resume_keeps_python", text, remedy))
         return ProjectPython(supported, resumed)
     return ProjectPython(_minor(pinned) or supported, local)

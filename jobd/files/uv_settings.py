@@ -111,11 +111,7 @@ def check_sendable(index: object) -> bool:
         return True
     cause = "its URL may contain a token" if has_query else "it is a local folder"
     text = f"nodes don't use the project's index {address}, because {cause}"
-    remedy = (
-        "To name an index that they can read, set UV_INDEX or UV_FIND_LINKS in the job's "
-        "`environment`"
-    )
-    report_once(Notice("index_not_used", text, remedy))
+    report_once(Notice("index_not_used", text, "replace it with an index that they can read"))
     return False
 
 
@@ -124,7 +120,7 @@ def without_credentials(table: dict[str, Any]) -> dict[str, Any]:
     private = [name for name, value in table.items() if _is_private(name, value)]
     for name in private:
         text = f"builds don't get {name} from uv's settings"
-        remedy = "use `execution.inherit_env`"
+        remedy = "move it to the nodes' `execution.inherit_env`"
         report_once(Notice("credentials_not_sent", text, remedy))
     return {key: _plain(value) for key, value in table.items() if key not in private}
 
@@ -148,8 +144,8 @@ def _with_public_urls(text: str) -> str:
     if login := _LOGIN.search(text):
         text = f"nodes don't use the login for {login[2]} in uv's settings"
         remedy = (
-            "For the index NAME, give the job UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD "
-            "as secrets"
+            "Take the login out of the URL. For the index NAME, give the job "
+            "UV_INDEX_NAME_USERNAME and UV_INDEX_NAME_PASSWORD as secrets"
         )
         report_once(Notice("credentials_not_sent", text, remedy))
         text = _LOGIN.sub(r"\1\2", text)

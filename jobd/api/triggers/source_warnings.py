@@ -50,7 +50,7 @@ async def _skipped_step(view: View, names: list[str]) -> Notice | None:
                     "ambiguous_filter",
                     f"{name} means the jobs of that schedule or trigger, not the step in the "
                     f"pipeline {pipeline}",
-                    f"to match the step instead, add `pipeline: {pipeline}`",
+                    f"to match the step instead, add `pipeline: {pipeline}` to the filter",
                 )
         await asyncio.sleep(0)  # decoding all definitions at once would block the node
     return None
