@@ -1,0 +1,233 @@
+"""Each warning whose remedy has a command or a setting has a test that follows that remedy.
+
+The cases are the tests `test_CODE` in `CASE_FILES`. The tables account for the other codes.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections import Counter
+from pathlib import Path
+
+import pytest
+
+from actors.core.notice_codes import CODES
+from tests.docs.pages import ROOT
+
+CASE_FILES = ("test_spec_remedies.py", "test_job_remedies.py")
+COMMAND_OR_SETTING = re.compile(r"`|(?<!\w)--?[a-zA-Z]|\bjobctl\b|\$[A-Z]")
+
+# These tests need a container engine, several nodes or another costly scene.
+FOLLOWED_ELSEWHERE = {
+    "bytes_as_base64": "integration/python/test_deployed.py::test_a_result_has_one_form_at_any_size",
+    "left_by_clone": "unit/cli/test_apply_clones.py::"
+    "test_they_are_named_until_the_printed_line_has_deleted_them",
+    "outdated_image": "integration/containers/test_image_tags.py::"
+    "test_a_newer_latest_gets_a_warning_and_only_pull_always_fetches_it",
+    "private_files_left_out": "unit/rules/test_client_notices.py::"
+    "test_an_ordinary_sending_states_its_facts_without_a_warning",
+    "resumed_as_other_user": "integration/containers/test_builds.py::"
+    "test_a_resume_as_another_user_gets_a_warning_whose_remedy_works",
+    "unkept_cache": "integration/containers/test_kept_writes.py::"
+    "test_the_advised_volume_saves_the_download",
+    "unpinned": "cluster/test_placement_advice.py::test_yaml",
+    "unpulled_image": "environments/kubernetes/test_twins.py::test_an_imported_image",
+    "unsearched_folders": "unit/cli/test_apply_repository.py::"
+    "test_subfolders_that_are_too_large_to_search_lose_no_definition",
+    "written_to_old_path": "integration/job_files/test_old_paths.py::"
+    "test_each_run_keeps_its_own_files_at_the_old_path",
+}
+
+# The remedy is in plain words, such as "give a later time".
+WITHOUT_COMMAND = [
+    "autocommit_off",
+    "broken_registration",
+    "builds_not_locked",
+    "bundler_warning",
+    "changed_constant",
+    "changed_dataset",
+    "cluster_on_hold",
+    "damaged_files",
+    "discarded_deploy",
+    "doubtful_registration",
+    "download_conflict",
+    "dropped_options",
+    "earlier_run_failed",
+    "failed_download",
+    "file_not_downloaded",
+    "finished_registration",
+    "foreign_checkpoint",
+    "group_beyond_end",
+    "hidden_sent_files",
+    "history_unavailable",
+    "ignored_fetch_option",
+    "ignored_in_pool",
+    "ignored_locale",
+    "impossible_filter",
+    "incomplete_dataset",
+    "incomplete_download",
+    "large_settings",
+    "link_not_created",
+    "link_target_not_downloaded",
+    "lossy_json",
+    "mismatched_types",
+    "mixed_time_zone_data",
+    "module_not_from_git",
+    "newer_than_backup",
+    "no_majority",
+    "node_ignores_project_files",
+    "nonstandard_call",
+    "not_kept_for_resume",
+    "older_nodes",
+    "other",
+    "other_app_name",
+    "outdated_code",
+    "own_file_replaced",
+    "partial_copy",
+    "past_time",
+    "pattern_in_filter",
+    "records_removed",
+    "regenerated_attribute",
+    "relative_volume",
+    "replaced_image",
+    "replaced_work",
+    "result_not_json",
+    "retroactive_filter",
+    "rounded_integer",
+    "secrets_in_container",
+    "several_folders",
+    "skipped_links",
+    "still_needed",
+    "syntax_error",
+    "task_files_deleted",
+    "unchecked_version",
+    "uncollectable_artifact",
+    "uncollected_artifacts",
+    "uncopied_checkpoint",
+    "unmatched_artifacts",
+    "unreplaced_files",
+    "unrestored_definitions",
+    "unset_fields_become_set",
+    "unshared_actors",
+    "unshared_worker",
+    "unusable_provider",
+    "unused_url_part",
+    "unwritten_artifacts",
+    "useless_cache",
+    "uv_setting_not_followed",
+    "volumes_stay_behind",
+    "windows_line_endings",
+    "workspace_path_changed",
+]
+
+# No test follows these remedies yet. Add no code here: this list may only shrink.
+NOT_YET_FOLLOWED = [
+    "backup_lacks_results",
+    "cluster_unavailable",
+    "damaged_records",
+    "dependencies_skipped",
+    "doubtful_sign_ins",
+    "empty_output",
+    "expiring_token",
+    "file_times_lost",
+    "files_left_in_container",
+    "files_left_in_pool",
+    "files_left_in_worker",
+    "fresh_start",
+    "ignored_shebang",
+    "image_files_not_updated",
+    "incomplete_log",
+    "invalid_json_line",
+    "killed_for_neighbor",
+    "left_usual_node",
+    "lost_membership",
+    "malformed_date",
+    "map_sends_local_code",
+    "memory_not_enforced",
+    "missed_event",
+    "missing_import",
+    "missing_program",
+    "missing_value",
+    "mixed_datasets",
+    "moved_environment",
+    "moved_tag",
+    "no_alerts",
+    "no_fitting_node",
+    "other_python",
+    "other_python_version",
+    "other_secret_key",
+    "process_out_of_memory",
+    "project_not_built",
+    "ray_driver_holds_gpu",
+    "redirected_terminal",
+    "requirements_conflict",
+    "server_unavailable",
+    "stranded_artifacts",
+    "undecoded_response",
+    "unencrypted_token",
+    "unexpanded_variable",
+    "unmoved_checkpoint",
+    "unreused_worker",
+    "unsaved_interruptions",
+    "unused_gpu",
+    "workspace_artifacts_lost",
+    "workspace_keeps_files",
+]
+
+
+def codes_with_cases():
+    texts = (Path(__file__).with_name(name).read_text() for name in CASE_FILES)
+    names = re.findall(r"^def test_(\w+)", "".join(texts), re.MULTILINE)
+    return {name.partition("__")[0] for name in names}
+
+
+@pytest.mark.quick
+def test_each_code_has_a_case_or_a_remedy_without_a_command():
+    listed = Counter(
+        [*codes_with_cases(), *FOLLOWED_ELSEWHERE, *WITHOUT_COMMAND, *NOT_YET_FOLLOWED]
+    )
+    assert not (new := sorted(CODES - listed.keys())), (
+        f"Nothing follows the remedies of {new}. Add test_CODE to {' or '.join(CASE_FILES)} in "
+        "tests/integration/advice. If a remedy has no command and no setting, add its code to "
+        "WITHOUT_COMMAND in test_notice_remedies.py there."
+    )
+    stale = [code for code, times in listed.items() if times > 1 or code not in CODES]
+    assert not stale, f"Remove {stale} from tests/integration/advice/test_notice_remedies.py."
+
+
+@pytest.mark.quick
+def test_the_named_tests_exist():
+    for code, test in FOLLOWED_ELSEWHERE.items():
+        path, name = test.split("::")
+        assert f"def {name}(" in (ROOT / "tests" / path).read_text(), (
+            f"Correct the test of {code} in tests/integration/advice/test_notice_remedies.py."
+        )
+
+
+def written_remedies(source):
+    """Yield the code of each `Notice(...)`, with its remedy or the last value of that variable."""
+    nodes = list(ast.walk(ast.parse(source)))
+    assigned = sorted(
+        (node.lineno, ast.unparse(node.targets[0]), ast.unparse(node.value))
+        for node in nodes
+        if isinstance(node, ast.Assign)
+    )
+    for node in nodes:
+        match node:
+            case ast.Call(ast.Name("Notice"), [ast.Constant(code), _, remedy]):
+                text = ast.unparse(remedy)
+                values = [it for line, name, it in assigned if name == text and line < node.lineno]
+                yield code, values[-1] if values else text
+
+
+def test_a_remedy_in_plain_words_has_not_gained_a_command():
+    paths = [path for package in ("actors", "jobd") for path in (ROOT / package).rglob("*.py")]
+    sources = (text for path in paths if "Notice(" in (text := path.read_text()))
+    found = {
+        code: remedy
+        for source in sources
+        for code, remedy in written_remedies(source)
+        if code in WITHOUT_COMMAND and COMMAND_OR_SETTING.search(re.sub(r"\{.*?\}", "", remedy))
+    }
+    assert not found, f"Give these codes a case in {CASE_FILES}: {found}"
