@@ -119,15 +119,21 @@ def _rotate(received: Received, place: str, jobs: Mapping[str, str]) -> None:
 
 
 def _beyond_the_last(received: Received) -> list[tuple[str, str]]:
-    """Return the unchanged copies that aren't among the last of their paths, with their jobs."""
-    copies: dict[str, list[tuple[str, str]]] = {}
+    """Return the unchanged copies that aren't among the last of their paths, with their jobs.
+
+    All paths that jobs have deleted count as one, because a trainer never reuses a checkpoint's.
+    """
+    copies: dict[str, dict[str, list[tuple[str, str]]]] = {}  # by path, and then by place
     for copy in received:
         if copy.startswith(f"{REPLACED}/") and (job_id := received.job_of(copy)) is not None:
-            copies.setdefault(_original(copy), []).append((copy, job_id))
+            place, path = copy.split("/")[1], _original(copy)
+            places = copies.setdefault(path if path in received else "", {})
+            places.setdefault(place, []).append((copy, job_id))
     return sorted(
         copy
         for oldest_first in copies.values()
-        for copy in oldest_first[: -limits.REPLACED_DOWNLOADS]
+        for together in list(oldest_first.values())[: -limits.REPLACED_DOWNLOADS]
+        for copy in together
     )
 
 

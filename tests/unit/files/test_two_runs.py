@@ -253,6 +253,24 @@ def test_a_download_that_a_job_has_deleted_is_moved_and_only_its_last_copies_sta
     assert len(list(received)) == 3
 
 
+def test_the_checkpoints_that_a_trainer_rotates_away_count_as_one_path(folder, monkeypatch):
+    monkeypatch.setattr("shutil.disk_usage", lambda _: SimpleNamespace(used=85, free=15))
+    for job_id in "BCDE":
+        files = f"ckpt-{job_id}/w ckpt-{job_id}/optimizer"
+        folder.get(job_id, files)
+        with Received(folder.mine) as received, collecting_facts() as facts:
+            set_aside_deleted(received, dict.fromkeys(files.split(), job_id))
+    assert folder.aside() == list("CCDDEE") and "ckpt-B/w (from job B)" in facts[-1]
+
+
+def test_files_that_you_still_have_keep_their_own_copies(folder, monkeypatch):
+    monkeypatch.setattr("shutil.disk_usage", lambda _: SimpleNamespace(used=85, free=15))
+    for job_id in "AB":
+        for number in range(4):
+            folder.get(f"{job_id}{number}", f"fold-{number}/w")
+    assert folder.aside() == ["A0", "A1", "A2", "A3"]
+
+
 @pytest.mark.parametrize("new", [{}, {"a": "new"}], ids=["removed", "replaced"])
 def test_a_failed_download_keeps_the_copy_of_a_file_that_it_has_touched(new, folder):
     write(folder.mine, {"a": "first", "b": "second"})
