@@ -7,12 +7,12 @@ from typing import Final
 
 from actors import limits
 from actors.core.store.view import Entry
+from actors.core.text.valid_names import valid_name
 from actors.errors import InvalidInput, NotFound, TooLarge
 from actors.model import keys
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, page_of, read_cursor
 from jobd.api.routing.declaration import Routes
-from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
 from jobd.api.views.kv_views import KvItem, KvPage, Namespace, NamespacePage

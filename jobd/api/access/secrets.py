@@ -6,13 +6,13 @@ from typing import Final
 
 from actors.core.security.sealing import exposed_generations
 from actors.core.store.view import Entry
+from actors.core.text.valid_names import valid_name
 from actors.model import keys
 from actors.model.secret import Secret
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
-from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ListQuery
 from jobd.api.views.access_views import SecretPage, SecretPut, SecretView
 

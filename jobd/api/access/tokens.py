@@ -10,6 +10,7 @@ from msgspec import Meta
 from actors import limits
 from actors.core.security.succession import replaced_namesakes
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
+from actors.core.text.valid_names import valid_name
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
@@ -17,7 +18,6 @@ from jobd.api.access.permissions import Grants, Scopes, grant_notices, permissio
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.declaration import Routes
-from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.views.access_views import Dependents, DependentsPage, Minted, TokenPage, TokenView
 

@@ -7,11 +7,11 @@ from typing import Annotated, Final
 import msgspec
 from msgspec import Meta
 
+from actors.core.text.valid_names import valid_name
 from actors.model import keys
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
-from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.views.access_views import ClientKeyPage, ClientKeyPut, ClientKeyView
 

@@ -11,6 +11,7 @@ from actors.core.cluster.node_names import name_of
 from actors.core.files import datasets
 from actors.core.files.references import holders_of
 from actors.core.store.view import View
+from actors.core.text.valid_names import valid_name
 from actors.errors import Conflict
 from actors.model import keys
 from actors.model.dataset import Dataset
@@ -21,7 +22,6 @@ from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
-from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.views.file_views import DatasetPage, DatasetView
 

@@ -18,6 +18,7 @@ from actors.core.server.status import find_server
 from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.spec.trigger_document import TriggerSpec, parse_trigger_or_job, trigger_schema
 from actors.core.store.view import Entry, View
+from actors.core.text.valid_names import valid_name
 from actors.core.trigger.definition import find_trigger
 from actors.core.trigger.start import shortage
 from actors.model import keys
@@ -34,7 +35,6 @@ from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
-from jobd.api.routing.names import valid_name
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
 from jobd.api.routing.submitter import saver_of, with_origin

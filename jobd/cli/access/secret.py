@@ -8,6 +8,7 @@ from typing import Final
 
 import click
 
+from actors.core.text.valid_names import valid_name
 from actors.model.ids import NAME_RE
 from actors.model.notice import Notice
 from jobd.cli.base.complete import SECRET
@@ -97,7 +98,7 @@ def put_secret(
         raise click.UsageError("--prefix needs --env-file")
     if name is None or env_file is not None:
         raise click.UsageError("give NAME, or --env-file without NAME, --from-file and --if-match")
-    value = _value(name, file)
+    value = _value(valid_name(name, "secret"), file)
     answer = session.client.call(Ops.put_secret(name, body=value).only_if(if_match, is_new=create))
     print_revision(f"secret/{name}", answer["revision"])
     if value.find(b"\n") == len(value) - 1:  # of several lines, the last has one as well

@@ -42,6 +42,14 @@ def test_a_value_comes_from_stdin_or_a_file_as_it_is(
     jobctl("secret", "delete", "db", code=66)
 
 
+def test_a_name_is_refused_before_its_value_is_read(
+    jobctl: InProcess, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(typed := io.BytesIO(b"hunter2")))
+    assert "try hf-token" in jobctl("secret", "put", "HF_TOKEN", code=64).err
+    assert typed.tell() == 0
+
+
 def test_a_value_is_no_argument(jobctl: InProcess) -> None:
     jobctl("secret", "put", "db", "hunter2", code=64)
 

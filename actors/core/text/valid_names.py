@@ -1,4 +1,4 @@
-"""Check the name that a request gives to something."""
+"""Check the name that you give to something."""
 
 from __future__ import annotations
 
