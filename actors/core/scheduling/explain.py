@@ -32,6 +32,7 @@ from actors.core.scheduling.pending_reasons import (
     first_step,
     spec_obstacles,
     work_obstacles,
+    workspace_reasons,
 )
 from actors.core.scheduling.reasons import (
     Obstacles,
@@ -143,6 +144,8 @@ def forecast(
     state = first_state(view, spec, due_ms, now_ms)
     if reasons[0]["code"] == "starting":
         reasons = [new_reason("starting", f"a node would {first_step(spec)} immediately")]
+    if state != "scheduled" and (turn := workspace_reasons(view, spec)):
+        reasons = [*turn, *(reason for reason in reasons if reason["code"] != "starting")]
     if state == "scheduled":
         until = new_reason("trigger", "waiting for its start time", due_ms=due_ms)
         reasons = [until, *(reason for reason in reasons if reason["code"] != "starting")]

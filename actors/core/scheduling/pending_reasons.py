@@ -16,7 +16,7 @@ from actors.core.job.files.checkpoint_wait import Bound, bound_to
 from actors.core.job.files.copies import fallback
 from actors.core.job.files.file_sets import holders_for
 from actors.core.job.files.moves import can_send
-from actors.core.job.files.workspace import awaited_run
+from actors.core.job.files.workspace import awaited_run, unfinished_runs, workspace_of
 from actors.core.job.sentence import workspace_wait
 from actors.core.job.usual_node.choice import usual_wait
 from actors.core.job.usual_node.nodes import sole_node
@@ -48,7 +48,7 @@ def work_obstacles(
 ) -> Obstacles:
     """Return why a job or a task doesn't start. It may be bound to one node."""
     if other := awaited_run(view, work.job_id, work.job):
-        return [new_reason("workspace", workspace_wait(view, other), holders=[other])], []
+        return [_behind_run(view, other)], []
     bound = bound_to(view, work.job_id, work.job, work.task_index, work.record, work.spec)
     before = None if lends_on(view, work) else ahead(work.job_id, work.task_index)
     reasons, lacking = spec_obstacles(view, as_placed(view, work, now_ms), nodes, before)
@@ -151,6 +151,17 @@ def spec_obstacles(
     if not reasons:
         reasons.append(new_reason("starting", f"a node is about to {first_step(spec)}"))
     return reasons, lacking
+
+
+def workspace_reasons(view: View, spec: JobSpec) -> list[dict[str, Any]]:
+    """Return the run that a new job would wait for in its workspace, as a reason."""
+    workspace = workspace_of(view, spec.workspace.id) if spec.workspace else None
+    ahead = list(unfinished_runs(view, workspace)) if workspace else []
+    return [_behind_run(view, other) for other in ahead[-1:]]
+
+
+def _behind_run(view: View, other: str) -> dict[str, Any]:
+    return new_reason("workspace", workspace_wait(view, other), holders=[other])
 
 
 def first_step(spec: JobSpec) -> str:

@@ -8,8 +8,10 @@ import pytest
 
 from actors.core import job
 from actors.core.job import task_set
+from actors.core.job.work import put
 from actors.core.placement import NodeCapacity, NodeRoom
 from actors.core.scheduling.explain import explain, forecast
+from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.gpu import GpuRequest
 from actors.model.recurrence import Recurrence
@@ -22,6 +24,7 @@ from actors.model.spec import (
     Retry,
     Trigger,
 )
+from actors.model.workspace import Workspace, WorkspaceId
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.home import Home
 
@@ -179,6 +182,16 @@ def test_forecast_of_a_job_that_is_not_submitted() -> None:
     behind = told(concurrency=(Concurrency("db", 1),))
     assert (behind["state"], behind["reasons"][0]["holders"]) == ("waiting", [holder])
     assert told(IDLE._replace(slots_free=0))["reasons"][0]["code"] == "no_room"
+
+
+def test_forecast_of_a_job_whose_workspace_is_busy() -> None:
+    given = Given()
+    spec = JobSpec(name="j", type="command", argv=("true",), workspace=WorkspaceId("w"))
+    first, last = given.accept(), given.accept()
+    workspace = Workspace(folder="/p", used_ms=0, line=(first, last))
+    given.commit(Txn((), (put(keys.workspace("w"), workspace),)))
+    (reason,) = forecast(given.state, spec, [NodeRoom(IDLE)], given.now)["reasons"]
+    assert (reason["code"], reason["holders"]) == ("workspace", [last])
 
 
 def test_every_node_says_what_it_lacks() -> None:
