@@ -147,6 +147,10 @@ def _settings(job: _Job, texts: dict[str, Any]) -> Facts:
         "Code": texts.get("origin"),
         "Input": value_text(spec.get("input")),
         "Variables": ", ".join(name for name in variables if name not in ADDED_BY_CLIENT),
+        "Uploads": [
+            Whole(f"{each['path']} to {each['to']}")
+            for each in (spec.get("artifacts") or {}).get("uploads", ())
+        ],
         "Needs": _needs(spec),
         "Timeout": job.get("timeout") or (span(timeout_ms / 1000) if timeout_ms else ""),
         "Priority": priority_text(job),

@@ -457,6 +457,15 @@ def test_create_takes_one_file_of_a_job(served: Facade, jobctl: InProcess, tmp_p
 
 
 @pytest.mark.slow
+def test_a_jobs_screen_says_where_its_artifacts_go(served, jobctl, monkeypatch):
+    artifacts = ["log", {"path": "model", "to": "s3://models/today/"}]
+    spec = {"name": "train", "shell": "true", "artifacts": artifacts}
+    job_id = served.api("POST", "/jobs", spec).json["id"]
+    monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
+    monkeypatch.setenv("NO_COLOR", "1")
+    assert re.search(r"Uploads +model to s3://models/today/\n", jobctl("get", job_id).text)
+
+
 def test_a_lower_age_names_costly_results_and_asks_on_a_terminal(served, jobctl, monkeypatch):
     job_id = jobctl("job", "create", "train", "--", "true").text.strip()
     attempt = served.do(served.node.start, job_id)
