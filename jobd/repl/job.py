@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from itertools import islice
 from typing import Any, Final
 
-from actors.errors import InvalidInput, NotFound
+from msgspec.structs import replace
+
+from actors.errors import Forbidden, InvalidInput, NotFound
 from actors.model.ids import is_id
 from jobd.api.views.job_views import AttemptView, JobDetail, JobView
 from jobd.api.views.log_views import LogLine
@@ -99,6 +102,17 @@ class JobHandle:
             )
 
 
+class _JobTable(Table[JobView]):
+    """Jobs whose rows show their nodes by name."""
+
+    def __init__(self, jobs: Iterable[JobView], node_names: Mapping[str | None, str]) -> None:
+        super().__init__(jobs)
+        self._names = node_names
+
+    def __repr__(self) -> str:
+        return repr(Table(replace(job, node=self._names.get(job.node, job.node)) for job in self))
+
+
 class Jobs:
     """The newest jobs; `jobs(state="failed")` filters, `jobs["name"]` is one of them."""
 
@@ -110,7 +124,10 @@ class Jobs:
 
     def __call__(self, limit: int = _SHOWN, **filters: Any) -> Table[JobView]:
         """Return the newest jobs that the filters hold for: state, type, label, name, q."""
-        return Table(self._client.list_jobs(limit=limit, **filters))
+        names: dict[str | None, str] = {}
+        with suppress(Forbidden):  # a narrow token
+            names = {node.id: node.name for node in self._client.list_nodes()}
+        return _JobTable(self._client.list_jobs(limit=limit, **filters), names)
 
     def __iter__(self) -> Iterator[JobView]:
         return self._client.list_jobs()

@@ -19,7 +19,7 @@ from jobd.api.views.node_views import NodeView
 from jobd.client import AsyncClient, Client, LogLines
 from jobd.repl.actor_tree import Actors, described, is_describable
 from jobd.repl.job import Jobs
-from jobd.repl.table import Table, fields, grid, is_record
+from jobd.repl.table import Table, explained, fields, grid, is_explanation, is_record
 
 HELP = """\
 client            the node's API: client.submit(...), client.logs(...), client.kv.get(...)
@@ -133,6 +133,8 @@ def _shown(value: Any) -> str:
         return described(value)
     if isinstance(value, LogLines):
         return str(value).removesuffix("\n")
+    if is_explanation(value):
+        return explained(value)
     if is_record(value):
         return fields(value)
     if isinstance(value, list | tuple) and value and all(map(is_record, value)):

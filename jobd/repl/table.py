@@ -65,10 +65,10 @@ _COLUMNS: Final[tuple[tuple[type, tuple[tuple[str, Cell], ...]], ...]] = (
             ("id", lambda job: job.id),
             ("name", lambda job: job.display_name or job.name),
             ("state", lambda job: job.state),
-            ("status", lambda job: job.sentence or job.reason),
             ("attempt", lambda job: job.attempt),
             ("node", lambda job: job.node),
             ("for", lambda job: age(job.since)),
+            ("status", lambda job: job.sentence or job.reason),
         ),
     ),
     (
@@ -154,6 +154,21 @@ def _lines(value: Any) -> list[str]:
     """Return a field's value in one line, or a list of steps, jobs or the like as a table."""
     is_table = isinstance(value, list) and isinstance(value[0], _NESTED)
     return lines_of(value) if is_table else [_text(value)]
+
+
+def is_explanation(value: Any) -> bool:
+    """Return whether a value is the answer of `why` for a job."""
+    return isinstance(value, dict) and {"job", "state", "since_ms", "reasons"} <= value.keys()
+
+
+def explained(why: Mapping[str, Any]) -> str:
+    """Return a job's state, and below it the reasons, of which each node's have its name."""
+    reasons = [why["detail"], *(reason["message"] for reason in why["reasons"])]
+    for node in why.get("nodes", ()):
+        if not node.get("irrelevant"):
+            reasons += [f"{node['name']}: {reason['message']}" for reason in node["reasons"]]
+    lines = (f"  {_text(reason)}" for reason in dict.fromkeys(reasons) if reason)
+    return "\n".join([f"job {why['job']}: {why['state']}", *lines])
 
 
 def labelled(details: Mapping[str, Sequence[str]]) -> list[str]:

@@ -9,14 +9,19 @@ from typing import Any
 
 import pytest
 
+from actors.core.job import Ending
+from actors.core.job.work import put
+from actors.core.store.txn import Txn
 from actors.errors import Forbidden, InvalidInput, NotFound
+from actors.model import keys
+from actors.model.session import Session
 from actors.runtime.messages.signals import Ping
 from jobd.api.views.node_views import ActorView
 from jobd.client import Client
 from jobd.repl.actor_tree import Actors
 from jobd.repl.completer import Completer
 from jobd.repl.job import Jobs
-from jobd.repl.namespace import watch
+from jobd.repl.namespace import display, watch
 from tests.unit.client.door import Door, served_door
 from tests.unit.repl.rows import actor
 
@@ -68,6 +73,30 @@ def test_a_job_to_work_with(capsys: pytest.CaptureFixture[str]) -> None:
             repr(again)
         with pytest.raises(NotFound):
             job.output()
+
+
+def test_the_jobs_name_their_nodes_and_fit_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+    with at_hand() as (door, client):
+        jobs = Jobs(client)
+        failure = Ending("failed", "spawn", detail="long " * 60)
+        door.do(door.node.commit, Txn((), (put(keys.session("n2"), Session("up", 1, 1, "pc")),)))
+        door.do(door.node.end, door.do(door.node.start, jobs.submit(SPEC).id, 0, "n2"), failure)
+        monkeypatch.setattr("jobd.repl.table.is_screen", lambda: True)
+        monkeypatch.setenv("COLUMNS", "80")
+        row = repr(jobs).splitlines()[1]
+        assert len(row) <= 80 and "pc" in row.split() and jobs()[0].node == "n2"
+
+
+def test_an_explanation_is_shown_as_its_reasons(capsys: pytest.CaptureFixture[str]) -> None:
+    with at_hand() as (_, client):
+        job = Jobs(client).submit(SPEC | {"placement": {"labels": {"zone": "a"}}})
+        display(why := job.why())
+        (node,) = why["nodes"]
+        assert capsys.readouterr().out.splitlines() == [
+            f"job {job.id}: pending",
+            *(f"  {reason['message']}" for reason in why["reasons"]),
+            f"  {node['name']}: {node['reasons'][0]['message']}",
+        ]
 
 
 def test_the_tree_has_children_below_their_parents() -> None:
