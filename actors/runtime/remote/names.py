@@ -102,7 +102,7 @@ class Names:
             return self.service.resolve(key)
         raise NotFound(
             f"no actor of this process is named {key[1]!r}",
-            remedy="To find the actors of other processes, call actors.connect(address) first.",
+            remedy="To find the actors of other processes, call client.connect_actors() first.",
         )
 
     def own(self) -> dict[Key, ActorHandle]:
