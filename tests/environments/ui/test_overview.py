@@ -33,6 +33,7 @@ def test_the_message_above_a_stack_trace_is_shown(tab):
         row = tab.main.get_by_role("listitem", name=name)
         expect(row.locator("pre")).to_contain_text("at run")
         expect(row.locator("p")).to_contain_text("TypeError: the bucket has no owner")
+    expect(tab.main.get_by_role("listitem", name="mirror")).to_contain_text("copy failed")
     tab.link("sync").click()
     expect(tab.main.locator("header")).to_contain_text("the bucket has no owner")
 

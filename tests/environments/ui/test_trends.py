@@ -5,8 +5,27 @@ from __future__ import annotations
 from playwright.sync_api import expect
 
 from actors.core.job import Ending
+from tests.unit.pipelines.over_http import trigger
 
 JOB = {"name": "nightly", "type": "command", "cmd": "true"}
+
+
+def test_a_step_gives_no_typical_duration_to_a_job_of_its_name(memory_tab):
+    tab, served = memory_tab, memory_tab.node
+
+    def succeed(job, seconds):
+        attempt = served.do(served.node.start, job)
+        served.node.clock.time_ms += seconds * 1000
+        served.do(served.node.end, attempt, Ending("succeeded", "exit", exit_code=0))
+        return job
+
+    served.call("PUT", "/pipelines/demo", {"name": "demo", "jobs": {"nightly": {"cmd": "true"}}})
+    for _ in range(3):
+        succeed(served.call("GET", f"/jobs?run={trigger(served)}")["items"][0]["id"], 1)
+    *_, job = (succeed(served.call("POST", "/jobs", JOB)["id"], s) for s in (20, 30, 50))
+    tab.log_in(f"/job?id={job}")
+    tab.sees("Typical duration30 s")
+    expect(tab.main.locator(".results a")).to_have_count(3)
 
 
 def test_a_schedule_shows_only_its_own_results(memory_tab):

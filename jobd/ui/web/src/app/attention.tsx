@@ -6,7 +6,7 @@ import { RunAgain } from "@/components/job/run-again";
 import { Link } from "@/components/link";
 import { RerunFailed } from "@/components/pipeline/run-actions";
 import { failsItsRun, State } from "@/components/state";
-import { prose, Time } from "@/components/text";
+import { proseOf, Time } from "@/components/text";
 import { hasPage, pageOf } from "@/lib/address";
 import { nounOf } from "@/lib/definitions";
 import { count } from "@/lib/format";
@@ -109,7 +109,7 @@ function Item({ kind, id, name, level, problem, detail, since, work, failures }:
         )}
         <State state={STATES[level] ?? "degraded"}>{problem}</State> {since && <Time at={since} />}
         {failures > 1 && ` · ${count(failures, "failure")}`}
-        {detail && <p className="mute">{level === "approval" ? detail : prose(detail)}</p>}
+        {detail && <p className="mute">{level === "approval" ? detail : proseOf(work, detail)}</p>}
       </div>
       {level === "approval" && (
         <Link className="button" href={href}>

@@ -56,6 +56,10 @@ export const withCode = (text: string) =>
 
 export const prose = (text: string) => withCode(sentence(text));
 
+/** Return the detail of some work, such as `run/ID`. A run's begins with the name of a step. */
+export const proseOf = (work: string | null | undefined, detail: string) =>
+  work?.startsWith("run/") ? withCode(detail) : prose(detail);
+
 export const Id = ({ id }: { id: string }) => (
   <Copy text={id} className="plain mono mute">
     {shortId(id)}

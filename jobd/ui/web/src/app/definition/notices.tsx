@@ -3,7 +3,7 @@
 import { effectOfPause } from "@/components/definition/pause";
 import { SpecWarnings } from "@/components/feedback";
 import { Linked, Subject } from "@/components/link";
-import { prose, Time } from "@/components/text";
+import { prose, proseOf, Time } from "@/components/text";
 import { DeadLetters, Standstill } from "@/components/topic/consumer";
 import { nounOf } from "@/lib/definitions";
 import { sentence } from "@/lib/format";
@@ -77,7 +77,7 @@ export function Notices(definition: DefinitionView) {
       {health?.problem && (
         <div className="notice bad">
           <p>
-            {prose(health.problem)}{" "}
+            {proseOf(health.work, health.problem)}{" "}
             {health.work && (
               <>
                 (<Subject of={health.work} />)

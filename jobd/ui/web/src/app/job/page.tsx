@@ -87,11 +87,22 @@ function Workspace({ id }: { id: string }) {
   );
 }
 
+/** Return the latest finished jobs of a job's name. A step and a plain job are other work. */
+function useNamesakes(job: JobDetail) {
+  const listed = useApi("/jobs", { name: job.name, since: "30d", limit: 24 }).data?.items ?? [];
+  const results = listed.filter((each) => each.finished_at && !each.run === !job.run);
+  const durations = results
+    .filter((each) => each.state === "succeeded" && each.started_at)
+    .map((each) => Date.parse(each.finished_at!) - Date.parse(each.started_at!))
+    .sort((a, b) => a - b);
+  return { results, typicalMs: durations[(durations.length - 1) >> 1] };
+}
+
 function JobFacts({ job }: { job: JobDetail }) {
   const runsHere = job.state === "running" && !job.pool;
   const usage = useUsage(job);
   const image = usage?.image ?? job.image;
-  const namesakes = useApi("/jobs/summary", { name: job.name, since: "30d" }).data?.groups[0];
+  const { results, typicalMs } = useNamesakes(job);
   const nodeName = useNodeName();
   const map = mapOf(job);
   const workspace = workspaceOf(job);
@@ -110,8 +121,7 @@ function JobFacts({ job }: { job: JobDetail }) {
         Priority: !job.finished_at && job.priority,
         Timeout: job.timeout ?? (timeoutMs ? duration(timeoutMs) : null),
         Duration: job.finished_at && <Elapsed from={job.started_at} to={job.finished_at} />,
-        "Typical duration":
-          namesakes?.p50_ms != null && namesakes.total > 1 && duration(namesakes.p50_ms),
+        "Typical duration": results.length > 1 && typicalMs !== undefined && duration(typicalMs),
         CPU: runsHere && duration(usage?.cpu_ms),
         Memory: runsHere && bytes(usage?.memory_bytes),
         Tasks: job.tasks > 1 && tally(job.task_states),
@@ -149,9 +159,7 @@ function JobFacts({ job }: { job: JobDetail }) {
           !workspace && job.checkpoints?.map(({ node }) => nodeName(node)).join(", "),
         ...deletedFacts(job),
         "Resumed by": job.resumed_by && <Subject of={`job/${job.resumed_by}`} />,
-        "Latest results": namesakes && namesakes.last.length > 1 && (
-          <Results kind="job" results={namesakes.last} />
-        ),
+        "Latest results": results.length > 1 && <Results kind="job" results={results} />,
       }}
     />
   );
