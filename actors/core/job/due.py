@@ -186,6 +186,8 @@ def _attempt_due(view: View, work: Work, now_ms: int, rand: float) -> Txn | None
     if not retry.may_retry(spec.retry, fails, reason, None):
         if full := permits.first_full(view, spec):
             detail = f"the concurrency key {full.key} was at its limit when {reason} expired"
+        elif spec.placement.pool:
+            detail = f"it was still queued for pool {spec.placement.pool} when {reason} expired"
         else:
             detail = "no node had free capacity within its schedule_timeout"
         return _end(work, "timeout", "failed", now_ms, reason, detail, fails=fails)

@@ -145,6 +145,15 @@ def test_the_pool_gets_the_rest_of_the_schedule_timeout():
     assert job.detail == "it did not start in pool big in time: no GPU"
 
 
+def test_a_job_that_times_out_before_its_handover_names_its_pool():
+    node = Holder(is_reached=False)
+    job_id = node.submit(schedule_timeout_ms=10_000)
+    node.given.due(keys.job(job_id))
+    job = node.given.job(job_id)
+    assert (job.state, job.reason) == ("failed", "schedule_timeout")
+    assert job.detail == "it was still queued for pool big when schedule_timeout expired"
+
+
 def test_an_ended_attempt_shows_when_the_pool_started_it():
     node = Holder()
     job_id = node.submit()
