@@ -28,6 +28,7 @@ from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import merged_jobs, view_of
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
 from jobd.api.jobs.job_metrics import latest_findings, resumed_metrics
+from jobd.api.jobs.pools import waits_in_all_pools
 from jobd.api.jobs.written_job import written_job
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
@@ -87,6 +88,13 @@ async def compare_jobs(call: Call[CompareQuery, None]) -> Reply:
             found.pop()
             break
     rows = await asyncio.gather(*[_with_metrics(call, view, row, warnings) for view, row in found])
+    waits = {(e.job, e.task): e.message for e in await waits_in_all_pools(call.gateway)}
+    rows = [
+        replace(row, pool_wait=waits.get((row.id, row.task or 0)))
+        if row.state == "running"
+        else row
+        for row in rows
+    ]
     return Reply(await beside_loop(lambda: comparison_of(rows, call.query.sort, sorted(warnings))))
 
 

@@ -69,12 +69,18 @@ async def waits_in(gateway: Gateway, pool: str, job_id: str = "") -> list[PoolWa
     return (report and await _waits(gateway, report, job_id)) or []
 
 
-async def jobs_waiting_in_pools(gateway: Gateway) -> dict[str, str]:
-    """Return the jobs whose attempts all wait in a pool, each with the pool's reason."""
+async def waits_in_all_pools(gateway: Gateway) -> list[PoolWait]:
+    """Return the attempts that wait in any pool."""
     waits: list[PoolWait] = []
     for report in gateway.pools():
         if report.room is not None and report.room.waiting:
             waits += await _waits(gateway, report, "") or []
+    return waits
+
+
+async def jobs_waiting_in_pools(gateway: Gateway) -> dict[str, str]:
+    """Return the jobs whose attempts all wait in a pool, each with the pool's reason."""
+    waits = await waits_in_all_pools(gateway)
     counts, view = Counter(wait.job for wait in waits), gateway.view
     return {e.job: e.message for e in waits if counts[e.job] >= view.count(keys.attempts_of(e.job))}
 

@@ -15,6 +15,7 @@ class ComparedJob(msgspec.Struct, frozen=True, kw_only=True):
     `results` has the numbers in the output and the last value of each metric in the log. If both
     have a name, the output counts. A metric's best value is called `NAME.best`. A value that JSON
     lacks is a string, such as `NaN`. `duration_ms` is the time for which a finished job has run.
+    A `running` job has a `pool_wait` while it still waits in its pool.
 
     `mark` is set on the runs that lead in the comparison's `marked_by`. It is `best` only if that
     name says whether higher or lower is better.
@@ -29,6 +30,7 @@ class ComparedJob(msgspec.Struct, frozen=True, kw_only=True):
     parameters: dict[str, str]
     results: dict[str, int | float | str]
     mark: Literal["", "best", "lowest", "highest"] = ""
+    pool_wait: str | None = None
 
 
 class Comparison(msgspec.Struct, frozen=True):

@@ -17,10 +17,11 @@ from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Cell, Column, Layout
 from jobd.cli.base.drawing.values import json_text
-from jobd.cli.base.drawing.words import span
+from jobd.cli.base.drawing.words import span, state_label
 from jobd.cli.base.ending import jobctl_line
 from jobd.cli.base.failure import too_old
 from jobd.cli.base.job_lookup import WHOLE_SWEEP, look_up, with_sweep
+from jobd.cli.base.job_text import shown_state
 from jobd.cli.base.output import (
     duration,
     note,
@@ -161,6 +162,9 @@ def _layout(body: dict[str, Any]) -> Layout:
     def took(row: dict[str, Any]) -> str:
         return "" if row["duration_ms"] is None else span(row["duration_ms"] / 1000)
 
+    def label(row: dict[str, Any]) -> str:
+        return state_label(shown_state(row))
+
     def parameter(name: str) -> Cell:
         _, text = _column("parameters", name)
         return lambda row: json_text(text(row))
@@ -170,7 +174,7 @@ def _layout(body: dict[str, Any]) -> Layout:
     parameters = {name: parameter(name) for name in names}
     # The results are the purpose of the table, so parameters make room for them.
     return Layout(
-        cells={"ID": cells.short_id(), "STATE": cells.state(), "DURATION": took, **parameters},
+        cells={"ID": cells.short_id(), "STATE": label, "DURATION": took, **parameters},
         titles={"DURATION": "TOOK"},
         drop=("DURATION", "NAME"),
         drop_last=names[::-1],

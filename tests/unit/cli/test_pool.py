@@ -132,3 +132,17 @@ def test_lists_and_counts_do_not_call_a_waiting_job_running(served, jobctl, monk
     assert "new is waiting, and was submitted" in screen
     assert (screen.count("waiting for a Ray worker"), "running" in screen) == (1, False)
     assert not re.search(r"Started  +\w+ \d", screen)
+
+
+def test_a_comparison_does_not_call_a_waiting_job_running(served, jobctl, monkeypatch):
+    create = ("job", "create", "--pool", "big", "--name")
+    ids = [jobctl(*create, name, "--", "true").text.strip() for name in ("old", "new")]
+    _, waiting = (served.do(served.node.start, job_id) for job_id in ids)
+    served.node.pool_waits[waiting] = "no GPU is free"
+
+    rows = json.loads(jobctl("job", "compare", *ids, "-o", "json").text)["items"]
+    assert [row["state"] for row in rows] == ["running", "running"]
+    monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
+    monkeypatch.setenv("NO_COLOR", "1")
+    lines = jobctl("job", "compare", *ids).text.splitlines()[1:]
+    assert [line.split()[3] for line in lines] == ["running", "waiting"]

@@ -64,7 +64,11 @@ function Ranking({ items, parameters, results, runs }: Comparison & { runs: Run[
                   {pens.get(row)}{" "}
                   <Link href={pageOf("job", row.id, { task: row.task })}>{nameOf(row)}</Link>
                   <div className="second">
-                    <State state={row.state} />
+                    {row.pool_wait ? (
+                      <State state="pending">waiting in pool</State>
+                    ) : (
+                      <State state={row.state} />
+                    )}
                     {row.mark && (
                       <strong className={row.mark === "best" ? "good" : undefined}>
                         {` · ${row.mark}`}
