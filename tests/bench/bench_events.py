@@ -15,10 +15,10 @@ from contextlib import ExitStack
 import uvloop
 
 from actors import addresses
+from actors.controllers.triggers import Triggers
 from actors.core.cluster.peers import Peers
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
-from actors.homes.triggers import Triggers
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event

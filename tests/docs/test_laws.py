@@ -17,7 +17,7 @@ ROOT = Path(__file__).resolve().parents[2]
 BREAKS = (
     ("actors/store/planted.py", "import jobd", "actors does not import jobd"),
     ("actors/newcomer.py", "import actors.store", "Packages of actors import only"),
-    ("actors/store/planted.py", "import actors.homes", "Packages of actors import only"),
+    ("actors/store/planted.py", "import actors.controllers", "Packages of actors import only"),
     ("actors/model/planted.py", "import actors.core", "Packages of actors import only"),
     ("actors/core/planted.py", "import actors.runtime", "Packages of actors import only"),
     ("actors/runtime/planted.py", "from actors import store", "Packages of actors import only"),

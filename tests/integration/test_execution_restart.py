@@ -12,11 +12,11 @@ from typing import Any
 import pytest
 
 from actors import addresses
+from actors.controllers.jobs import JobHome
 from actors.core.define.request import DefineRequest
 from actors.core.spec import job_from_mapping
 from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot, SlotFree
-from actors.homes.jobs import JobHome
 from actors.model import keys
 from actors.runtime import Context, Effects
 from actors.store.event_bus import EventBus

@@ -13,7 +13,7 @@ Rules of this package:
 
 A broadcast resembles a pipeline run with one step per node. A run can have thousands of steps, so
 it has a key for each step and an entity that caches them. A broadcast has at most 256 nodes and
-needs neither. Its controller is `actors/homes/broadcasts.py`.
+needs neither. Its controller is `actors/controllers/broadcasts.py`.
 """
 
 from actors.core.broadcast.advance import advance, cancel, is_settled, next_ms

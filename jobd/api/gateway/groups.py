@@ -9,6 +9,7 @@ from typing import Any, Final, NamedTuple
 from weakref import WeakValueDictionary
 
 from actors import addresses
+from actors.controllers.leases import Heard
 from actors.core.consumer.consumer import trigger_of
 from actors.core.store.txn import Txn, absent, with_checks
 from actors.core.topic import balance, cursors, members, seats
@@ -25,7 +26,6 @@ from actors.core.topic.requests import Describe, Described, Fetch, Fetched, Lag,
 from actors.core.topic.start import check_partition, check_start, offsets_of, questions
 from actors.core.topic.topics import find_topic
 from actors.errors import AskTimeout, Conflict, InvalidInput, NotFound
-from actors.homes.leases import Heard
 from actors.model import keys
 from actors.model.topic import Cursor, Member, Seat, Start, Topic
 from actors.runtime import LoopHost

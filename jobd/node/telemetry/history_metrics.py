@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from actors.controllers.evictor import Evictor
 from actors.history.recorder import History
-from actors.homes.evictor import Evictor
 from actors.runtime import Clock
 from jobd.node.processes.history_process import HistoryProcess
 

@@ -9,7 +9,7 @@ from typing import Final
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from actors.homes.hooks import Hooks
+from actors.controllers.hooks import Hooks
 
 _SENT: Final = ("delivered", "failed")
 _TAKEN: Final = ("taken", "replayed", "filtered", "refused")

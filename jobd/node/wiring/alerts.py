@@ -11,6 +11,7 @@ from typing import Final
 
 from actors import limits
 from actors.backends.alerts.process import AppriseMessage, AppriseOrder, run_apprise
+from actors.controllers.hooks import OutgoingAlert
 from actors.core.alert.message import AlertMessage
 from actors.core.security.authority import public_addresses
 from actors.core.security.fetch_port import Received
@@ -18,7 +19,6 @@ from actors.core.security.sealing import Vault
 from actors.core.security.secret_forms import Masker
 from actors.core.text.terminal import without_escapes
 from actors.errors import JobdError
-from actors.homes.hooks import OutgoingAlert
 from actors.model import keys
 from actors.model.health import HealthFinding
 from jobd.api.gateway.gateway import Gateway

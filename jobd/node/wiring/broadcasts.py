@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from actors import addresses
+from actors.controllers.broadcasts import BroadcastHome, QueryAnswer
 from actors.core.broadcast import Queried
 from actors.core.cluster.peers import Peers
 from actors.core.history.history_port import ReduceQuery
@@ -10,7 +11,6 @@ from actors.core.store.view import View
 from actors.errors import InvalidInput, TooLarge
 from actors.execution.scheduler import Scheduler
 from actors.history.store import QUERIES
-from actors.homes.broadcasts import BroadcastHome, QueryAnswer
 from actors.runtime import LoopHost
 from jobd.node.processes.history_process import HistoryProcess
 from jobd.node.wiring.actors import PinnedActors

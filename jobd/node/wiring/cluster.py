@@ -13,12 +13,12 @@ from actors.cluster.detector import Detector, NodeReport
 from actors.cluster.dialler import Dialler
 from actors.cluster.formation import Teller
 from actors.cluster.join_door import JoinDoor
+from actors.controllers.wanted_nodes import WantedNodes
 from actors.core.cluster.peers import Peers
 from actors.core.consensus.group import Group
 from actors.core.timing.cluster_clock import ClusterClock
 from actors.errors import StorageFailed
 from actors.execution.scheduler import Scheduler
-from actors.homes.wanted_nodes import WantedNodes
 from actors.model.event import Event
 from actors.runtime import LoopHost
 from actors.store.event_bus import EventBus

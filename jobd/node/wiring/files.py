@@ -10,6 +10,7 @@ from typing import Final
 from actors import addresses, limits
 from actors.backends.chunk_store import DiskChunks
 from actors.backends.tree_directories import TreeDirectories
+from actors.controllers.file_sets import FileSetHome
 from actors.core.cluster.peers import Peers
 from actors.core.store.view import View
 from actors.execution.keep_awake import StayAwake
@@ -17,7 +18,6 @@ from actors.execution.tree_keeper import TreeKeeper
 from actors.execution.trees import Trees
 from actors.files.keeper import FileKeeper
 from actors.files.node_files import NodeFiles
-from actors.homes.file_sets import FileSetHome
 from actors.runtime import LoopHost
 from jobd.node.wiring.actors import PinnedActors
 

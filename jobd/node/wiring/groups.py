@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from actors import addresses
+from actors.controllers.group_lags import GroupLags
+from actors.controllers.groups import GroupHome
+from actors.controllers.leases import Leases
 from actors.core.cluster.peers import Peers
 from actors.core.store.view import View
-from actors.homes.group_lags import GroupLags
-from actors.homes.groups import GroupHome
-from actors.homes.leases import Leases
 from jobd.node.wiring.actors import PinnedActors
 
 

@@ -9,16 +9,16 @@ from typing import Final
 
 from actors import addresses
 from actors.backends.fetch.posts import HttpFetch
+from actors.controllers.consumers import Consumers
+from actors.controllers.home import Home
+from actors.controllers.hooks import Answer, Hooks, StopSending
+from actors.controllers.registrations import RegistrationHome
+from actors.controllers.triggers import Triggers
 from actors.core.cluster.peers import Peers
 from actors.core.security.sealing import Vault
 from actors.core.security.url_policy import parse_networks
 from actors.core.store.state import State
 from actors.errors import JobdError
-from actors.homes.consumers import Consumers
-from actors.homes.home import Home
-from actors.homes.hooks import Answer, Hooks, StopSending
-from actors.homes.registrations import RegistrationHome
-from actors.homes.triggers import Triggers
 from actors.runtime import LoopHost
 from jobd import __version__
 from jobd.config import Config

@@ -17,6 +17,12 @@ from actors import addresses
 from actors.cluster.certificates import Certificates
 from actors.cluster.peer_door import PeerDoor
 from actors.cluster.seal_keys import SealKeys
+from actors.controllers.deploys import DeployHome
+from actors.controllers.evictor import Evictor
+from actors.controllers.health import HealthWatch
+from actors.controllers.jobs import JobHome
+from actors.controllers.schedules import ScheduleHome
+from actors.controllers.task_set import TaskSet
 from actors.core.history.history_port import CatchUp
 from actors.core.ownership.homes import Homes
 from actors.core.store.state import State
@@ -35,12 +41,6 @@ from actors.files.spare_sets import SpareSets
 from actors.history.audit_trail import AuditTrail
 from actors.history.load_series import LoadSeries
 from actors.history.recorder import History
-from actors.homes.deploys import DeployHome
-from actors.homes.evictor import Evictor
-from actors.homes.health import HealthWatch
-from actors.homes.jobs import JobHome
-from actors.homes.schedules import ScheduleHome
-from actors.homes.task_set import TaskSet
 from actors.model import keys
 from actors.runtime.link.link import Link
 from actors.store.replica import Settle

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Final
 
 from actors import addresses
+from actors.controllers.pipeline_run import PipelineRun
+from actors.controllers.runs import RunHome
 from actors.core.cluster.peers import Peers
 from actors.core.ownership.homes import Homes
 from actors.core.store.state import State
-from actors.homes.pipeline_run import PipelineRun
-from actors.homes.runs import RunHome
 from actors.model import keys
 from actors.runtime import LoopHost
 from jobd.node.wiring.actors import PinnedActors

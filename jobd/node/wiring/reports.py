@@ -7,12 +7,12 @@ from functools import partial
 from actors import addresses
 from actors.backends.disk import disk_usage
 from actors.cluster.detector import NodeReport
+from actors.controllers.evictor import Evictor
+from actors.controllers.group_lags import GroupLags
+from actors.controllers.hooks import Hooks
 from actors.core.placement import Offer
 from actors.execution.servers import Servers
 from actors.history.recorder import History
-from actors.homes.evictor import Evictor
-from actors.homes.group_lags import GroupLags
-from actors.homes.hooks import Hooks
 from jobd import __version__
 from jobd.api.gateway.gateway import Gateway
 from jobd.node.telemetry.cluster_metrics import ClusterMetrics

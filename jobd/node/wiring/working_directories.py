@@ -28,6 +28,7 @@ from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals, fill_c
 from actors.backends.regular_copies import copy_regularly
 from actors.backends.s3 import S3Objects
 from actors.backends.work_directories import WorkDirectories
+from actors.controllers.expiry import ExpiryHome
 from actors.core.cluster.peers import Peers
 from actors.core.files.work_port import WORK_ROOT
 from actors.core.retention.folder_limits import FolderAge
@@ -48,7 +49,6 @@ from actors.execution.state_copies import StateCopies
 from actors.execution.trees import Trees
 from actors.execution.working_directories import WorkingDirectories
 from actors.files.node_files import NodeFiles
-from actors.homes.expiry import ExpiryHome
 from actors.model import keys
 from actors.runtime import LoopHost
 from actors.store.replica_messages import SubmitTxn

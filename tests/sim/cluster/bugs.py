@@ -16,6 +16,8 @@ from contextlib import ExitStack, contextmanager
 from typing import Any, NamedTuple
 from unittest import mock
 
+from actors.controllers.jobs import JobHome
+from actors.controllers.task_set import TaskSet
 from actors.core import placement
 from actors.core.cluster.failure_detector import FailureDetector
 from actors.core.cluster.peers import Peers
@@ -32,8 +34,6 @@ from actors.execution import room_keeper
 from actors.execution import scheduler as scheduler_module
 from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
-from actors.homes.jobs import JobHome
-from actors.homes.task_set import TaskSet
 from jobd.api.base.catch_up import CatchUp, StrangersBarrier
 from tests.sim.cluster.scenarios import SCENARIOS
 from tests.sim.violation import ViolationError

@@ -9,12 +9,12 @@ from unittest import mock
 
 from msgspec.structs import replace
 
+from actors.controllers.pipeline_run import PipelineRun, _GiveUp
 from actors.core import hand_over, job
 from actors.core.ownership.homes import ranks
 from actors.execution import claimer, scheduler
 from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
-from actors.homes.pipeline_run import PipelineRun, _GiveUp
 from actors.model import keys
 from actors.store.replica_messages import HandOver
 

@@ -15,6 +15,17 @@ from typing import Any, cast
 from actors import addresses
 from actors.cluster.detector import Detector, NodeReport
 from actors.cluster.peer_door import PeerDoor
+from actors.controllers.broadcasts import BroadcastHome
+from actors.controllers.evictor import Evictor
+from actors.controllers.health import HealthWatch
+from actors.controllers.hooks import Answer, Hooks, OutgoingAlert
+from actors.controllers.jobs import JobHome
+from actors.controllers.pipeline_run import PipelineRun
+from actors.controllers.runs import RunHome
+from actors.controllers.schedules import ScheduleHome
+from actors.controllers.task_set import TaskSet
+from actors.controllers.triggers import Triggers
+from actors.controllers.wanted_nodes import WantedNodes
 from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.load import GpuLoad
@@ -35,17 +46,6 @@ from actors.execution.run_log import RunLog
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History
-from actors.homes.broadcasts import BroadcastHome
-from actors.homes.evictor import Evictor
-from actors.homes.health import HealthWatch
-from actors.homes.hooks import Answer, Hooks, OutgoingAlert
-from actors.homes.jobs import JobHome
-from actors.homes.pipeline_run import PipelineRun
-from actors.homes.runs import RunHome
-from actors.homes.schedules import ScheduleHome
-from actors.homes.task_set import TaskSet
-from actors.homes.triggers import Triggers
-from actors.homes.wanted_nodes import WantedNodes
 from actors.model import keys
 from actors.model.codec import SCHEMA
 from actors.model.gpu import Card

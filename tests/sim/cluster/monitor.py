@@ -27,6 +27,7 @@ from __future__ import annotations
 from collections import Counter
 
 from actors import addresses
+from actors.controllers.jobs import JobHome
 from actors.core import job as jobs
 from actors.core.job.permits import hash_of
 from actors.core.job.work import is_queued, load
@@ -34,7 +35,6 @@ from actors.core.scheduling.room import cordoned
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.execution.scheduler import Scheduler
-from actors.homes.jobs import JobHome
 from actors.model import keys
 from actors.model.job import TERMINAL
 from tests.sim.cluster.end_monitor import EndMonitor

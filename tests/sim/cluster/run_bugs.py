@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from typing import Any, Final
 from unittest import mock
 
+from actors.controllers.runs import RunHome
 from actors.core.dag.draft import Draft
 from actors.core.store.txn import ABSENT
-from actors.homes.runs import RunHome
 from actors.model import keys
 
 

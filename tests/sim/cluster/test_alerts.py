@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from actors import addresses, limits
+from actors.controllers.health import HealthWatch
 from actors.core.ownership.homes import ranked
 from actors.core.security.fetch_port import Received
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
-from actors.homes.health import HealthWatch
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.health import HEALTH_SCHEMA

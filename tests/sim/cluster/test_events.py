@@ -90,7 +90,7 @@ def _new_id(patch: pytest.MonkeyPatch) -> None:
         id_ = f"{made.headers['webhook-id']}-{next(numbers)}"
         return made._replace(headers={**made.headers, "webhook-id": id_})
 
-    patch.setattr("actors.homes.hooks.outgoing", renamed)
+    patch.setattr("actors.controllers.hooks.outgoing", renamed)
 
 
 @pytest.mark.slow

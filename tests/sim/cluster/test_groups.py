@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from actors import addresses, limits
+from actors.controllers.groups import GroupHome
+from actors.controllers.leases import Heard, Leases
 from actors.core.store.txn import Txn
 from actors.core.topic import members
 from actors.core.topic.groups import Found, create_group, find_group
-from actors.homes.groups import GroupHome
-from actors.homes.leases import Heard, Leases
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.topic import Member, Topic

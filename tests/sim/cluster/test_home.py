@@ -8,9 +8,9 @@ from typing import Any, ClassVar
 import pytest
 
 from actors import addresses
+from actors.controllers.home import Home
 from actors.core.ownership.homes import RANK_MS, ranks
 from actors.core.store.txn import Conflict, Txn, at
-from actors.homes.home import Home
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event, EventDraft

@@ -11,7 +11,7 @@ from unittest import mock
 import pytest
 
 from actors import addresses
-from actors.homes.pipeline_run import PipelineRun
+from actors.controllers.pipeline_run import PipelineRun
 from tests.sim.cluster.chain import PIPELINE, ChainRun
 from tests.sim.cluster.run_bugs import BUGS, planted
 from tests.sim.cluster.runs import live

@@ -19,6 +19,7 @@ import msgspec
 
 from actors import addresses
 from actors.backends.segment_log import SegmentLog
+from actors.controllers.jobs import JobHome
 from actors.core.consensus.solo import Solo
 from actors.core.job import accept, finish
 from actors.core.supervisor.attempt_registry import AttemptRegistry, Register, Spawn
@@ -26,7 +27,6 @@ from actors.core.supervisor.supervisor_protocol import Ack, Start
 from actors.execution.agent import NodeAgent
 from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
-from actors.homes.jobs import JobHome
 from actors.runtime import Tell
 from actors.store.image_writer import ImageWriter
 from tests.sim.node import disk

@@ -14,6 +14,15 @@ from typing import Any, cast
 from actors import addresses
 from actors.backends.event_segments import EventSegments
 from actors.backends.segment_log import SegmentLog
+from actors.controllers.broadcasts import BroadcastHome
+from actors.controllers.evictor import Evictor
+from actors.controllers.hooks import Answer, Hooks
+from actors.controllers.jobs import JobHome
+from actors.controllers.pipeline_run import PipelineRun
+from actors.controllers.runs import RunHome
+from actors.controllers.schedules import ScheduleHome
+from actors.controllers.task_set import TaskSet
+from actors.controllers.triggers import Triggers
 from actors.core.cluster.peers import Peers
 from actors.core.history.history import NodeSample
 from actors.core.job.local_stops import LocalStops
@@ -30,15 +39,6 @@ from actors.execution.run_log import RunLog
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History
-from actors.homes.broadcasts import BroadcastHome
-from actors.homes.evictor import Evictor
-from actors.homes.hooks import Answer, Hooks
-from actors.homes.jobs import JobHome
-from actors.homes.pipeline_run import PipelineRun
-from actors.homes.runs import RunHome
-from actors.homes.schedules import ScheduleHome
-from actors.homes.task_set import TaskSet
-from actors.homes.triggers import Triggers
 from actors.model import keys
 from actors.model.ids import make_id
 from actors.model.node import NodeRecord

@@ -24,6 +24,7 @@ from functools import lru_cache
 from typing import Any
 
 from actors import addresses
+from actors.controllers.jobs import JobHome
 from actors.core import job as jobs
 from actors.core.job.permits import key_hash
 from actors.core.job.work import is_queued, load
@@ -31,7 +32,6 @@ from actors.core.store.state import State
 from actors.core.store.view import Entry
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.execution.scheduler import Scheduler
-from actors.homes.jobs import JobHome
 from actors.model import keys
 from actors.model.event import Event
 from actors.model.job import TERMINAL

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from actors import limits
+from actors.controllers.entity import Advance
+from actors.controllers.task_set import TaskSet
 from actors.errors import Busy
-from actors.homes.entity import Advance
-from actors.homes.task_set import TaskSet
 from actors.model import keys
 from actors.runtime import Context, Effects
 from tests.sim.node.driving import ask, started, state_of, submit, with_

@@ -10,13 +10,13 @@ import pytest
 
 from actors import addresses, limits
 from actors.cluster.peer_door import PeerEvents, ReadPeerEvents
+from actors.controllers.event_reader import _PAGE
+from actors.controllers.triggers import Triggers
 from actors.core.cluster.peers import Peers
 from actors.core.storage.ports import EventPage
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.errors import ActorUnavailable
-from actors.homes.event_reader import _PAGE
-from actors.homes.triggers import Triggers
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event, EventDraft, matches, parse_event_id

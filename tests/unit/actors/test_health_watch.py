@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from actors import addresses
+from actors.controllers.health import HealthWatch
 from actors.core.cluster.peers import Peers
-from actors.homes.health import HealthWatch
 from actors.model import keys
 from actors.runtime import SimHost
 from tests.unit.health.watched import Watched

@@ -6,13 +6,13 @@ The record would be there again after a restart, on every node.
 from __future__ import annotations
 
 from actors import addresses
+from actors.controllers import consumers
+from actors.controllers.home import Home
 from actors.core.cluster.peers import Peers
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import CAPABILITIES, Start
 from actors.execution.slot import Begin, ExecutorSlot
 from actors.execution.supervisor_link import Follow, HeldNow
-from actors.homes import consumers
-from actors.homes.home import Home
 from actors.model import keys
 from actors.model.codec import encode
 from actors.runtime import LoopActor, SimHost, handles

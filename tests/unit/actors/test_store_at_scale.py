@@ -10,12 +10,12 @@ from actors import addresses
 from actors.backends.event_segments import EventSegments
 from actors.backends.segment_log import SegmentLog
 from actors.backends.state_memory import MemoryStateStore
+from actors.controllers.jobs import JobHome
 from actors.core.cluster import session
 from actors.core.cluster.peers import Peers
 from actors.core.consensus.chain import alone
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
-from actors.homes.jobs import JobHome
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.idempotency import IdempotencyKey

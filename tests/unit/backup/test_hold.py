@@ -6,6 +6,7 @@ import msgspec
 import pytest
 
 from actors import addresses
+from actors.controllers import consumers
 from actors.core import job
 from actors.core.cluster import adoption, hold, node_state, restore, session
 from actors.core.cluster.peers import Peers
@@ -14,7 +15,6 @@ from actors.core.job.newer_state import Differences, Verdict
 from actors.core.security import authority
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
-from actors.homes import consumers
 from actors.model import keys
 from actors.model.certificate import Authority, CertificateRequest, Issued, NodeCertificate
 from actors.model.client_key import ClientKey

@@ -8,17 +8,17 @@ from contextlib import contextmanager
 import msgspec
 
 from actors import addresses
+from actors.controllers.broadcasts import BroadcastHome
+from actors.controllers.consumers import Consumers
+from actors.controllers.hooks import Hooks
+from actors.controllers.jobs import JobHome
+from actors.controllers.registrations import RegistrationHome
+from actors.controllers.schedules import ScheduleHome
+from actors.controllers.triggers import Triggers
 from actors.core import job
 from actors.core.job.launch import ending, launch
 from actors.core.ownership.homes import Homes
 from actors.core.supervisor.supervisor_protocol import CAPABILITIES, ExitRecord, Start, encode_frame
-from actors.homes.broadcasts import BroadcastHome
-from actors.homes.consumers import Consumers
-from actors.homes.hooks import Hooks
-from actors.homes.jobs import JobHome
-from actors.homes.registrations import RegistrationHome
-from actors.homes.schedules import ScheduleHome
-from actors.homes.triggers import Triggers
 from actors.model import keys
 from jobd.api.base.message import ApiRequest
 from jobd.node.serving.door import ApiDoor

@@ -6,13 +6,13 @@ from functools import partial, wraps
 
 from actors import addresses
 from actors.backends.chunk_store.reader import chunk_path
+from actors.controllers.file_sets import FileSetHome
 from actors.core.cluster.session import open_session
 from actors.core.files import references
 from actors.core.files.bundle import bundles
 from actors.core.store.txn import Txn
 from actors.errors import ActorUnavailable
 from actors.files.keeper import FileKeeper
-from actors.homes.file_sets import FileSetHome
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from actors import addresses
+from actors.controllers.health import HealthWatch
 from actors.core.cluster.peers import Peers
 from actors.core.job.keeping import record_deletion
-from actors.homes.health import HealthWatch
 from actors.model.keeping import Deletion
 from actors.runtime import SimHost
 from tests.unit.health.watched import HOUR_MS, WithAlert

@@ -2,6 +2,7 @@
 
 import pytest
 
+from actors.controllers.jobs import JobHome
 from actors.core.cluster.peers import Peers
 from actors.core.history.history import Position, batch_of
 from actors.core.history.history_source import next_batch
@@ -11,7 +12,6 @@ from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.execution.scheduler import Scheduler
 from actors.history.recorder import History
-from actors.homes.jobs import JobHome
 from actors.model import keys
 from actors.model.codec import SCHEMA
 from actors.model.spec import Concurrency

@@ -7,18 +7,18 @@ from collections.abc import Callable
 from typing import Any
 
 from actors import addresses
+from actors.controllers.broadcasts import BroadcastHome
+from actors.controllers.deploys import DeployHome
+from actors.controllers.expiry import ExpiryHome
+from actors.controllers.file_sets import FileSetHome
+from actors.controllers.jobs import JobHome
+from actors.controllers.registrations import RegistrationHome
+from actors.controllers.schedules import ScheduleHome
+from actors.controllers.task_set import TaskSet
+from actors.controllers.triggers import Triggers
 from actors.core.history.history_port import CatchUp
 from actors.core.ownership.homes import Homes
 from actors.history.recorder import GetRecorded, Recorded
-from actors.homes.broadcasts import BroadcastHome
-from actors.homes.deploys import DeployHome
-from actors.homes.expiry import ExpiryHome
-from actors.homes.file_sets import FileSetHome
-from actors.homes.jobs import JobHome
-from actors.homes.registrations import RegistrationHome
-from actors.homes.schedules import ScheduleHome
-from actors.homes.task_set import TaskSet
-from actors.homes.triggers import Triggers
 from actors.model import keys
 from actors.runtime import Context, Effects, LoopActor, Reply, handles
 from jobd.node.wiring.actors import PinnedActors

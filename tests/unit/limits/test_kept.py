@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from actors import addresses, limits
-from actors.homes.jobs import JobHome
+from actors.controllers.jobs import JobHome
 from tests.integration.node_process import Refused
 from tests.unit.limits.kept import DAY_S, HOUR_S, half_failed, ran, rerun
 from tests.unit.limits.node import STEP

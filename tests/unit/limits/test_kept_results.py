@@ -8,6 +8,7 @@ import msgspec
 import pytest
 
 from actors import addresses, limits
+from actors.controllers.expiry import ExpiryHome
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.records.retention_policy import stays_when_overdue
 from actors.core.storage.disk_users import Disks
@@ -17,7 +18,6 @@ from actors.errors import ReadOnly
 from actors.execution.disk_cleaner import DiskCleaner
 from actors.files.finished_sets import FinishedSets
 from actors.files.spare_sets import SpareSets
-from actors.homes.expiry import ExpiryHome
 from actors.model import keys
 from actors.model.codec import SCHEMA, decode, encode
 from actors.model.job_files import ArtifactRecord

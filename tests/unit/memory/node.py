@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from actors import addresses
 from actors.backends.chunk_store import DiskChunks
 from actors.cluster.peer_door import ReadPeerLog
+from actors.controllers.evictor import Evictor
 from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
 from actors.core.consensus.group import GroupStatus
@@ -45,7 +46,6 @@ from actors.execution.run_log import RunLog
 from actors.execution.scheduler import Scheduler
 from actors.files.node_files import NodeFiles
 from actors.history.load_series import LoadSeries
-from actors.homes.evictor import Evictor
 from actors.model import keys
 from actors.model.certificate import Authority
 from actors.model.codec import SCHEMA, encode

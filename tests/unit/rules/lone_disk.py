@@ -7,6 +7,8 @@ import hashlib
 from msgspec.structs import replace
 
 from actors import addresses
+from actors.controllers.consumers import Consumers
+from actors.controllers.triggers import Triggers
 from actors.core import schedule
 from actors.core.alert.announce import announce, sent_together
 from actors.core.alert.message import message_of
@@ -24,8 +26,6 @@ from actors.core.server.status import server_named
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.trigger import Sent, sent
 from actors.execution.folder_service.keeper import FindFolders, FoundFolders
-from actors.homes.consumers import Consumers
-from actors.homes.triggers import Triggers
 from actors.model import keys
 from actors.model.codec import SCHEMA
 from actors.model.job_files import ArtifactRecord

@@ -20,6 +20,8 @@ from typing import NamedTuple, get_args, get_type_hints
 import pytest
 
 from actors import addresses, limits
+from actors.controllers import group_lags
+from actors.controllers.consumers import Consumers
 from actors.core import job
 from actors.core.cluster import node_state
 from actors.core.job import Ending
@@ -28,8 +30,6 @@ from actors.core.store.txn import Txn
 from actors.core.topic import batch
 from actors.core.topic.json_form import cause_header
 from actors.core.topic.requests import Produce
-from actors.homes import group_lags
-from actors.homes.consumers import Consumers
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import SCHEMA, encode

@@ -19,10 +19,10 @@ from zoneinfo import ZoneInfo
 import pytest
 from prometheus_client import CollectorRegistry
 
+from actors.controllers.deploys import DeployHome
 from actors.core import job, schedule
 from actors.core.cluster import node_state
 from actors.core.store.txn import Txn
-from actors.homes.deploys import DeployHome
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.recurrence import Catchup, Overlap

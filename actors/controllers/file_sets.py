@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar
 
+from actors.controllers.home import Home
 from actors.core.cluster.peers import Peers
 from actors.core.files.references import earliest_expiry, expire, expiry_due_at, surplus
 from actors.core.store.txn import Txn
 from actors.core.store.view import Change, View
 from actors.core.timing.due import DueIndex, earliest
-from actors.homes.home import Home
 from actors.model import keys
 from actors.runtime import Effect, Effects
 

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from typing import ClassVar
 
 from actors import limits
+from actors.controllers.home import Home
 from actors.core.store.txn import Txn
 from actors.core.store.view import Change
 from actors.core.timing.ageing import Ageing
 from actors.core.topic.groups import delete_group, group_at
-from actors.homes.home import Home
 from actors.model import keys
 from actors.runtime import Effect, Effects
 

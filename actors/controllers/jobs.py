@@ -11,6 +11,8 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import ClassVar, Final
 
 from actors import addresses
+from actors.controllers.entity import Advance
+from actors.controllers.home import Home
 from actors.core import job
 from actors.core.cluster.peers import Peers
 from actors.core.job.displace import has_given_way
@@ -23,8 +25,6 @@ from actors.core.scheduling.wait_log import describe_awaited
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.core.store.view import Change, Entry, Rows
-from actors.homes.entity import Advance
-from actors.homes.home import Home
 from actors.model import keys
 from actors.model.job import TERMINAL, Job, Task
 from actors.model.keys import Key

@@ -12,13 +12,13 @@ from typing import ClassVar, Final
 from sortedcontainers import SortedList
 
 from actors import addresses
+from actors.controllers.entity import Advance
+from actors.controllers.home import Home
+from actors.controllers.pipeline_run import Reconsider, Repaired
 from actors.core import dag
 from actors.core.cluster.peers import Peers
 from actors.core.dag.narrow import free_expired_seats
 from actors.core.store.view import Change, Entry, View
-from actors.homes.entity import Advance
-from actors.homes.home import Home
-from actors.homes.pipeline_run import Reconsider, Repaired
 from actors.model import keys
 from actors.model.job import TERMINAL, Job
 from actors.model.keys import Key

@@ -15,6 +15,7 @@ from typing import ClassVar, Final, NamedTuple
 import msgspec
 
 from actors import limits
+from actors.controllers.event_reader import EventReader
 from actors.core.alert.announce import CLAIM_MS, claim_message, sent_together
 from actors.core.alert.message import AlertMessage, messages_by_recipients
 from actors.core.cluster.hold import is_on_hold
@@ -28,7 +29,6 @@ from actors.core.trigger.filter_edits import Record
 from actors.core.trigger.namesakes import is_namesake_step
 from actors.core.trigger.outgoing import outgoing
 from actors.errors import JobdError, NotFound
-from actors.homes.event_reader import EventReader
 from actors.model import keys
 from actors.model.event import Event, Place
 from actors.model.hook import Alert, Delivery, HookRecord

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from actors.controllers.home import Home
 from actors.core.registration import deregister
 from actors.core.store.txn import Txn
-from actors.homes.home import Home
 from actors.model import keys
 
 

@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import ClassVar, Final
 
+from actors.controllers.home import Home
 from actors.core import schedule
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.peers import Peers
 from actors.core.schedule.fire import rewound, waits_for
 from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import Change, Entry, View
-from actors.homes.home import Home
 from actors.model import keys
 from actors.runtime import Effect, Effects
 

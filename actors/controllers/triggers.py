@@ -2,7 +2,7 @@
 
 It handles `trigger/` records, hooks that start work, and steps that wait for an event.
 `actors/core/trigger/firing.py` and `actors/core/dag/wait.py` make the decisions, and
-`actors/homes/event_reader.py` determines when they are made.
+`actors/controllers/event_reader.py` determines when they are made.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar
 
+from actors.controllers.event_reader import EventReader
 from actors.core.cluster.peers import Peers
 from actors.core.dag.wait import end_search, skip_lost_events, take_event
 from actors.core.records import buckets
@@ -18,7 +19,6 @@ from actors.core.store.view import View
 from actors.core.trigger import SearchResult, fire, fires_for, may_fire
 from actors.core.trigger.filter_edits import Record
 from actors.core.trigger.namesakes import is_namesake_step
-from actors.homes.event_reader import EventReader
 from actors.model import keys
 from actors.model.event import Event, Place
 from actors.model.hook import HookRecord

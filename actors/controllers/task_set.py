@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from actors.controllers.entity import Entity
 from actors.core.job.task_set import Census, advance
 from actors.core.ownership.homes import Homes
 from actors.core.store.txn import Txn
 from actors.core.store.view import Entry, View
-from actors.homes.entity import Entity
 from actors.model import keys
 from actors.model.job import Task
 

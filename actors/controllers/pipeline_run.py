@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import msgspec
 
 from actors import addresses
+from actors.controllers.entity import Entity
 from actors.core import dag, hand_over
 from actors.core.cluster.node_state import is_alone
 from actors.core.ownership.homes import Homes
@@ -14,7 +15,6 @@ from actors.core.records import buckets
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Txn
 from actors.core.store.view import Entry, View
-from actors.homes.entity import Entity
 from actors.model import keys
 from actors.model.reports import OpenStep, Report, RunReport, Undecided
 from actors.model.run import STEP_TERMINAL, Step

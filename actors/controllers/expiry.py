@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import ClassVar, Final
 
 from actors import limits
+from actors.controllers.home import Home
 from actors.core.cluster.lacked_sets import is_member
 from actors.core.cluster.peers import Peers
 from actors.core.dag.reuses import Reuses
@@ -22,7 +23,6 @@ from actors.core.retention.uptime import HOUR_MS, add_hours
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import Change, Entry, View
-from actors.homes.home import Home
 from actors.model import keys
 from actors.model.keeping import KEEPING_SCHEMA
 from actors.runtime import Effect, Effects

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import ClassVar, Final
 
+from actors.controllers.home import Home
 from actors.core.cluster.peers import Peers
 from actors.core.deploy import progress
 from actors.core.job.deployed import unchecked_deploy
@@ -12,7 +13,6 @@ from actors.core.placement import NodeRoom
 from actors.core.records import buckets
 from actors.core.store.txn import Txn
 from actors.core.store.view import Change, View
-from actors.homes.home import Home
 from actors.model import keys
 from actors.runtime import Effects
 

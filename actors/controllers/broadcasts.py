@@ -7,6 +7,7 @@ from typing import ClassVar, Final
 
 import msgspec
 
+from actors.controllers.home import Home
 from actors.core import broadcast
 from actors.core.cluster.peers import Peers
 from actors.core.history.history_port import ReduceQuery
@@ -15,7 +16,6 @@ from actors.core.placement import NodeRoom
 from actors.core.records import buckets
 from actors.core.store.view import Change, Entry, View
 from actors.core.timing.due import earliest
-from actors.homes.home import Home
 from actors.model import keys
 from actors.model.broadcast import Broadcast
 from actors.runtime import Context, Effects, handles

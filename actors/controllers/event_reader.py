@@ -21,6 +21,7 @@ import msgspec
 
 from actors import addresses, limits
 from actors.cluster.peer_door import ReadPeerEvents
+from actors.controllers.home import Home
 from actors.core.cluster.adoption import is_replaced
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.peers import Peers
@@ -31,7 +32,6 @@ from actors.core.store.view import View
 from actors.core.trigger import mark, miss
 from actors.core.trigger.filter_edits import Record
 from actors.core.trigger.watching import Watching
-from actors.homes.home import Home
 from actors.model import keys
 from actors.model.event import Event, Place
 from actors.model.keys import Key
