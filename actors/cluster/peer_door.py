@@ -18,7 +18,7 @@ from actors.core.metrics.summary import AttemptMetrics, ReadMetrics
 from actors.core.storage.ports import EventPage, LogPage
 from actors.core.storage.voter_copies import VOTER_COPY_TYPES, CopyPieces, ReadOutputCopy
 from actors.errors import InvalidInput
-from actors.execution.run_log import ReadLog
+from actors.execution.results.run_log import ReadLog
 from actors.model.event import Event, Place
 from actors.runtime import (
     Answered,

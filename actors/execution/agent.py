@@ -33,8 +33,8 @@ from actors.core.store.view import Change, View
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Ack, ExitRecord, Held, Kill
 from actors.errors import JobdError
-from actors.execution.attempt_secrets import AttemptSecrets
-from actors.execution.run_log import Archive, Archived
+from actors.execution.attempt.attempt_secrets import AttemptSecrets
+from actors.execution.results.run_log import Archive, Archived
 from actors.execution.slot import CutOff
 from actors.execution.supervisor_link import (
     Connect,

@@ -17,7 +17,7 @@ from actors.core.job.local_stops import LocalStops
 from actors.core.placement import NodeCapacity, Offer
 from actors.core.server.stopping import Served
 from actors.core.store.state import State
-from actors.execution.finish_route import FinishRoute
+from actors.execution.attempt.finish_route import FinishRoute
 from actors.execution.scheduler import Scheduler
 from actors.execution.servers import Servers
 from actors.model.gpu import Card

@@ -46,13 +46,18 @@ from actors.core.supervisor.supervisor_protocol import (
     Start,
 )
 from actors.errors import JobdError, Unavailable
-from actors.execution.attempt_files import INTERRUPTED, AttemptFiles, FilesStep, needs_directory
-from actors.execution.attempt_launch import LaunchBuilder
-from actors.execution.attempt_secrets import AttemptSecrets
-from actors.execution.finish_route import FinishRoute, alone
-from actors.execution.run_log import Archive, Archived
+from actors.execution.attempt.attempt_files import (
+    INTERRUPTED,
+    AttemptFiles,
+    FilesStep,
+    needs_directory,
+)
+from actors.execution.attempt.attempt_launch import LaunchBuilder
+from actors.execution.attempt.attempt_secrets import AttemptSecrets
+from actors.execution.attempt.finish_route import FinishRoute, alone
+from actors.execution.inputs.working_directories import WorkingDirectories
+from actors.execution.results.run_log import Archive, Archived
 from actors.execution.supervisor_link import Follow, HeldNow, ReportStart, Unfollow
-from actors.execution.working_directories import WorkingDirectories
 from actors.model import keys
 from actors.model.end_cause import Interruption
 from actors.model.gpu import Card, GpuGrant

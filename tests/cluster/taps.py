@@ -7,7 +7,7 @@ import json
 from collections import Counter
 from pathlib import Path
 
-from actors.execution.artifact_collector import ArtifactCollector
+from actors.execution.results.artifact_collector import ArtifactCollector
 from actors.runtime.codec.envelope import decode_frame, frame_of
 from actors.runtime.engine.engine import Engine
 from actors.runtime.link.inbound import Inbound

@@ -69,8 +69,8 @@ from actors.errors import AskTimeout, JobdError, ReadOnly
 from actors.execution.folder_service.kept import KeptFolders
 from actors.execution.folder_service.old_paths import OldPaths
 from actors.execution.folder_service.workspaces import WorkspaceFolders
-from actors.execution.moves import Moves
-from actors.execution.state_copies import StateCopies
+from actors.execution.moving.moves import Moves
+from actors.execution.moving.state_copies import StateCopies
 from actors.files.threads import FileThreads, Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys

@@ -23,7 +23,7 @@ from actors.errors import Busy, Conflict, JobdError, NodeUnreachable, ReadOnly
 from actors.execution.folder_service.kept import KeptFolders, Membership
 from actors.execution.folder_service.remote import JobFolders
 from actors.execution.folder_service.workspaces import WorkspaceFolders
-from actors.execution.move_keeper import FindMoves
+from actors.execution.moving.move_keeper import FindMoves
 from actors.files.threads import FileThreads
 from actors.runtime import Clock
 

@@ -25,8 +25,8 @@ from actors.errors import (
     TooLarge,
     Unavailable,
 )
-from actors.execution.tree_keeper import FindTreeWait
-from actors.execution.trees import TreeWait
+from actors.execution.inputs.tree_keeper import FindTreeWait
+from actors.execution.inputs.trees import TreeWait
 from actors.files.pushes import (
     JOIN_SCHEMA,
     BeginPush,

@@ -53,8 +53,8 @@ from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import JobdError
 from actors.execution.folder_service.remote import NO_TAKER, JobFolders
-from actors.execution.move_keeper import TakeFolder, TakeState
-from actors.execution.outbox_sender import AskSending, SendingState
+from actors.execution.moving.move_keeper import TakeFolder, TakeState
+from actors.execution.results.outbox_sender import AskSending, SendingState
 from actors.files.messages import TAKE_SET_SCHEMA, AskFileRoom, CopySet, TakeSet
 from actors.model import keys
 from actors.model.checkpoint import MOVES_SCHEMA

@@ -36,7 +36,7 @@ from actors.core.history.past_job import PastJob
 from actors.core.history.query_result import QueryResult
 from actors.errors import ActorDied, AskTimeout, DeadLetter, InvalidInput, JobdError, Unavailable
 from actors.execution.folder_service.keeper import ForgetFolders
-from actors.execution.run_log import Forget
+from actors.execution.results.run_log import Forget
 from actors.history.store import QUERIES, READER, WRITER
 from actors.model.run import RunSummary
 from actors.runtime import LoopHost

@@ -33,7 +33,7 @@ from actors.core.storage.voter_copies import COPIES_LEVEL, OutputBytes, ReadOutp
 from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.errors import NodeUnreachable, NotFound
-from actors.execution.run_log import ReadLog
+from actors.execution.results.run_log import ReadLog
 from actors.history.load_series import ReadLoads
 from actors.model import keys
 from actors.model.event import Event

@@ -18,7 +18,7 @@ from actors.core.scheduling.waiting import spec_of
 from actors.core.store.view import View
 from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, JobdError, NotFound
-from actors.execution.move_keeper import FindMoves
+from actors.execution.moving.move_keeper import FindMoves
 from actors.model import keys
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of

@@ -31,12 +31,12 @@ from actors.core.store.view import View
 from actors.core.supervisor.isolation import ISOLATED_HOME
 from actors.core.text.sizes import size_text
 from actors.errors import AskTimeout, Busy, ConfigError, JobdError
-from actors.execution.disk_cleaner import DiskCleaner
-from actors.execution.disk_watch import DiskWatch
+from actors.execution.disks.disk_cleaner import DiskCleaner
+from actors.execution.disks.disk_watch import DiskWatch
+from actors.execution.disks.workspace_sizes import WorkspaceSizes
 from actors.execution.folder_service.workspace_paths import DeletedPaths, WorkspacePaths
-from actors.execution.kept_logs import KeptLogs
-from actors.execution.kept_outputs import KeptOutputs
-from actors.execution.workspace_sizes import WorkspaceSizes
+from actors.execution.results.kept_logs import KeptLogs
+from actors.execution.results.kept_outputs import KeptOutputs
 from actors.files.holdings import Holdings
 from actors.model import keys
 from actors.model.spec import JobSpec

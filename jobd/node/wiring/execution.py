@@ -36,13 +36,13 @@ from actors.execution.agent import NodeAgent
 from actors.execution.assembly import Assembly, assemble
 from actors.execution.device_watch import DeviceWatch
 from actors.execution.folder_service.attempts import AttemptFolders
+from actors.execution.inputs.trees import Trees
 from actors.execution.keep_awake import KeepAwake
 from actors.execution.parent import Execution
 from actors.execution.pool_link import PoolLink
 from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import IdleExit, LinkLost, Reach, SupervisorLink
-from actors.execution.trees import Trees
 from actors.execution.worker_counter import WorkerCounter
 from actors.folders.windows_drive import windows_drive
 from actors.model.gpu import Card

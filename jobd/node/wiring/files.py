@@ -13,9 +13,9 @@ from actors.backends.tree_directories import TreeDirectories
 from actors.controllers.file_sets import FileSetHome
 from actors.core.cluster.peers import Peers
 from actors.core.store.view import View
+from actors.execution.inputs.tree_keeper import TreeKeeper
+from actors.execution.inputs.trees import Trees
 from actors.execution.keep_awake import StayAwake
-from actors.execution.tree_keeper import TreeKeeper
-from actors.execution.trees import Trees
 from actors.files.keeper import FileKeeper
 from actors.files.node_files import NodeFiles
 from actors.runtime import LoopHost

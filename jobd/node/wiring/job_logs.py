@@ -16,9 +16,9 @@ from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.meter import GpuMeter
 from actors.core.store.state import State
-from actors.execution.outbox_sender import OutboxSender
 from actors.execution.restart_watch import RestartWatch
-from actors.execution.run_log import Copies, RunLog
+from actors.execution.results.outbox_sender import OutboxSender
+from actors.execution.results.run_log import Copies, RunLog
 from actors.execution.usage_sampler import UsageSampler
 from jobd.config import Config
 from jobd.node.wiring.actors import PinnedActors

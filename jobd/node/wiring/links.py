@@ -27,8 +27,8 @@ from actors.core.topic.requests import REQUEST_TYPES
 from actors.core.tunnel import TUNNEL_TYPES
 from actors.errors import ConfigError, Forbidden, JobdError
 from actors.execution.folder_service.keeper import FOLDER_TYPES
-from actors.execution.move_keeper import MOVE_TYPES
-from actors.execution.tree_keeper import TREE_TYPES
+from actors.execution.inputs.tree_keeper import TREE_TYPES
+from actors.execution.moving.move_keeper import MOVE_TYPES
 from actors.files.messages import FILE_TYPES
 from actors.files.pushes import PUSH_TYPES
 from actors.model import keys

@@ -32,9 +32,9 @@ from actors.execution.agent import ClaimsForbidden, Leave, NodeAgent
 from actors.execution.folder_service.attempts import AttemptFolders
 from actors.execution.folder_service.kept import Membership
 from actors.execution.folder_service.workspace_paths import WorkspacePaths
-from actors.execution.kept_logs import KeptLogs
-from actors.execution.kept_outputs import KeptOutputs
-from actors.execution.trees import Trees
+from actors.execution.inputs.trees import Trees
+from actors.execution.results.kept_logs import KeptLogs
+from actors.execution.results.kept_outputs import KeptOutputs
 from actors.files.finished_sets import FinishedSets
 from actors.files.pushes import UnfinishedPushes
 from actors.files.spare_sets import SpareSets

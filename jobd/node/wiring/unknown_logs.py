@@ -22,7 +22,7 @@ from actors.core.job.carryover import HeldFiles, held_logs, keep_files
 from actors.core.storage.ports import LogPage
 from actors.core.store.view import View
 from actors.errors import Corrupt, JobdError, NotFound
-from actors.execution.run_log import ListLogs, ReadLog
+from actors.execution.results.run_log import ListLogs, ReadLog
 from actors.files.node_files import NodeFiles
 from actors.folders.packing import pack, walk
 from actors.model import keys

@@ -42,7 +42,7 @@ from actors.execution.agent import NodeAgent
 from actors.execution.assembly import assemble
 from actors.execution.local_stop_keeper import LocalStopKeeper
 from actors.execution.parent import Execution
-from actors.execution.run_log import RunLog
+from actors.execution.results.run_log import RunLog
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History

@@ -35,7 +35,7 @@ from actors.errors import JobdError, SealingKeyLost, StorageFailed
 from actors.execution.agent import NodeAgent
 from actors.execution.assembly import assemble
 from actors.execution.parent import Execution
-from actors.execution.run_log import RunLog
+from actors.execution.results.run_log import RunLog
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History

@@ -14,7 +14,7 @@ from actors.core.retention.finished import Finished
 from actors.core.retention.keep import keep_job
 from actors.core.store.txn import Txn
 from actors.execution.folder_service.remote import JobFolders
-from actors.execution.move_keeper import TakeFolder, TakeState
+from actors.execution.moving.move_keeper import TakeFolder, TakeState
 from actors.files.messages import CopySet, TakeSet
 from actors.model import keys
 from actors.model.keeping import FOREVER_MS

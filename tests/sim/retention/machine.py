@@ -14,17 +14,17 @@ from actors.core.retention.folder_limits import FolderAge
 from actors.core.retention.uptime import HOUR_MS, add_hours
 from actors.core.storage.disk_users import Disks
 from actors.errors import ReadOnly, TooLarge
-from actors.execution.disk_cleaner import DiskCleaner
+from actors.execution.disks.disk_cleaner import DiskCleaner
 from actors.execution.folder_service.attempts import AttemptFolders
 from actors.execution.folder_service.keeper import FindFolders, FoundFolders
 from actors.execution.folder_service.kept import KeptFolders, Membership
 from actors.execution.folder_service.old_paths import OldPaths
-from actors.execution.kept_logs import KeptLogs
-from actors.execution.kept_outputs import KeptOutputs
-from actors.execution.move_keeper import TakeFolder, TakeState
-from actors.execution.moves import Moves
-from actors.execution.outbox_sender import AskSending, SendingState
-from actors.execution.run_log import ListStored, RunLog
+from actors.execution.moving.move_keeper import TakeFolder, TakeState
+from actors.execution.moving.moves import Moves
+from actors.execution.results.kept_logs import KeptLogs
+from actors.execution.results.kept_outputs import KeptOutputs
+from actors.execution.results.outbox_sender import AskSending, SendingState
+from actors.execution.results.run_log import ListStored, RunLog
 from actors.files.finished_sets import FinishedSets
 from actors.files.holdings import Holdings
 from actors.files.messages import AskFileRoom, CopySet, SetCopied, TakeSet

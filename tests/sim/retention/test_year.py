@@ -15,8 +15,8 @@ from actors.core.retention import artifacts, folder_limits, sole_copies
 from actors.core.retention.room import Room
 from actors.core.storage import cleaning
 from actors.core.worth import beyond, in_order
-from actors.execution import kept_outputs
 from actors.execution.folder_service import attempts
+from actors.execution.results import kept_outputs
 from jobd.api.gateway import evacuations
 from tests.sim.retention import screens
 from tests.sim.retention.year import LIMITS, live

@@ -19,7 +19,7 @@ from actors.core.storage.ports import DiskUsage
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
 from actors.errors import ReadOnly
-from actors.execution.disk_watch import DiskWatch
+from actors.execution.disks.disk_watch import DiskWatch
 from actors.runtime import SimHost
 from actors.store.image_backlog import ImageBacklog
 from actors.store.image_writer import ImageWriter

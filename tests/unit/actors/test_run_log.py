@@ -16,7 +16,7 @@ from actors.backends.job_supervisor.spool import Spool
 from actors.backends.output_files import OutputFiles
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import ReadOnly
-from actors.execution.run_log import Archive, Archived, Forget, ReadLog, RunLog
+from actors.execution.results.run_log import Archive, Archived, Forget, ReadLog, RunLog
 from actors.model.ids import make_id
 from actors.runtime import SimHost
 

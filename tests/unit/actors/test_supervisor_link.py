@@ -10,7 +10,7 @@ import pytest
 
 from actors import addresses
 from actors.core.supervisor.supervisor_protocol import Output, SupervisorFrame
-from actors.execution.run_log import Forget
+from actors.execution.results.run_log import Forget
 from actors.limits import MAILBOX_MESSAGES
 from actors.model import keys
 from tests.sim.node.driving import started, state_of, submit, with_

@@ -27,8 +27,8 @@ from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDOUT
 from actors.errors import NotFound, ReadOnly
 from actors.execution.keep_awake import KeepAwake
-from actors.execution.outbox_sender import OutboxSender
-from actors.execution.run_log import Archive, Copies, Forget, RunLog
+from actors.execution.results.outbox_sender import OutboxSender
+from actors.execution.results.run_log import Archive, Copies, Forget, RunLog
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.ids import make_id

@@ -23,7 +23,7 @@ from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.core.supervisor.log_record import STDOUT, LogRecord
 from actors.errors import ActorUnavailable, NodeUnreachable, NotFound
-from actors.execution.run_log import ReadLog
+from actors.execution.results.run_log import ReadLog
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event, matches

@@ -18,7 +18,7 @@ from actors.core.storage.ports import DiskUsage
 from actors.core.store.state import State
 from actors.core.worth import Result
 from actors.errors import AskTimeout, Busy, Conflict
-from actors.execution.disk_cleaner import DiskCleaner
+from actors.execution.disks.disk_cleaner import DiskCleaner
 from actors.model.build import BuildKeys
 from actors.model.keeping import FOREVER_MS
 from actors.runtime.hosts.clock import SystemClock

@@ -15,10 +15,10 @@ from actors.core.records.retention_policy import default_policy
 from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
-from actors.execution.disk_cleaner import DiskCleaner
+from actors.execution.disks.disk_cleaner import DiskCleaner
 from actors.execution.folder_service.kept import Membership
-from actors.execution.kept_logs import KeptLogs
-from actors.execution.run_log import RunLog
+from actors.execution.results.kept_logs import KeptLogs
+from actors.execution.results.run_log import RunLog
 from actors.model import keys
 from actors.model.gpu import GpuRequest
 from actors.model.keeping import FOREVER_MS, Keep

@@ -16,7 +16,7 @@ from actors.core.files import holders, references
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
 from actors.errors import Busy, Conflict, Corrupt, InvalidInput, NodeUnreachable, NotFound, TooLarge
-from actors.execution.trees import Trees
+from actors.execution.inputs.trees import Trees
 from actors.files.pushes import UnfinishedPushes
 from actors.folders.dataset_reading import LocalPack
 from actors.folders.packing import FileChanged, pack, walk

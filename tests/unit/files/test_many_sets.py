@@ -9,7 +9,7 @@ from actors.controllers.file_sets import FileSetHome
 from actors.core.files import holders, references
 from actors.core.files.listing import Summary, digest_of
 from actors.core.store.txn import Txn
-from actors.execution import uploads
+from actors.execution.results import uploads
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.file_set import FileSet

@@ -12,7 +12,7 @@ from actors import limits
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.work_port import ARCHIVE
 from actors.core.job.kept_files.artifacts import Collected
-from actors.execution import file_errors
+from actors.execution.inputs import file_errors
 from actors.folders.archives import TAR_END, tar_header
 from actors.folders.packing import pack, walk
 from actors.model.job_files import FileSource

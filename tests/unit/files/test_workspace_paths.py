@@ -21,7 +21,7 @@ from actors.errors import Busy, Conflict
 from actors.execution.folder_service import workspace_paths
 from actors.execution.folder_service.kept import InSlot, KeptFolders, Membership
 from actors.execution.folder_service.workspaces import WorkspaceFolders
-from actors.execution.move_keeper import MoveProgress
+from actors.execution.moving.move_keeper import MoveProgress
 from actors.files.threads import FileThreads
 from actors.model import keys
 from actors.runtime.hosts.clock import SystemClock

@@ -13,9 +13,9 @@ from actors.backends.tree_directories import TreeDirectories
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import digest_of
 from actors.execution.folder_service.kept import Membership
-from actors.execution.git_files import GitFiles
-from actors.execution.trees import Trees
-from actors.execution.working_directories import WorkingDirectories
+from actors.execution.inputs.git_files import GitFiles
+from actors.execution.inputs.trees import Trees
+from actors.execution.inputs.working_directories import WorkingDirectories
 from actors.folders.packing import Packed
 from actors.model import keys
 from actors.model.job_files import Artifacts, Upload

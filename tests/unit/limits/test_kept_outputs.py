@@ -19,8 +19,8 @@ from actors.core.retention.sole_copies import of_set
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Txn
 from actors.execution.folder_service.kept import Membership
-from actors.execution.kept_outputs import KeptOutputs
-from actors.execution.run_log import RunLog
+from actors.execution.results.kept_outputs import KeptOutputs
+from actors.execution.results.run_log import RunLog
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job import Output

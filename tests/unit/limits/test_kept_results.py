@@ -15,7 +15,7 @@ from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
 from actors.errors import ReadOnly
-from actors.execution.disk_cleaner import DiskCleaner
+from actors.execution.disks.disk_cleaner import DiskCleaner
 from actors.files.finished_sets import FinishedSets
 from actors.files.spare_sets import SpareSets
 from actors.model import keys

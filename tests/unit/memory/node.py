@@ -42,7 +42,7 @@ from actors.core.store.txn import Committed, Txn
 from actors.core.supervisor.log_record import STDERR, STDOUT, LogRecord
 from actors.errors import Conflict, NotFound, ReadOnly
 from actors.execution.gpus import Gpus
-from actors.execution.run_log import RunLog
+from actors.execution.results.run_log import RunLog
 from actors.execution.scheduler import Scheduler
 from actors.files.node_files import NodeFiles
 from actors.history.load_series import LoadSeries

@@ -6,7 +6,7 @@ from actors.core.files.work_port import CopyReport
 from actors.core.job.files.copies import copy_notice
 from actors.errors import NotFound
 from actors.execution.folder_service.kept import Membership
-from actors.execution.state_copies import LiveState, StateCopies
+from actors.execution.moving.state_copies import LiveState, StateCopies
 from actors.model import keys
 from tests.integration.node_process import until
 from tests.unit.http.facade import facade

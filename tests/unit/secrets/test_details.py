@@ -17,8 +17,8 @@ from actors.core.security import secret_forms
 from actors.core.security.masking import with_texts
 from actors.core.supervisor.launch import Container, Launch, SecretValues
 from actors.core.supervisor.supervisor_protocol import ExitRecord, Held
-from actors.execution.attempt_secrets import AttemptSecrets
-from actors.execution.run_log import Archive, Archived
+from actors.execution.attempt.attempt_secrets import AttemptSecrets
+from actors.execution.results.run_log import Archive, Archived
 from actors.execution.slot import Begin, ExecutorSlot
 from actors.execution.supervisor_link import HeldNow
 from actors.model import keys

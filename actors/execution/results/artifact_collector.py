@@ -29,10 +29,10 @@ from actors.core.python.variables import RESULT_FILES
 from actors.core.text.artifact_paths import all_as_collected, as_collected, relative_only
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, JobdError, ReadOnly
-from actors.execution.file_errors import final_cause, patiently
 from actors.execution.folder_service.attempts import AttemptFolders
-from actors.execution.uploads import Uploads
-from actors.execution.work_store import WorkStore
+from actors.execution.inputs.file_errors import final_cause, patiently
+from actors.execution.inputs.work_store import WorkStore
+from actors.execution.results.uploads import Uploads
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.folders.packing import Packed, Store

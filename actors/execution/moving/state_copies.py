@@ -28,7 +28,7 @@ from actors.core.store.txn import Committed
 from actors.errors import JobdError
 from actors.execution.folder_service.kept import Membership
 from actors.execution.folder_service.remote import JobFolders
-from actors.execution.run_log import CopyRunningLog
+from actors.execution.results.run_log import CopyRunningLog
 from actors.files.messages import CopySet
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker

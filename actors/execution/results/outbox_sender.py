@@ -23,7 +23,7 @@ from actors.core.storage.voter_copies import COPIES_LEVEL, Original, Progress
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.execution.keep_awake import StayAwake
-from actors.execution.run_log import OutboxGrew, ReadOutbox
+from actors.execution.results.run_log import OutboxGrew, ReadOutbox
 from actors.runtime import (
     After,
     Answered,

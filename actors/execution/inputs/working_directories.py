@@ -32,14 +32,14 @@ from actors.core.job.launch import with_build_files, with_own_volume
 from actors.core.supervisor.launch import Launch, Volume, Work
 from actors.core.supervisor.supervisor_protocol import WorkerFiles
 from actors.errors import Corrupt, JobdError, NotFound, ReadOnly, Unavailable
-from actors.execution.artifact_collector import ArtifactCollector
-from actors.execution.file_errors import final_cause, patiently
 from actors.execution.folder_service.attempts import AttemptFolders
-from actors.execution.git_files import GitFiles
-from actors.execution.trees import Trees
-from actors.execution.uploads import Uploads
-from actors.execution.url_files import UrlFiles
-from actors.execution.work_store import WorkStore
+from actors.execution.inputs.file_errors import final_cause, patiently
+from actors.execution.inputs.git_files import GitFiles
+from actors.execution.inputs.trees import Trees
+from actors.execution.inputs.url_files import UrlFiles
+from actors.execution.inputs.work_store import WorkStore
+from actors.execution.results.artifact_collector import ArtifactCollector
+from actors.execution.results.uploads import Uploads
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.folders.modes import apply_umask

@@ -11,7 +11,7 @@ from actors import limits
 from actors.core.files.objects import OpenObjects, destinations
 from actors.core.text.object_url import ObjectUrl
 from actors.errors import JobdError
-from actors.execution.url_files import objects_for
+from actors.execution.inputs.url_files import objects_for
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.folders.packing import Packed

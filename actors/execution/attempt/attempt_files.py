@@ -47,7 +47,7 @@ from actors.core.store.view import View
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import ExitRecord, WorkerFiles
 from actors.execution.folder_service.kept import InSlot
-from actors.execution.working_directories import WorkingDirectories
+from actors.execution.inputs.working_directories import WorkingDirectories
 from actors.files.keeper import RunFileTask
 from actors.files.node_files import NodeFiles
 from actors.model import keys

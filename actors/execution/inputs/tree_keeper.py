@@ -12,7 +12,7 @@ import msgspec
 from actors import addresses
 from actors.core.store.view import Change, View
 from actors.errors import JobdError
-from actors.execution.trees import Trees, TreeWait
+from actors.execution.inputs.trees import Trees, TreeWait
 from actors.files.keeper import RunFileTask
 from actors.model import keys
 from actors.model.job_files import FileSource

@@ -9,8 +9,8 @@ import msgspec
 
 from actors import addresses
 from actors.core.job.files.moves import Move
-from actors.execution.moves import Moves
-from actors.execution.outbox_sender import AskSending, SendingState
+from actors.execution.moving.moves import Moves
+from actors.execution.results.outbox_sender import AskSending, SendingState
 from actors.files.keeper import RunFileTask
 from actors.files.messages import SetCopied
 from actors.files.node_files import NodeFiles

@@ -21,7 +21,7 @@ from actors.core.security.job_token import job_token
 from actors.core.spec.job_types import JobType
 from actors.core.store.view import View
 from actors.core.supervisor.launch import Launch
-from actors.execution.working_directories import WorkingDirectories
+from actors.execution.inputs.working_directories import WorkingDirectories
 from actors.model import keys
 from actors.model.gpu import Card
 from actors.model.job import Attempt

@@ -18,7 +18,7 @@ from actors.core.timing.ageing import Ageing
 from actors.core.worth import Result, Worth, breaks_promise, worth_of
 from actors.errors import JobdError
 from actors.execution.folder_service.kept import Membership
-from actors.execution.run_log import DropLog, ListStored
+from actors.execution.results.run_log import DropLog, ListStored
 from actors.model import keys
 from actors.model.keeping import Deletion, Reason
 from actors.runtime import Clock

@@ -24,7 +24,7 @@ from actors.core.retention.outputs import pending_result
 from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError
 from actors.execution.folder_service.kept import Membership
-from actors.execution.run_log import FindOutput, ListOutputs, PruneOutputs
+from actors.execution.results.run_log import FindOutput, ListOutputs, PruneOutputs
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.folders.packing import Packed, Store, pack, walk

@@ -1,0 +1,1 @@
+"""Measure this node's disks, and clean them when space is low."""

@@ -1,0 +1,1 @@
+"""Prepare an attempt's working directory, with its files, repositories and datasets."""

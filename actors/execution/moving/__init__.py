@@ -1,0 +1,1 @@
+"""Copy the saved state of jobs between nodes."""

@@ -1,0 +1,1 @@
+"""Keep what attempts leave behind: their artifacts, logs and outputs."""
