@@ -124,7 +124,7 @@ def _local_workspace(spec: Any, start: Path, seen: Mapping[str, Version]) -> Loc
         is_own = project and isinstance(given, dict) and project.is_for(given.get("id"))
         return project if is_own else None
     if why := workspace_refusal(spec):
-        raise InvalidInput(why, remedy=workspace_remedy(spec.get("type")))
+        raise InvalidInput(why, remedy=workspace_remedy(spec))
     local = at(given)
     if project and project.folder != local.folder:
         raise InvalidInput(

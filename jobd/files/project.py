@@ -278,7 +278,9 @@ def packages_of(folder: Path, choices: tuple[str, ...], *, is_command: bool) -> 
     if len(extras) < len(choices) or (extras and not is_declared):
         raise InvalidInput(
             f"these extras and groups need a uv.lock, but {folder} has none",
-            remedy="Run `uv lock` in your project, or list the packages in `dependencies`.",
+            remedy="Run `uv lock` in your project."
+            if owner.is_file()
+            else f"Declare them in a {_PYPROJECT}, or leave them out.",
         )
     if not (is_listed or is_declared):
         _check_no_other_list(folder, is_command=is_command)

@@ -246,9 +246,11 @@ class JobModule:
                 with open(str(module.__file__), "rb") as file:  # noqa: PTH123
                     self._source = importlib.util.decode_source(file.read())
             except FileNotFoundError:
+                remedy = "send it with `code` or `files`"
+                if os.path.isfile(f"{module.__file__}.py"):  # noqa: PTH113
+                    remedy = f"write `module: {self.path}.py`"
                 raise ModuleNotFoundError(
-                    f"{self.path} is not in the job's working directory; "
-                    "send it with `code` or `files`"
+                    f"{self.path} is not in the job's working directory; {remedy}"
                 ) from None
         code = self._code or compile(self._source, self.path, "exec", dont_inherit=True)
         exec(code, module.__dict__)  # noqa: S102 - this is the job

@@ -16,10 +16,6 @@ from actors.model.notice import Notice
 _Kind = Literal["pipeline", "secret"]
 
 _COMPARED: Final = 1000  # names that may be meant; to compare all takes too long for a door
-_REMEDIES: Final[dict[_Kind, str]] = {
-    "pipeline": "create it first: `jobctl apply -f FILE`",
-    "secret": "create it first: `jobctl secret put NAME`",
-}
 
 
 def unknown(view: View, kind: str, name: str, *, suggests: bool = True) -> str:
@@ -56,7 +52,8 @@ def check_known(
     if missing:
         told = [Problem(*place, unknown(view, kind, name)) for name, place in missing]
         if kind != "secret":
-            raise InvalidSpec(told, remedy=_REMEDIES[kind])
+            raise InvalidSpec(told, remedy="create it first: `jobctl apply -f FILE`")
         bare = [Problem(*place, f"there is no secret {name}") for name, place in missing]
-        raise InvalidSpec(bare, remedy=_REMEDIES[kind], for_admins=told)
+        remedy = f"create it first: `jobctl secret put {missing[0][0]}`"
+        raise InvalidSpec(bare, remedy=remedy, for_admins=told)
     return tuple([exists(f"{kind}/{name}") for name in dict.fromkeys(name for name, _ in named)])

@@ -87,7 +87,7 @@ _OWNERS: Final = {
 _ELSEWHERE: Final = {
     type_: JOB_HINTS
     | {k: f"{k} belongs to type {_OWNERS[k]}, not {type_}" for k in _ALL.keys() - keys.keys()}
-    | {"workspace": f"{ONLY_COMMANDS}; {workspace_remedy(type_)}"}
+    | {"workspace": f"{ONLY_COMMANDS}; {workspace_remedy({'type': type_})}"}
     | JOB_TYPES[type_].hints
     for type_, keys in _KEYS.items()
 }

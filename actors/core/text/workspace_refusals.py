@@ -31,7 +31,7 @@ def workspace_refusal(job: Mapping[str, Any]) -> str:
         return "tasks run at the same time, so they can't share a workspace"
     if job.get("cache"):
         return "a job in a workspace can't have `cache`, because it may read any file there"
-    if _mapping(job, "placement").get("pool") or job.get("pool"):
+    if _has_pool(job):
         return "a workspace is on a node, so its jobs can't run in a pool"
     if any(key.startswith("copy_every") for key in checkpoint):
         return "a workspace has no copies, so its jobs can't have `copy_every`"
@@ -40,11 +40,14 @@ def workspace_refusal(job: Mapping[str, Any]) -> str:
     return ""
 
 
-def workspace_remedy(job_type: object) -> str:
-    """Return what a job of some type can use instead of a workspace."""
-    if job_type in ("command", "python"):
-        return FRESH_FOLDER
-    return _RESUMED_CONTAINER if job_type == "container" else "remove `workspace`"
+def workspace_remedy(job: Mapping[str, Any]) -> str:
+    """Return what you can do about a job whose workspace is refused."""
+    job_type = job.get("type")
+    if job_type not in ("command", "python"):
+        return _RESUMED_CONTAINER if job_type == "container" else "remove `workspace`"
+    if job_type == "command" and _has_pool(job):  # only some kinds of pools take a project
+        return "leave out the pool"
+    return "leave out cwd" if job.get("cwd") else FRESH_FOLDER
 
 
 def overruled_checkpoint(job: Mapping[str, Any]) -> Notice | None:
@@ -64,6 +67,10 @@ def overruled_checkpoint(job: Mapping[str, Any]) -> Notice | None:
     else:
         return None
     return Notice("overruled_checkpoint", text, f"remove the setting or, {FRESH_FOLDER}")
+
+
+def _has_pool(job: Mapping[str, Any]) -> bool:
+    return bool(_mapping(job, "placement").get("pool") or job.get("pool"))
 
 
 def _mapping(job: Mapping[str, Any], key: str) -> dict[str, Any]:

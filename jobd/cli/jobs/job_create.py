@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import click
 
-from actors.core.text.workspace_refusals import overruled_checkpoint
+from actors.core.text.workspace_refusals import FRESH_FOLDER, overruled_checkpoint, workspace_remedy
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import (
@@ -272,7 +272,9 @@ def _check_sweep(typed: TypedLine, file: str | None, workspace_flag: str | None)
     """Raise Failure unless a sweep can submit this spec several times."""
     if (noun := created_noun(typed.spec)) != "job":
         raise Failure(f"--sweep submits jobs, but this creates a {noun}", exit_code=USAGE)
-    if workspace := _values(typed.spec).get("workspace"):
+    values = _values(typed.spec)
+    # A job that can't have a project either gets the usual refusal of its workspace.
+    if (workspace := values.get("workspace")) and workspace_remedy(values) == FRESH_FOLDER:
         from jobd.cli.jobs.advice.workspace_sweep import sweep_refusal
 
         beside_file = Path(file or "").parent / (workspace if isinstance(workspace, str) else "")

@@ -37,6 +37,7 @@ _PROBLEM: Final = re.compile(r"\[(?:ERROR|WARNING)\] (.+)(?:\s+(.+:\d+):\d+:$)?"
 _NOT_NODE: Final = (
     f"The modules of Node.js, such as `fs`, are not available to jobs of type js; {WAYS_TO_A_FILE}."
 )
+_ONLY_IN_NODE: Final = ("child_process", "fs", "http", "https", "net", "os")
 _TIMEOUT_S: Final = 300
 
 
@@ -65,7 +66,7 @@ def bundled(file: Path, package: str) -> str:
     """Return a module with all of its imports and a source map. Raises Failure."""
     programs = (shutil.which("esbuild", path=each / ".bin") for each in _node_modules(file))
     if (esbuild := next(filter(None, programs), None)) is None:
-        if package.startswith("node:"):
+        if package.startswith("node:") or package.partition("/")[0] in _ONLY_IN_NODE:
             raise Failure(f"{file.name} imports {package}", remedy=_NOT_NODE, exit_code=USAGE)
         raise Failure(
             f"{file.name} imports the package {package}, and bundling it needs esbuild",

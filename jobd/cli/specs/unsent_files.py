@@ -86,7 +86,10 @@ def unsent_in(document: Document) -> Notice | None:
     if not missing:
         return None
     paths = sorted(missing)
-    return unsent_notice(unsent_sentence(paths), f"Add `files: {json.dumps(paths)}` to the spec")
+    remedy = f"Add `files: {json.dumps(paths)}` to the spec"
+    if "files" in spec:  # a spec can't have that key twice
+        remedy = f"Add {', '.join(paths)} to the spec's `files`"
+    return unsent_notice(unsent_sentence(paths), remedy)
 
 
 def command_words(job: dict[str, Any]) -> list[str]:

@@ -115,3 +115,15 @@ def setting(start: str, file: str = "job.yaml") -> Step:
         return reader.type(screen.line)
 
     return step
+
+
+def edit(said: str, old: str, new: str, file: str = "job.yaml") -> Step:
+    """Follow advice that leaves a value to you. The change applies to the line and to a file."""
+
+    def step(reader: Reader, screen: Screen) -> Screen:
+        assert said in " ".join(screen.text.split()), screen
+        if (path := reader.folder / file).exists():
+            path.write_text(path.read_text().replace(old, new))
+        return reader.type(screen.line.replace(old, new))
+
+    return step

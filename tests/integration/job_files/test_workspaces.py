@@ -443,8 +443,10 @@ def test_the_line_of_a_refused_sweep_brings_the_prepared_data_and_no_checkpoint(
     else:
         refused = project.run(script, *sweep, code=None)
     assert refused.code and "each other's checkpoints" in refused.err
-    line = re.findall(r"`(.+?)`", refused.err)[-1].replace("DATA", "data/train.bin")
-    assert "warning" not in follow_advice(project, line).err
+    assert "add --from-job" in refused.err
+    project.run("true", "--name", "prepared", "--set", "artifacts=[data/train.bin]")
+    _, verb, *words = shlex.split(refused.err.split("`")[1])
+    assert "warning" not in project.jobctl(verb, "--from-job", "prepared", *words, code=0).err
 
 
 def test_the_hint_of_compare_takes_only_the_runs_of_this_folder(project, tmp_path, monkeypatch):

@@ -29,6 +29,8 @@ KUBERNETES = {
         f"""--image IMAGE --set 'files=[{{"source": "sub", "target": "."}}]' {TRAIN}""",
     ),
     "a plain command": (f"--send train.py {TRAIN}", f"--image IMAGE --send train.py {TRAIN}"),
+    "an unsent script": (TRAIN, f"--image IMAGE --send train.py {TRAIN}"),
+    "a shell": ("'python train.py | cat'", "--image IMAGE --send train.py 'python train.py | cat'"),
     "a build": (
         "--build . --build-arg V=1 --get model/",
         "--image IMAGE --send . --get model/",
@@ -40,7 +42,11 @@ RAY = {
     "a build without a command": ("--build .", "--project . -- COMMAND"),
     "an image": (f"--image x --send . {TRAIN}", f"--project . {TRAIN}"),
     "an image and a project": (f"--image x --project . {TRAIN}", f"--project . {TRAIN}"),
-    "an image without a project": (f"--image x --send sub {TRAIN}", f"--send sub {TRAIN}"),
+    "an image without a project": (
+        f"--image x --send sub {TRAIN}",
+        f"--send train.py --send sub {TRAIN}",
+    ),
+    "a port": (f"--image x --send . -p 80 {TRAIN}", f"--project . {TRAIN}"),
     "Docker's usual line": (f"-v .:/app -w /app --image x {TRAIN}", f"--project . {TRAIN}"),
 }
 CASES = {
@@ -75,7 +81,14 @@ def test_the_printed_line_is_accepted(served, jobctl, kind, typed, better):
     line = printed_line(refused)
     assert line.replace(" --pool big -d", "") == f"run {better}"
     made = jobctl(*shlex.split(line), code=0)
+    assert "warning" not in made.err
     assert json.loads(jobctl("job", "get", made.text.strip(), "-o", "json").out)["pool"] == "big"
+
+
+def test_no_image_is_recommended_in_a_pool_without_containers(served, jobctl):
+    served.node.pools["big"] = BIG
+    assert "--image" in jobctl("run", "-d", "redis:7", code=0).err
+    assert "--image" not in jobctl("run", "--pool", "big", "-d", "redis:7", code=0).err
 
 
 def test_a_build_is_refused_with_the_line_that_pushes_its_image(served, jobctl):
@@ -114,6 +127,7 @@ def test_a_line_that_cannot_continue_a_workspaces_run_says_so(served, jobctl, ge
             {"type": "container", "image": "x", "project": "."},
             "send the folder in `files`",
         ),
+        ("kubernetes", {"shell": "date", "workspace": "."}, "leave out the pool"),
         (
             "ray",
             {"type": "container", "image": "x"},

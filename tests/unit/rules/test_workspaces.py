@@ -322,7 +322,8 @@ def test_work_that_needs_fresh_folders_is_refused_before_a_workspace_exists(
 ):
     monkeypatch.chdir(tmp_path)
     ran = jobctl("run", "--workspace", ".", *flags.split(), "--", "echo", "{lr}")
-    assert ran.code and "workspace" in ran.err and "--project" in ran.err
+    remedy = "leave out the pool" if "--pool" in flags else "--project"
+    assert ran.code and "workspace" in ran.err and remedy in ran.err
     assert not any(tmp_path.iterdir()) and not served.api("GET", "/workspaces").json["items"]
 
 

@@ -172,7 +172,7 @@ def misfit(view: View, node: str, spec: JobSpec) -> Conflict | None:
     """Return the error for a run if the node of its workspace can never run it."""
     if not (lacks := lasting_obstacles(view, node, spec)):
         return None
-    remedy = "to move the workspace, name another node with --node"
+    remedy = "change the request, or add a node that fits and name it with --node"
     if fitting := _fitting_node(view, spec):
         remedy = f"to move the workspace to a node that fits, add `--node {name_of(view, fitting)}`"
     return Conflict(

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.kinds import Field, either, record, text
 from actors.core.spec.problems import Problems
-from actors.core.text.workspace_refusals import FRESH_FOLDER, workspace_refusal
+from actors.core.text.workspace_refusals import workspace_refusal, workspace_remedy
 from actors.model.ids import ID_RE
 from actors.model.job_files import FileSource
 from actors.model.spec import Checkpoint
@@ -35,7 +35,7 @@ def take_workspace(written: Values, values: Values, problems: Problems) -> None:
     if values.get("workspace") is None:
         return
     if why := workspace_refusal(written):
-        problems.add(("workspace",), f"{why}; {FRESH_FOLDER}")
+        problems.add(("workspace",), f"{why}; {workspace_remedy(written)}")
     if isinstance(values["workspace"], str):  # a node refuses an unsent path
         values["files"] = (*(values.get("files") or ()), FileSource(source=values.pop("workspace")))
     values["checkpoint"] = replace(values.get("checkpoint") or Checkpoint(), folder=True)

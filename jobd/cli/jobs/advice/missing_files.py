@@ -50,10 +50,11 @@ def missing_files_notice(typed: TypedLine) -> Notice | None:
 def _cause_and_line(typed: TypedLine, spec: dict[str, Any]) -> tuple[str, str]:
     paths = unsent_files(spec, Path())
     script = _script_taken_for_program(typed, spec)
-    if script.endswith(".js") and _uses_jobd(Path(script)):
-        return f"{script} uses `jobd`, which Node.js lacks.", typed.with_flags("-t", "js")
-    if script.endswith((".ts", ".mts")) and len(typed.command) == 1 and not _start_of(script):
-        return f"{script} is TypeScript, not a program.", typed.with_flags("-t", "js")
+    if module := _as_module(script):
+        type_, cause = module
+        takes_words = type_ == "wasm" or list(typed.command) == [script]
+        fits = takes_words and typed.would_take(type=type_, module="main")
+        return (cause, typed.with_flags("-t", type_)) if fits else ("", "")
     if script:
         if not (start := _start_of(script)):
             return "", ""  # it is no script, so sending it wouldn't help
@@ -79,6 +80,17 @@ def _script_taken_for_program(typed: TypedLine, spec: dict[str, Any]) -> str:
     is_file = os.path.isfile(first) and not Path(first).is_absolute()  # noqa: PTH113 - never raises
     is_typed = typed.command[0].startswith(first)
     return first if is_file and is_typed and not shutil.which(first) else ""
+
+
+def _as_module(script: str) -> tuple[str, str] | None:
+    """Return the type of job that a file needs, and why a command can't run that file."""
+    if script.endswith(".js") and _uses_jobd(Path(script)):
+        return "js", f"{script} uses `jobd`, which Node.js lacks."
+    if script.endswith((".ts", ".mts")) and not _start_of(script):
+        return "js", f"{script} is TypeScript, not a program."
+    if script.endswith((".wasm", ".wat")):
+        return "wasm", f"{script} is WebAssembly, not a program."
+    return None
 
 
 def _uses_jobd(script: Path) -> bool:

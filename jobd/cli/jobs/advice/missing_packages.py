@@ -50,7 +50,7 @@ def missing_packages_advice(
         return Advice(text) if has_project else None
     if "dependencies" in spec.get("backend", {}):
         file = "pyproject.toml" if file == "uv.lock" else file
-        return Advice(f"If the job lacks a package, add it to {file}, or choose an --extra.")
+        return Advice(f"If the job lacks a package, add it to {file}.")
     if "cwd" in spec:
         return None
     return Advice(
@@ -70,7 +70,7 @@ def _lacks_program(spec: dict[str, Any]) -> bool:
     program = spec["argv"][0]
     is_python = re.fullmatch(r"python[\d.]*|pip3?|uv", program) is not None
     has_project = "dependencies" in spec.get("backend", {})
-    return is_python or (has_project and "/" not in program) or _is_in_environment(program)
+    return is_python or (has_project and not {"/", " "} & {*program}) or _is_in_environment(program)
 
 
 def _is_in_environment(program: str) -> bool:

@@ -41,6 +41,9 @@ def _instead_of(client: Client, typed: TypedLine) -> Advice | None:
         )
     if program.endswith((".yaml", ".yml", ".json")):
         return Advice("To run a spec file:", jobctl_line("run", "-f", program), replaces_cause=True)
+    if not args and " " in program:
+        in_shell = typed.with_command(["sh", "-c", program]).with_flags()
+        return Advice("To run this line in a shell:", in_shell, replaces_cause=True)
     if args and args[0].partition("=")[0] == "--image":
         return Advice("Put jobctl's flags before the command:", jobctl_line("run", *args))
     _, name = split_kind(program)
@@ -62,7 +65,11 @@ def _image_advice(typed: TypedLine) -> Advice | None:
     program, *args = typed.command
     has_flags = bool(args) and args[0].startswith("-") and args[0] != "--"
     is_program = (has_flags and ":" not in program) or os.path.lexists(program)
-    if is_program or "--project" in typed.sending_flags or not re.fullmatch(_IMAGE, program):
+    if is_program or not re.fullmatch(_IMAGE, program):
+        return None
+    # A pool that has accepted a command runs no containers.
+    is_in_pool = isinstance(typed.spec, dict) and typed.spec.get("placement", {}).get("pool")
+    if is_in_pool or not typed.would_take(type="container", image=program):
         return None
     if args and "--" not in typed.arguments:
         args.insert(0, "--")

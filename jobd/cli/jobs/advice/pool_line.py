@@ -12,6 +12,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.screen_reads import if_available
 from jobd.cli.jobs.advice.typed_line import TypedLine
+from jobd.cli.specs.unsent_files import unsent_files
 from jobd.client.endpoints import Ops
 from jobd.files.local_paths import artifact_paths
 
@@ -19,6 +20,7 @@ _IMAGE: Final = "IMAGE"
 _OF_PROJECTS: Final = ("--workspace", "--project", "--extra", "--group")
 _OF_BUILDS: Final = ("--build", "--build-arg", "--target", "--dockerfile")
 _OF_CONTAINERS: Final = ("--image", "-v", "--volume", "-w", "--workdir", "--cwd", "-t", "--type")
+_OF_PORTS: Final = ("-p", "--port")
 _FROM_SCRATCH: Final = (
     " That job starts from scratch, unless you first download the workspace's saves to your folder."
 )
@@ -61,6 +63,8 @@ def _on_kubernetes(typed: TypedLine, spec: _Spec) -> str:
         files = json.dumps([{"source": folder, "target": "."}])
         flags += ["--send", "."] if _is_here(folder) else ["--set", f"files={files}"]
         typed = typed.without("--send", (".", "./"))
+    else:
+        flags += _sending(spec)
     line = _without(typed, *_OF_PROJECTS, *_OF_BUILDS).with_flags(*flags, *_resuming(typed, spec))
     if spec.get("build"):
         return f"Replace {_IMAGE} with a name in your registry in `{_push(spec)} && {line}`."
@@ -73,8 +77,8 @@ def _on_ray(typed: TypedLine, spec: _Spec) -> str:
     sent = [*spec.get("files", ()), *(str(e).partition(":")[0] for e in spec.get("volumes", ()))]
     folder = _folder(spec) or next(filter(_is_here, sent), "")
     if spec["type"] == "container":
-        typed = _without(typed, *_OF_BUILDS, *_OF_CONTAINERS)
-    flags = [*(["--project", folder] if folder else []), *_resuming(typed, spec)]
+        typed = _without(typed, *_OF_BUILDS, *_OF_CONTAINERS, *_OF_PORTS)
+    flags = [*(["--project", folder] if folder else _sending(spec)), *_resuming(typed, spec)]
     line = _without(typed, "--workspace", "--project").with_flags(*flags)
     if not typed.command:
         return f"Replace COMMAND with your program in `{line.removesuffix(' --')} -- COMMAND`."
@@ -87,6 +91,10 @@ def _folder(spec: _Spec) -> str:
     context = build.get("context") if isinstance(build, dict) else build
     given = (spec.get("project"), spec.get("workspace"), context)
     return next((each for each in given if isinstance(each, str)), "." if given[1] else "")
+
+
+def _sending(spec: _Spec) -> list[str]:
+    return [word for path in unsent_files(spec, Path()) for word in ("--send", path)]
 
 
 def _is_here(path: object) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any, Final
 
@@ -12,13 +13,14 @@ from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.screen_reads import hinted_id, needing_run_scope
 from jobd.cli.jobs.advice.missing_dataset import missing_dataset_advice
 from jobd.cli.jobs.advice.missing_files import missing_files_advice
-from jobd.cli.jobs.advice.missing_packages import missing_packages_advice
+from jobd.cli.jobs.advice.missing_packages import end_of_log, missing_packages_advice
 from jobd.cli.jobs.advice.missing_program import missing_program_advice
 from jobd.cli.jobs.advice.old_paths import old_path_advice
 from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.cli.jobs.advice.unsent_download import unsent_download_advice
 
 _OF_COMMAND: Final = ("exit", "fail_fast", "spawn", "tasks")  # the reasons that blame the command
+_NO_ROOM: Final = re.compile("No space left on device|disk is full")
 
 
 def remedies(
@@ -30,7 +32,7 @@ def remedies(
             yield missing_dataset_advice(client, job, typed)
             yield unsent_download_advice(client, job, typed)
         # A job that has saved its work must have found its script.
-        if typed and not has_checkpoint(job):
+        if typed and (job["reason"] == "spawn" or not has_checkpoint(job)):
             yield missing_files_advice(typed)
         yield missing_packages_advice(client, job, typed)
         if typed:
@@ -61,4 +63,7 @@ def _empty_start_advice(spec: dict[str, Any]) -> Advice | None:
 def _resume_advice(client: Client, job: dict[str, Any], typed: TypedLine | None) -> Advice:
     flags = typed.sending_flags if typed else ()
     command = jobctl_line("run", "--resume", hinted_id(client, job["id"]), *flags)
-    return Advice(needing_run_scope(client, "To continue from the checkpoint"), command)
+    lead = "To continue from the checkpoint"
+    if job["state"] == "failed" and _NO_ROOM.search(job["detail"] + end_of_log(client, job["id"])):
+        lead = "Free some space on the node first. Then continue from the checkpoint"
+    return Advice(needing_run_scope(client, lead), command)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from jobd.cli.base.ending import jobctl_line
-from jobd.cli.specs.documents import Document
+from jobd.cli.specs.documents import Document, findings
 
 
 class TypedLine(NamedTuple):
@@ -36,6 +37,13 @@ class TypedLine(NamedTuple):
         """Return a line that runs another command."""
         before, after = self._around_command()
         return self._replace(arguments=[*before, *command, *after], command=command)
+
+    def would_take(self, **program: str) -> bool:
+        """Return whether the line's other flags are valid for another type of job."""
+        assert isinstance(self.spec, dict), "only a line without -f has a command"
+        others = {key: self.spec[key] for key in self.spec.keys() - {"args", "cmd", "shell"}}
+        problems, _ = findings(Document("-", 1, json.dumps(others | program).encode()))
+        return not problems
 
     def _around_command(self) -> tuple[Sequence[str], Sequence[str]]:
         size = len(self.command)
