@@ -15,8 +15,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO, Final
 
-import msgspec
-
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.incoming import CannotStoreError, incoming
 from actors.backends.job_supervisor.pools.copying import (
@@ -271,7 +269,8 @@ class Link:
         except CopyError as error:
             state_error = error
         end = end.without_state(handover.launch, state_error) if state_error else end
-        self._events.ended(handover.key, msgspec.convert(end, End))
+        caches = tuple((path, size) for path, size in end.skipped_caches)  # they arrive as lists
+        self._events.ended(handover.key, end._replace(skipped_caches=caches))
 
     async def _store_output(self, handover: Handover, size: int, inline: bytes) -> None:
         """Write the output. One that is too large, or no file, stays recognisable as that."""
