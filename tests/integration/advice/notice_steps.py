@@ -46,7 +46,8 @@ def editing(words: str, old: str, new: str = "", file: str = "job.yaml") -> Step
     """Replace some text of a file, and repeat the line. `new` defaults to the printed words."""
 
     def step(reader: Reader, screen: Screen) -> Screen:
-        assert old in (text := (reader.folder / file).read_text())
+        text = (reader.folder / file).read_text()
+        assert old in text
         return writing(words, {file: text.replace(old, new or words.strip("`"))})(reader, screen)
 
     return step

@@ -12,6 +12,8 @@ import pytest
 
 from tests.integration.advice.notice_steps import adding, done, editing, follow, typing, writing
 from tests.integration.advice.reader import command, flags, setting
+from tests.integration.hooks.receiver import receiving
+from tests.integration.node_process import running
 
 __all__ = ["follow"]
 
@@ -47,6 +49,37 @@ def test_hidden_failure(reader, follow, script, advice):
 def test_line_in_cmd(reader, follow, words, new):
     reader.write({"job.yaml": "name: line\ncmd: echo one"})
     assert "one\n" in follow(RUN, editing(words, "cmd: echo one", new)).text
+
+
+@pytest.mark.parametrize(
+    "old", ["environment: {A: $HOME}\nshell: echo $A", "cmd: echo\nargs: [$HOME]"]
+)
+def test_unexpanded_variable(reader, follow, old):
+    reader.write({"job.yaml": f"name: home\n{old}"})
+    step = editing("in a shell", old, "shell: export A=$HOME; echo $A")
+    assert re.search("^/", follow(RUN, step).text, re.MULTILINE)
+
+
+def test_no_alerts(reader, follow, tmp_path):
+    line, local = "jobctl run --notify -- true", {"JOBD_CFG_HOOKS__ALLOWED_NETWORKS": "127.0.0.1"}
+    with receiving() as phone, running(tmp_path / "data", environment=local) as own:
+        reader.variables["JOBD_DATA"] = str(own.data)
+        add = f"jobctl alert add phone {phone.url.replace('http', 'json')}"
+        follow(line, typing("`jobctl alert add`", f"{add} && {line}"))
+
+
+def test_invalid_json_line(reader, follow):
+    done(reader, "jobctl stream create lines")
+    line = "echo '{}' | jobctl stream produce lines"
+    step = typing("correct the JSON", line.format('{"id": 1}'))
+    follow(line.format('{"id": 1,}'), step)
+
+
+def test_process_out_of_memory(reader, follow):
+    line = "jobctl run --memory {} -- sh -c 'head -c 100M /dev/zero | tail -c 99M | wc -c; true'"
+    if "[process_out_of_memory]" not in reader.type(line.format("30MiB")).text:
+        pytest.skip("this machine doesn't limit the memory of jobs")
+    follow(line.format("30MiB"), typing("raise `resources.memory`", line.format("300MiB")))
 
 
 def test_files_not_sent(reader, follow):
@@ -118,7 +151,7 @@ def test_started_over(reader, follow):
     def script(first):
         return (
             f"for n in $(seq {first} 15); do echo epoch $n/15 loss=0.5; echo $n >saved; done\n"
-            "test $JOBD_ATTEMPT = 2 && sleep 1"
+            "test $JOBD_ATTEMPT = 2"
         )
 
     def resume(reader, screen):
@@ -142,6 +175,31 @@ def test_restore_without_hold(reader, follow):
     backup = done(reader, "jobctl backup create ../backups 2>/dev/null").strip()
     line = f"rm -rf ../new && jobctl --data ../new backup restore {backup} | cat"
     follow(line, typing("--hold", line.replace(" | cat", " --hold")))
+
+
+# Pipelines
+
+PIPELINE = "jobctl apply --adopt -f job.yaml && jobctl start flow --wait"
+
+
+def test_empty_output(reader, follow):
+    steps = "a: {shell: 'true'}, b: {cmd: test, args: ['n${steps.a.output}', '=', n1]}"
+    reader.write({"job.yaml": f"name: flow\njobs: {{{steps}}}"})
+    follow(PIPELINE, editing("$JOBD_OUTPUT", "true", "echo 1 >$JOBD_OUTPUT"))
+
+
+def test_missing_value(reader, follow):
+    step = "a: {cmd: 'true', if: inputs.n == 1}"
+    inputs = "inputs: {properties: {n: {}}}"
+    reader.write({"job.yaml": f"name: flow\n{inputs}\njobs: {{{step}}}"})
+    follow(PIPELINE, editing("compare it with `null`", "if:", "if: inputs.n != null &&"))
+
+
+def test_malformed_date(reader, follow):
+    day = "{format: date, default: '1.2.'}"
+    inputs = f"inputs: {{properties: {{day: {day}}}}}"
+    reader.write({"job.yaml": f"name: flow\n{inputs}\njobs: {{a: {{cmd: 'true'}}}}"})
+    follow(PIPELINE, editing("remove its schema's `format`", "format: date, ", " "))
 
 
 # Workspaces
@@ -263,6 +321,12 @@ def test_discarded_changes(reader, follow):
     assert done(reader, "jobctl job download change --to got 2>/dev/null && cat got/sent") == "new"
 
 
+def test_missing_program(reader, follow):
+    reader.write({"job.yaml": "name: absent\ncmd: ./tool\ntrigger: manual"})
+    follow("jobctl apply -f job.yaml", writing("add the file", {"tool": "#!/bin/sh\necho found"}))
+    assert "found\n" in done(reader, "jobctl start absent --follow")
+
+
 def test_uv_settings_ignored(reader, follow):
     reader.write({"requirements.txt": "", "uv.toml": "index-strategy = 'unsafe-best-match'"})
     step = typing("unset that variable", "jobctl run --project . -- true")
@@ -279,9 +343,11 @@ CALL = "python app.py"
 
 
 def functions(reader, body, options=""):
-    child = "@jobd.job\ndef child(): return 7\n"
+    child = "@jobd.job\ndef child(seconds=0): return time.sleep(seconds) or 7\n"
     work = f"@jobd.job({options})\ndef work():\n    {body}\n"
-    reader.write({"app.py": APP, "tasks.py": f"import jobd\n{child}{work}", "requirements.txt": ""})
+    reader.write(
+        {"app.py": APP, "tasks.py": f"import time, jobd\n{child}{work}", "requirements.txt": ""}
+    )
 
 
 def test_repeated_call(reader, follow):
@@ -290,10 +356,10 @@ def test_repeated_call(reader, follow):
     assert "14\n" in follow(CALL, step).text
 
 
-@pytest.mark.parametrize("method", ["result()", "cancel()"])
-def test_abandoned_children(reader, follow, method):
-    functions(reader, "child.submit()", "durable=True")
-    follow(CALL, editing(method, "child.submit()", f"child.submit().{method}", "tasks.py"))
+@pytest.mark.parametrize(("method", "seconds"), [("result()", 0), ("cancel()", 600)])
+def test_abandoned_children(reader, follow, method, seconds):
+    functions(reader, "child.submit(600)", "durable=True")
+    follow(CALL, editing(method, "(600)", f"({seconds}).{method}", "tasks.py"))
 
 
 def test_module_not_sent(reader, follow):

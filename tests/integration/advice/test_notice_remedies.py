@@ -15,12 +15,13 @@ import pytest
 from actors.core.notice_codes import CODES
 from tests.docs.pages import ROOT
 
-CASE_FILES = ("test_spec_remedies.py", "test_job_remedies.py")
+CASE_FILES = ("test_spec_remedies.py", "test_client_remedies.py", "test_job_remedies.py")
 COMMAND_OR_SETTING = re.compile(r"`|(?<!\w)--?[a-zA-Z]|\bjobctl\b|\$[A-Z]")
 
 # These tests need a container engine, several nodes or another costly scene.
 FOLLOWED_ELSEWHERE = {
-    "bytes_as_base64": "integration/python/test_deployed.py::test_a_result_has_one_form_at_any_size",
+    "bytes_as_base64": "integration/python/test_deployed.py::"
+    "test_a_result_has_one_form_at_any_size",
     "left_by_clone": "unit/cli/test_apply_clones.py::"
     "test_they_are_named_until_the_printed_line_has_deleted_them",
     "outdated_image": "integration/containers/test_image_tags.py::"
@@ -128,7 +129,6 @@ NOT_YET_FOLLOWED = [
     "damaged_records",
     "dependencies_skipped",
     "doubtful_sign_ins",
-    "empty_output",
     "expiring_token",
     "file_times_lost",
     "files_left_in_container",
@@ -138,26 +138,18 @@ NOT_YET_FOLLOWED = [
     "ignored_shebang",
     "image_files_not_updated",
     "incomplete_log",
-    "invalid_json_line",
     "killed_for_neighbor",
     "left_usual_node",
     "lost_membership",
-    "malformed_date",
     "map_sends_local_code",
     "memory_not_enforced",
-    "missed_event",
     "missing_import",
-    "missing_program",
-    "missing_value",
     "mixed_datasets",
     "moved_environment",
     "moved_tag",
-    "no_alerts",
-    "no_fitting_node",
     "other_python",
     "other_python_version",
     "other_secret_key",
-    "process_out_of_memory",
     "project_not_built",
     "ray_driver_holds_gpu",
     "redirected_terminal",
@@ -166,7 +158,6 @@ NOT_YET_FOLLOWED = [
     "stranded_artifacts",
     "undecoded_response",
     "unencrypted_token",
-    "unexpanded_variable",
     "unmoved_checkpoint",
     "unreused_worker",
     "unsaved_interruptions",
@@ -187,7 +178,8 @@ def test_each_code_has_a_case_or_a_remedy_without_a_command():
     listed = Counter(
         [*codes_with_cases(), *FOLLOWED_ELSEWHERE, *WITHOUT_COMMAND, *NOT_YET_FOLLOWED]
     )
-    assert not (new := sorted(CODES - listed.keys())), (
+    new = sorted(CODES - listed.keys())
+    assert not new, (
         f"Nothing follows the remedies of {new}. Add test_CODE to {' or '.join(CASE_FILES)} in "
         "tests/integration/advice. If a remedy has no command and no setting, add its code to "
         "WITHOUT_COMMAND in test_notice_remedies.py there."

@@ -1,131 +1,40 @@
-"""The remedies that need no running job, followed on the in-memory node.
+"""The remedies of the warnings about specs, followed on the in-memory node.
 
 `test_notice_remedies.py` finds each case by its name.
 """
 
 from __future__ import annotations
 
-import re
-import shlex
-import subprocess
-from pathlib import Path
-
 import pytest
-import yaml
 
+from actors.core.dag.wait import skip_lost_events
 from actors.model import keys
-from actors.model.codec import SCHEMA
 from tests.integration.advice.notice_steps import adding, done, editing, follow, typing, writing
-from tests.integration.advice.reader import Reader, Screen, command, flags, setting
+from tests.integration.advice.quick_reader import (
+    APPLY,
+    CONTAINER,
+    ELSEWHERE,
+    JOB,
+    SAVED,
+    STEP,
+    SUBMIT,
+    cancelling,
+    desk,
+    fail_newest,
+    line_of,
+    newest,
+    orders,
+    reader,
+    spec,
+    spec_of_newest,
+    suggested,
+)
+from tests.integration.advice.reader import command, setting
 from tests.unit.cli.conftest import jobctl, served
-from tests.unit.memory.topics import topics_of
 from tests.unit.rules import scenes
-from tests.unit.rules.test_client_notices import database
-from tests.unit.rules.work import set_level
+from tests.unit.rules.work import open_tasks, settle, start_pipeline
 
-__all__ = ["follow", "jobctl", "served"]
-
-APPLY, SUBMIT = "jobctl apply -f job.yaml", "jobctl job create -f job.yaml"
-JOB = "name: a\ncmd: 'true'\n"
-CONTAINER = "name: a\ntype: container\nimage: alpine\n"
-SAVED = f"{JOB}trigger: manual\n"
-STEP = "jobs: {s: {cmd: 'true'}}\n"
-ABOUT = "[project]\nname = 'app'\nversion = '1'\n"
-PROJECT = "jobctl run -d --project . -- true"
-# The in-memory node has no GPU and no pool.
-ELSEWHERE = "ignore: [no_fitting_node]\n"
-
-
-class QuickReader(Reader):
-    """A reader whose jobctl runs in the test's process. Only `&&` may follow that command."""
-
-    def __init__(self, jobctl):
-        self.folder, self._jobctl = Path.cwd(), jobctl
-
-    def type(self, line):
-        status, text = 0, ""
-        for part in line.split(" && "):
-            if part.startswith("jobctl "):
-                detached = part.replace("jobctl run ", "jobctl run -d ")  # no job ever starts
-                ran = self._jobctl(*shlex.split(detached)[1:])
-                status, text = ran.code, text + ran.both
-            else:
-                status = subprocess.call(["sh", "-c", part])
-            if status:
-                break
-        return Screen(line, status, text)
-
-
-@pytest.fixture
-def reader(served, jobctl, tmp_path, monkeypatch):
-    set_level(served, SCHEMA)
-    (tmp_path / "shop").mkdir()
-    monkeypatch.chdir(tmp_path / "shop")
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
-    monkeypatch.setenv("UV_OFFLINE", "1")
-    monkeypatch.setenv("UV_PYTHON_DOWNLOADS", "never")
-    return QuickReader(jobctl)
-
-
-@pytest.fixture
-def desk(reader, served, jobctl, monkeypatch):
-    desk = scenes.Desk(served, jobctl, monkeypatch, {})
-    with desk.stack:
-        yield desk
-
-
-@pytest.fixture
-def spec(reader):
-    return lambda text: reader.write({"job.yaml": text})
-
-
-@pytest.fixture
-def orders(desk):
-    """A topic with one record."""
-    desk.stack.enter_context(topics_of(desk.served, Path("../topics").absolute()))
-    desk.served.api("PUT", "/streams/orders", {})
-    desk.served.api("POST", "/streams/orders/records", {"records": [{"data": 1}]})
-
-
-def line_of(scene, desk):
-    return f"jobctl {scene(desk)[0]}"
-
-
-def newest(desk):
-    return desk.served.api("GET", "/jobs").json["items"][0]["id"]
-
-
-def spec_of_newest(desk):
-    return yaml.safe_load(desk.jobctl("get", newest(desk), "--spec", code=0).text)
-
-
-def fail_newest(desk):
-    desk.served.do(desk.node.run, job_id := newest(desk), code=1)
-    return job_id
-
-
-def cancelling(desk, step):
-    """Cancel the job that has just started, before a step."""
-
-    def both(reader, screen):
-        assert "cancel" in screen.text, screen
-        done(reader, f"jobctl cancel {newest(desk)}")
-        return step(reader, screen)
-
-    return both
-
-
-def suggested(wrong):
-    """Replace a word with the one that the warning suggests."""
-
-    def step(reader, screen):
-        meant = re.search(r"did you mean (\S+)\?", screen.text)[1]
-        return editing(meant, wrong)(reader, screen)
-
-    return step
-
-
-# Specs
+__all__ = ["desk", "follow", "jobctl", "orders", "reader", "served", "spec"]
 
 
 def test_ambiguous_filter(reader, spec, follow):
@@ -304,6 +213,26 @@ def test_left_records(desk, spec, follow):
     assert lag(desk, "j") == 1
 
 
+def test_no_fitting_node(desk, follow):
+    desk.add_worker()
+    line = "jobctl run --name j --resumable --node gone -- true"
+    follow(line, typing("`jobctl job update --node`", "jobctl job update j --node pc"))
+    assert spec_of_newest(desk)["placement"] == {"node": "pc"}
+
+
+def test_missed_event(desk, follow):
+    run = start_pipeline(desk.served, {"a": {"cmd": "true", "trigger": {"event": "data:ready"}}})
+    desk.served.do(settle, node := desk.node)
+    skip = skip_lost_events(node.state, keys.wait(run.id, "a"), (node.state.revision + 9, 0), 1)
+    desk.served.do(node.commit, skip)
+
+    def approve(reader, screen):
+        return reader.type(screen.advice("jobctl runs").replace("RUN STEP", f"{run.id} a"))
+
+    follow(f"jobctl get run/{run.id}", approve)
+    assert desk.served.do(open_tasks, node)
+
+
 def test_unread_batch(spec, follow):
     spec(f"{JOB}trigger: {{stream: {{topic: new}}}}")
     follow(APPLY, setting("stdin"))
@@ -376,210 +305,3 @@ def test_useless_grant(reader, spec, follow):
     done(reader, APPLY)
     step = typing("grant job/a instead", "jobctl token create u --only job/a")
     follow("jobctl token create t --only trigger/a", step)
-
-
-# Sent files and projects
-
-
-def test_connection_in_env_file(reader, served, spec, follow):
-    reader.write({"e": f"JOBD_URL={served.url}", "a.py": "1"})
-    spec(f"name: a\ntype: python\nmodule: a.py\n{ELSEWHERE}env_file: e")
-    other = f"environment: {{JOBD_URL: '{served.url}'}}"
-    follow(SUBMIT, editing("JOBD_URL in `environment`", "env_file: e", other))
-
-
-def test_credentials_in_build(reader, follow):
-    reader.write({"Dockerfile": "FROM a", ".gitignore": "prod.env", "prod.env": ""})
-    follow("jobctl run -d --build .", setting("prod.env", ".dockerignore"))
-
-
-def test_credentials_not_sent(reader, spec, follow):
-    index = "[[tool.uv.index]]\nname = 'own'\nurl = 'https://me:hush@index.invalid'"
-    reader.write({"pyproject.toml": ABOUT + index, "value": "hush"})
-    done(reader, "jobctl secret put login --from-file value")
-    spec(f"{JOB}project: .\n#")
-    login = "{UV_INDEX_OWN_USERNAME: {secret: login}, UV_INDEX_OWN_PASSWORD: {secret: login}}"
-    give = editing("UV_INDEX_NAME_USERNAME", "#", f"environment: {login}")
-    follow(SUBMIT, give, editing("login out of the URL", "//me:hush@", "//", "pyproject.toml"))
-
-
-def test_database_copied(reader, follow):
-    reader.write({"a": ""})
-    database("site.db")
-    follow("jobctl run -d --send . -- true", writing(".jobdignore", {".jobdignore": "site.db"}))
-
-
-def test_link_target_not_sent(reader, follow):
-    reader.write({".gitignore": "w", "w": ""})
-    Path("link").symlink_to("w")
-    follow("jobctl run -d --send . -- true", writing(".jobdignore", {".jobdignore": "link"}))
-
-
-def test_dependency_not_installed(reader, follow):
-    reader.write({"pyproject.toml": ABOUT})
-    line = f"echo six >requirements.txt && {PROJECT}"
-    step = typing("requirements.txt, and leave out the extra", line)
-    follow("jobctl run -d --project . --extra gpu -- true", step)
-
-
-@pytest.mark.parametrize(
-    ("words", "more"), [("--extra", "--extra a"), ("`extras` to []", "--set extras=[]")]
-)
-def test_extras_not_chosen(reader, follow, words, more):
-    extras = "[project.optional-dependencies]\na = ['one']\nb = ['two']\n"
-    conflicts = "[tool.uv]\nconflicts = [[{extra = 'a'}, {extra = 'b'}]]"
-    reader.write({"pyproject.toml": ABOUT + extras + conflicts})
-    follow(PROJECT, adding(words, more))
-
-
-@pytest.mark.parametrize("value", ["unsafe-best-match", "first-index"])
-def test_index_hides_versions(reader, follow, value):
-    reader.write({"requirements.txt": "six"})
-    line = "jobctl run -d --project . -e UV_INDEX=https://index.invalid -- true"
-    follow(line, adding(value, f"-e UV_INDEX_STRATEGY={value}"))
-
-
-def test_index_not_used(reader, follow):
-    reader.write({"pyproject.toml": f"{ABOUT}[tool.uv]\nfind-links = ['wheels']"})
-    follow(PROJECT, editing("replace it", "wheels", "https://index.invalid", "pyproject.toml"))
-
-
-def test_index_not_used__of_poetry(reader, follow):
-    source = "name = 'own'\nurl = 'https://index.invalid'\n"
-    declared = f"{ABOUT}[[tool.poetry.source]]\n{source}"
-    reader.write({"pyproject.toml": declared})
-    files = {"pyproject.toml": f"{declared}[[tool.uv.index]]\n{source}"}
-    follow(PROJECT, writing("[[tool.uv.index]]", files))
-
-
-def test_local_source_not_followed(reader, follow):
-    source = """lib = {path = 'lib', marker = "sys_platform == 'linux'"}"""
-    own = f"{ABOUT}dependencies = [\"lib; sys_platform == 'linux'\"]\n[tool.uv.sources]\n{source}"
-    reader.write({"pyproject.toml": own, "lib/pyproject.toml": ABOUT.replace("app", "lib")})
-    follow(PROJECT, command("uv lock", then=PROJECT))
-
-
-def test_lock_not_used(reader, follow):
-    reader.write({"pyproject.toml": f"{ABOUT}dependencies = ['six']", "pdm.lock": ""})
-    follow(PROJECT, writing("export them to requirements.txt", {"requirements.txt": "six==1.16"}))
-
-
-def test_python_version_not_followed(reader, follow):
-    reader.write({"requirements.txt": "six", ".python-version": "system"})
-    follow(PROJECT, writing("such as 3.12", {".python-version": "3.12"}))
-
-
-def test_pins_replaced(desk, follow):
-    resume = typing(
-        "`dependencies`", "jobctl run --resume j --project . --set dependencies=[own==1]"
-    )
-    follow(line_of(scenes.pins_replaced, desk), cancelling(desk, resume))
-    assert "own==1" in spec_of_newest(desk)["dependencies"]
-
-
-def test_resume_keeps_python(desk, follow):
-    line = "echo 3.12 >.python-version && jobctl cancel j && jobctl run --resume j --project ."
-    follow(line_of(scenes.resume_keeps_python, desk), typing("put 3.12 in", line))
-    assert desk.node.state.get(keys.spec(newest(desk))).record.backend["python"] == "==3.12.*"
-
-
-def test_edited_files(reader, desk, follow):
-    reader.write({"a": "old"})
-    done(reader, "jobctl run -d --name j --resumable --send a -- true")
-    fail_newest(desk)
-    reader.write({"a": "new"})
-    follow("jobctl retry j --resume", cancelling(desk, command()))
-
-
-def test_edited_files__of_a_saved_job(reader, desk, spec, follow):
-    reader.write({"a": "old"})
-    spec(f"{SAVED}files: [a]")
-    done(reader, f"{APPLY} && jobctl start a")
-    retry = f"jobctl retry {fail_newest(desk)}"
-    reader.write({"a": "new"})
-    follow(retry, typing("again, and retry with --latest", f"{APPLY} && {retry} --latest"))
-
-
-def test_stored_copy_differs(desk, follow):
-    def correct(reader, screen):
-        written = yaml.safe_load((file := Path("../job.yaml")).read_text())
-        del written["files"][0][screen.advice("set")]
-        written["files"][0] |= yaml.safe_load(screen.advice("source: /"))
-        file.write_text(yaml.safe_dump(written))
-        return reader.type(screen.line)
-
-    follow(line_of(scenes.stored_copy_differs, desk), correct)
-
-
-def test_program_not_sent(reader, spec, follow, tmp_path):
-    reader.write({"../tool.sh": "#!/bin/sh"})
-    spec("name: a\ncmd: ../tool.sh\n#")
-    follow(SUBMIT, editing("a cwd", "#", f"cwd: {reader.folder}"))
-
-
-def test_volume_named_like_folder(reader, spec, follow):
-    reader.write({"models/a": ""})
-    spec(f"{CONTAINER}volumes: ['models:/m']")
-    follow(SUBMIT, editing("./models", "models"))
-
-
-def test_volume_on_other_machine(reader, follow):
-    reader.write({"a": ""})
-    volume = f"-v {reader.folder}:/m"
-    follow(f"jobctl run -d --image alpine {volume}", flags(instead_of=volume))
-
-
-# Commands
-
-
-def test_mistaken_program(desk, follow):
-    follow("jobctl run -d redis:7", command())
-    assert spec_of_newest(desk)["image"] == "redis:7"
-
-
-def test_newest_job_unsuccessful(desk, follow):
-    follow(line_of(scenes.newest_job_unsuccessful, desk), command())
-    assert Path("a").read_text() == "result-0"
-
-
-def test_newer_job_unfinished(desk, follow):
-    def finish_and_look(reader, screen):
-        desk.served.do(desk.node.run, screen.advice("jobctl logs").split()[-1])
-        return command()(reader, screen)
-
-    follow(line_of(scenes.newer_job_unfinished, desk), finish_and_look)
-
-
-def test_one_job_of_sweep(desk, follow):
-    def keep_the_first(reader, screen):
-        return reader.type(f"jobctl job keep {re.search(r'01[0-9a-z]{6,}', screen.text)[0]}")
-
-    follow(line_of(scenes.one_job_of_sweep, desk), command(), keep_the_first)
-
-
-def test_incomplete_comparison(desk, follow):
-    line = line_of(scenes.incomplete_comparison, desk)
-    follow(line, typing("`jobctl get JOB`", f"jobctl get {newest(desk)}"))
-
-
-def test_fragile_cluster(desk, follow):
-    assert "name-w1" in follow(line_of(scenes.fragile_cluster, desk), command()).text
-
-
-def test_incomplete_audit(desk, follow):
-    follow(line_of(scenes.incomplete_audit, desk), command("jobctl audit"))
-
-
-def test_log_expired(desk, follow):
-    def keep_longer(reader, screen):
-        done(reader, screen.advice("jobctl").replace("AGE", "1d"))
-        job_id = desk.fail()
-        desk.node.clock.time_ms += 2 * 3_600_000
-        return reader.type(f"jobctl logs {job_id}")
-
-    follow(line_of(scenes.log_expired, desk), keep_longer)
-
-
-def test_newline_in_secret(desk, follow):
-    line = line_of(scenes.newline_in_secret, desk)
-    follow(line, typing("`printf %s`", f"printf %s hush >value && {line}"))
