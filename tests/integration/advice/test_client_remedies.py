@@ -6,6 +6,8 @@
 from __future__ import annotations
 
 import re
+import sqlite3
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -34,7 +36,6 @@ from tests.integration.advice.quick_reader import (
 from tests.integration.advice.reader import command, flags, setting
 from tests.unit.cli.conftest import jobctl, served
 from tests.unit.rules import scenes
-from tests.unit.rules.test_client_notices import database
 
 __all__ = ["desk", "follow", "jobctl", "reader", "served", "spec"]
 
@@ -65,7 +66,8 @@ def test_credentials_not_sent(reader, spec, follow):
 
 def test_database_copied(reader, follow):
     reader.write({"a": ""})
-    database("site.db")
+    with closing(sqlite3.connect("site.db")) as database:
+        database.execute("create table t (a)")
     follow("jobctl run -d --send . -- true", writing(".jobdignore", {".jobdignore": "site.db"}))
 
 

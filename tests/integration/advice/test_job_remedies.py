@@ -14,6 +14,7 @@ from tests.integration.advice.notice_steps import adding, done, editing, follow,
 from tests.integration.advice.reader import command, flags, setting
 from tests.integration.hooks.receiver import receiving
 from tests.integration.node_process import running
+from tests.support.jobctl import SCRIPT
 
 __all__ = ["follow"]
 
@@ -147,22 +148,20 @@ def test_make_may_skip_edits(reader, follow):
     follow(f"jobctl job download {job}", touch)
 
 
-def test_started_over(reader, follow):
+def test_started_over(reader, node, follow):
     def script(first):
-        return (
-            f"for n in $(seq {first} 15); do echo epoch $n/15 loss=0.5; echo $n >saved; done\n"
-            "test $JOBD_ATTEMPT = 2"
-        )
+        epochs = f"for n in $(seq {first} 15); do echo epoch $n/15 loss=0.5; echo $n >saved; done"
+        return f"{epochs}\ntest $JOBD_ATTEMPT = 2 || exit 1\n"
 
     def resume(reader, screen):
         reader.write({"a.sh": script("$(cat saved || echo 1)")})
         return flags("--resumable")(reader, screen)
 
-    reader.write({"a.sh": script(1)})
-    follow(
-        "jobctl run --send . --get saved --set 'retry={max_attempts: 2, delay: 1ms}' -- sh a.sh",
-        resume,
-    )
+    # Only a running job gets this warning.
+    look = f"{SCRIPT[0]} --data {node.data} job get $JOBD_JOB_ID 2>&1 | grep -q 'started over'"
+    reader.write({"a.sh": f"{script(1)}until {look}; do sleep 0.1; done"})
+    retry = "--set 'retry={max_attempts: 2, delay: 1ms}'"
+    follow(f"jobctl run --send . --get saved --timeout 30s {retry} -- sh a.sh", resume)
 
 
 def test_unreadable_git_index(reader, follow):
