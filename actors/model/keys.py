@@ -131,8 +131,6 @@ LEVEL: Final[Key[Level]] = "cluster/level"
 RESTORE: Final[Key[Restore]] = "cluster/restore"
 RETENTION: Final[Key[RetentionPolicy]] = "cluster/retention"
 
-NO_ATTEMPT: Final[Key[Attempt]] = ""  # held by an idle slot
-
 
 def kind(key: str) -> str:
     """Return the first segment of a key."""

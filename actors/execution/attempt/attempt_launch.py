@@ -9,7 +9,6 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core import job
-from actors.core.consumer.input import BatchInput
 from actors.core.gpu.cards import cuda_indexes
 from actors.core.health.unattended import definition_revision
 from actors.core.job.files.value_files import is_call, with_value_folders
@@ -21,12 +20,10 @@ from actors.core.security.job_token import job_token
 from actors.core.spec.job_types import JobType
 from actors.core.store.view import View
 from actors.core.supervisor.launch import Launch
+from actors.execution.attempt.slot_attempt import SlotAttempt
 from actors.execution.inputs.working_directories import WorkingDirectories
 from actors.model import keys
 from actors.model.gpu import Card
-from actors.model.job import Attempt
-from actors.model.keys import Key
-from actors.model.spec import JobSpec
 
 
 class LaunchBuilder:
@@ -48,39 +45,29 @@ class LaunchBuilder:
         self._cards = cards
         self._directories = directories
 
-    def build(
-        self,
-        attempt: Key[Attempt],
-        fence: int,
-        spec: JobSpec,
-        batch: BatchInput | None,
-        *,
-        can: frozenset[str],
-        adopts: bool,
-        waited_s: float,
-        now_ms: int,
-    ) -> Launch:
+    def build(self, attempt: SlotAttempt, *, adopts: bool, waited_s: float, now_ms: int) -> Launch:
         """Return the launch. Raises Unavailable while the encryption key is on its way."""
-        job_id, index, n = keys.attempt_parts(attempt)
+        key, spec = attempt.key, attempt.spec
+        job_id, index, n = keys.attempt_parts(key)
         entry = self._view.get(keys.job(job_id))
         trace = run = step = nominal = date = ""
         if entry is not None:
             trace, run, step = entry.record.trace, entry.record.run, entry.record.step
             nominal = nominal_time(self._view, entry.record.cause)
             date = date_of(self._view, entry.record)
-        claim = self._view.get(attempt)
+        claim = self._view.get(key)
         gpus = claim.record.gpus if claim is not None else ()
         made = launch(
             job.whole(self._view, spec),
             self._open_if_stored if adopts else self._open_secret,
-            can=can,
+            can=attempt.supervisor.can,
             may_wait=adopts or waited_s < limits.SECRETS_WAIT_S,
             job_id=job_id,
             task_index=index,
             n=n,
-            fence=fence,
+            fence=attempt.fence,
             node=self._node_name,
-            trace=job.attempt_span(job.job_span(job_id, trace), attempt),
+            trace=job.attempt_span(job.job_span(job_id, trace), key),
             run=run,
             step=step,
             nominal=nominal,
@@ -93,7 +80,7 @@ class LaunchBuilder:
             made = replace(made, timeout_ms=entry.record.timeout_ms)
         made = self._with_submission(made, job_id, now_ms)
         if self._job_types[spec.type].has_token:
-            token = job_token(self._view, attempt, is_isolated=bool(made.isolation))
+            token = job_token(self._view, key, is_isolated=bool(made.isolation))
             made = replace(made, token=token)
         if spec.server is not None and claim is not None:
             environment = made.environment | {"JOBD_PORT": str(claim.record.port)}
@@ -101,12 +88,12 @@ class LaunchBuilder:
         if entry is not None:
             made = with_reuse(made, self._view, spec, entry.record.principal, gpus)
             if self._directories is not None and is_call(spec):
-                top = str(self._directories.store.running_path(attempt))
+                top = str(self._directories.store.running_path(key))
                 made = with_value_folders(made, self._view, spec, entry.record, top)
             if spec.durable:
                 made = with_calls(made, self._view, job_id, spec, entry.record.fails)
-        if batch is not None:
-            made = batch.given_to(made)
+        if attempt.batch is not None:
+            made = attempt.batch.given_to(made)
         return made
 
     def _with_submission(self, made: Launch, job_id: str, now_ms: int) -> Launch:

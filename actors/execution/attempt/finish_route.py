@@ -29,7 +29,7 @@ def alone(txn: Txn, tag: Hashable) -> Ask:
 class FinishRoute:
     """`session` returns the revision with which this process has opened its session, or 0."""
 
-    def __init__(self, view: View, peers: Peers, session: Callable[[], int] = int) -> None:
+    def __init__(self, view: View, peers: Peers, session: Callable[[], int]) -> None:
         self._view = view
         self._peers = peers
         self._session = session

@@ -32,8 +32,8 @@ from actors.core.store.txn import EXISTS
 from actors.errors import JobdError
 from actors.execution import room_keeper
 from actors.execution import scheduler as scheduler_module
+from actors.execution.attempt.attempt_end import AttemptEnd
 from actors.execution.scheduler import Scheduler
-from actors.execution.slot import ExecutorSlot
 from jobd.api.base.catch_up import CatchUp, StrangersBarrier
 from tests.sim.cluster.scenarios import SCENARIOS
 from tests.sim.violation import ViolationError
@@ -152,7 +152,7 @@ _ALL = (
     Bug("isolation_ignored", "a node that is cut off lets run what asks to be ended",
         ((Scheduler, "cut_off"),), _no_effects, "a_node_that_is_cut_off_ends_what_asks_for_it"),
     Bug("late_untold", "a late result is forgotten",
-        ((ExecutorSlot, "_tell_late_result"),), _no_effects,
+        ((AttemptEnd, "tell_late"),), _no_effects,
         "a_late_result_is_told_and_changes_nothing"),
     Bug("preemption_fails", "what a drain ends counts as a failure",
         ((launch, "_killed"),), _as_failed, "a_drain_ends_what_runs_and_takes_nothing"),

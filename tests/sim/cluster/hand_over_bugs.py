@@ -13,8 +13,8 @@ from actors.controllers.pipeline_run import PipelineRun, _GiveUp
 from actors.core import hand_over, job
 from actors.core.ownership.homes import ranks
 from actors.execution import claimer, scheduler
+from actors.execution.attempt.attempt_end import AttemptEnd
 from actors.execution.scheduler import Scheduler
-from actors.execution.slot import ExecutorSlot
 from actors.model import keys
 from actors.store.replica_messages import HandOver
 
@@ -38,9 +38,9 @@ def _items_too(real, view, job_id, finish):
     return view.get(keys.job(job_id)).record.run
 
 
-def _never_alone(real, slot, txn, ending):
-    slot._was_refused = False
-    return real(slot, txn, ending)
+def _never_alone(real, end, txn, ending):
+    end._was_refused = False
+    return real(end, txn, ending)
 
 
 def _as_owner(real, run, message, context):
@@ -66,7 +66,7 @@ BUGS: Final[dict[str, tuple[Any, ...]]] = {
     "items_handed_over": (_instead(hand_over, "ended_step_of", _items_too),),
     "session_unchecked": (_instead(hand_over, "in_session", lambda _, finish, *__: finish),),
     "long_wait": (mock.patch.object(hand_over, "HAND_OVER_S", 2 * hand_over.HAND_OVER_S),),
-    "never_alone": (_instead(ExecutorSlot, "_submit_end", _never_alone),),
+    "never_alone": (_instead(AttemptEnd, "_submit_finish", _never_alone),),
     "old_view_extends": (_instead(hand_over, "may_extend", lambda real, *a: real(*a[:2], 0)),),
     "anyone_extends": (_handler(PipelineRun, HandOver, _as_owner),),
     "run_waits_not": (

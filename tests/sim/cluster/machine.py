@@ -43,7 +43,6 @@ from actors.execution.assembly import assemble
 from actors.execution.local_stop_keeper import LocalStopKeeper
 from actors.execution.parent import Execution
 from actors.execution.results.run_log import RunLog
-from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History
 from actors.model import keys
@@ -66,6 +65,7 @@ from tests.sim.node.job_files import SimJobLogs, SimOutputs
 from tests.sim.node.receiver import SimReceiver
 from tests.sim.node.supervisor import SimPort, SimSupervisor
 from tests.support.gpu_readings import Readings
+from tests.support.slots import new_slot
 
 SLOTS = 2
 INTERVAL_MS = 1_000
@@ -324,7 +324,7 @@ class Process:
             offers={},
             gpus=lambda: Readings(self._cards(), self.machine.gpu_load),
             local_stops=self.local_stops,
-            new_slot=partial(ExecutorSlot, state, node=self.name, name=self.name, open_secret=str),
+            new_slot=partial(new_slot, state, self.name),
             served=self.served,
             probe=lambda served: self.machine.probe(self, served),
             free_port=int,

@@ -91,10 +91,9 @@ def _new_job_unreserved(real: Any) -> Any:
 
 
 def _ack_early(real: Any) -> Any:
-    def end(self: ExecutorSlot, ending: Any) -> Iterator[Any]:
-        yield from real(self, ending)
-        if ending is not None:
-            yield Tell(addresses.supervisor("command"), Ack(self.attempt))
+    def end(self: ExecutorSlot, attempt: Any, ending: Any) -> Iterator[Any]:
+        yield from real(self, attempt, ending)
+        yield Tell(addresses.supervisor("command"), Ack(attempt.key))
 
     return end
 

@@ -60,6 +60,7 @@ from tests.sim.node.loop import SimLoop
 from tests.sim.node.receiver import SimReceiver
 from tests.sim.node.supervisor import SimPort, SimSupervisor
 from tests.support.gpu_readings import Readings
+from tests.support.slots import new_slot
 
 NODE = "n"
 SLOTS = 2
@@ -215,7 +216,7 @@ class NodeSim:
             addresses.supervisor("command"), lambda: SupervisorLink(self._port, "command"), parent
         )
         total = NodeCapacity(NODE, SLOTS, SLOTS, 0, 0, 0, 0, frozenset({"command"}))
-        slot = partial(ExecutorSlot, state, node=NODE, name=NODE, open_secret=self._vault.open)
+        slot = partial(new_slot, state, NODE, open_secret=self._vault.open)
         assemble(
             self._spawn,
             state,
@@ -267,7 +268,7 @@ class NodeSim:
     def slot_attempts(self) -> list[str]:
         """The attempts that slot actors manage. A slot actor exists only once it was needed."""
         slots = [actor for actor in self._actors.values() if isinstance(actor, ExecutorSlot)]
-        return [slot.attempt for slot in slots if slot.attempt]
+        return [slot.attempt.key for slot in slots if slot.attempt is not None]
 
     @property
     def is_ready(self) -> bool:

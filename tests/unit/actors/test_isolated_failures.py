@@ -11,13 +11,14 @@ from actors.controllers.home import Home
 from actors.core.cluster.peers import Peers
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import CAPABILITIES, Start
-from actors.execution.slot import Begin, ExecutorSlot
+from actors.execution.slot import Begin
 from actors.execution.supervisor_link import Follow, HeldNow
 from actors.model import keys
 from actors.model.codec import encode
 from actors.runtime import LoopActor, SimHost, handles
 from actors.store.replica import Nudge
 from tests.sim.consumers.world import World
+from tests.support.slots import new_slot
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.gpu_node import CommittingReplica
 
@@ -79,7 +80,7 @@ def test_an_attempt_whose_launch_cannot_be_built_is_refused():
     given, host, started = Given(), SimHost(1), []
     attempt = given.claim(given.accept(type="container", backend={"image": 1}))
     host.spawn(lambda: Link(started), addresses.supervisor("container"))
-    slot = ExecutorSlot(given.state, index=0, node=NODE, name=NODE, open_secret=str)
+    slot = new_slot(given.state, NODE)
     host.spawn(lambda: slot, "/slot")
     host.tell("/slot", Begin(attempt, given.state.revision))
     host.tell("/slot", HeldNow(attempt, None, "s1", 1, frozenset(CAPABILITIES)))

@@ -25,7 +25,6 @@ from actors.errors import NotFound
 from actors.execution.agent import NodeAgent
 from actors.execution.pool_link import PoolLink
 from actors.execution.scheduler import Scheduler
-from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import IdleExit, LinkLost, SupervisorLink
 from actors.model import keys
 from actors.model.codec import encode
@@ -35,6 +34,7 @@ from actors.model.spec import Placement
 from actors.runtime import LoopActor, Reply, SimHost, Tell, handles
 from actors.store.replica import Nudge, SubmitTxn, Subscribe
 from actors.store.wakeups import Grown
+from tests.support.slots import new_slot
 from tests.unit.jobs.given import NODE, Given
 
 GIB = 2**30
@@ -172,8 +172,8 @@ class Holder:
             self.host.spawn(lambda actor=actor: actor, address)
 
     def _add_slot(self, index):
-        slot = partial(ExecutorSlot, self.state, node=NODE, name="first", open_secret=str)
-        self.host.spawn(partial(slot, index=index), addresses.slot(index))
+        slot = partial(new_slot, self.state, NODE, index=index, name="first")
+        self.host.spawn(slot, addresses.slot(index))
         self._actors.append(addresses.slot(index))
 
     def _open_secret(self, name):

@@ -20,7 +20,7 @@ from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import Answer, Call, ExitRecord, Held
 from actors.errors import JobdError
-from actors.execution.slot import Begin, ExecutorSlot
+from actors.execution.slot import Begin
 from actors.execution.supervisor_link import HeldNow
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -31,6 +31,7 @@ from jobd.client import Client
 from jobd.node.serving.door import ApiDoor
 from jobd.node.serving.job_calls import JobCalls
 from tests.integration.node_process import until
+from tests.support.slots import new_slot
 from tests.unit.rules import callee
 from tests.unit.rules.work import on_terminal, set_level
 
@@ -192,12 +193,9 @@ class Family:
         until(lambda: self.node.pass_time(0) or self.state.get(attempt) is None)
 
     def _new_slot(self):
-        return ExecutorSlot(
+        return new_slot(
             self.state,
-            index=0,
-            node="n1",
-            name="n1",
-            open_secret=str,
+            "n1",
             is_worker=lambda: self.case.place == "worker",
             awaited=self.node.node.gateway.job_waits.awaited,
         )

@@ -19,12 +19,13 @@ from actors.core.supervisor.launch import Container, Launch, SecretValues
 from actors.core.supervisor.supervisor_protocol import ExitRecord, Held
 from actors.execution.attempt.attempt_secrets import AttemptSecrets
 from actors.execution.results.run_log import Archive, Archived
-from actors.execution.slot import Begin, ExecutorSlot
+from actors.execution.slot import Begin
 from actors.execution.supervisor_link import HeldNow
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord
 from actors.runtime import LoopActor, PassOn, Reply, SimHost, handles
 from actors.store.replica_messages import ExtendTxn, SubmitTxn
+from tests.support.slots import new_slot
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.gpu_node import CommittingReplica
 
@@ -83,7 +84,7 @@ def test_the_node_masks_the_detail_too(exit_record):
     given, host = Given(), SimHost(1)
     job_id = given.accept(secrets={"T": "token"}, output_schema={"type": "number"})
     attempt = given.claim(job_id)
-    slot = ExecutorSlot(given.state, index=0, node=NODE, name=NODE, open_secret=lambda _: SECRET)
+    slot = new_slot(given.state, NODE, open_secret=lambda _: SECRET)
     host.spawn(lambda: CommittingReplica(given), addresses.REPLICA)
     host.spawn(Scheduler, addresses.SCHEDULER)
     host.spawn(RunLog, addresses.RUN_LOG)
@@ -174,4 +175,4 @@ def test_only_the_slot_and_the_agent_record_what_an_attempt_has_reported():
     root = Path(addresses.__file__).parents[1]
     sources = [*root.glob("actors/**/*.py"), *root.glob("jobd/[!u]*/**/*.py")]
     callers = [path.name for path in sources for _ in calls.finditer(path.read_text())]
-    assert sorted(callers) == ["agent.py", "slot.py", "slot.py"]
+    assert sorted(callers) == ["agent.py", "attempt_end.py", "attempt_end.py"]
