@@ -7,19 +7,19 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from actors.backends.container_engine import (
+from actors.backends.engines.container_engine import (
     PODMAN_SOCKET,
     closed_folder,
     describe_engine,
     engine_sockets,
     lacks_extra,
 )
-from actors.backends.devices import devices_at
-from actors.backends.docker_command import INSTALL_BUILDX, find_programs, has_buildkit
-from actors.backends.engine_address import is_cri, socket_of
+from actors.backends.engines.docker_command import INSTALL_BUILDX, find_programs, has_buildkit
+from actors.backends.engines.engine_address import is_cri, socket_of
+from actors.backends.engines.podman_version import podman_version
 from actors.backends.gpu.probe import has_driver
-from actors.backends.podman_version import podman_version
-from actors.backends.wsl import is_wsl
+from actors.backends.machine.devices import devices_at
+from actors.backends.machine.wsl import is_wsl
 from actors.core.spec.job_types.container import CONTAINER
 from actors.model.extras import CRI
 from jobd.api.views.diagnosis_views import Finding

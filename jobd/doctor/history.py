@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
-from actors.backends.proc import read_proc
+from actors.backends.machine.proc import read_proc
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import Subject, warning
 

@@ -11,10 +11,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from actors.backends.disk import disk_usage
 from actors.backends.disk_users.engine import open_store, with_engine
-from actors.backends.memory_controller import lacks_memory_controller
-from actors.backends.wsl import is_wsl
+from actors.backends.disks.disk import disk_usage
+from actors.backends.machine.memory_controller import lacks_memory_controller
+from actors.backends.machine.wsl import is_wsl
 from actors.core.cluster.heartbeat import CLOCK_SKEW, DISK_SHORT
 from actors.core.placement import READ_ONLY
 from actors.core.storage.ports import DiskUsage

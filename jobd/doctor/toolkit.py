@@ -6,8 +6,8 @@ import shutil
 from collections.abc import Sequence
 from typing import Any
 
-from actors.backends.cdi import CDI_FOLDERS, CDI_KIND, CdiFile, find_cdi_file
-from actors.backends.podman_version import GPUS_SINCE, podman_version
+from actors.backends.engines.cdi import CDI_FOLDERS, CDI_KIND, CdiFile, find_cdi_file
+from actors.backends.engines.podman_version import GPUS_SINCE, podman_version
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import Subject, ok, warning
 

@@ -15,9 +15,9 @@ from contextlib import closing
 from pathlib import Path
 from typing import Final
 
-from actors.backends.job_log_summaries import LogSummaries
-from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_writer import LogWriter
+from actors.backends.logs.job_log_summaries import LogSummaries
+from actors.backends.logs.job_logs import JobLogs
 from actors.core.metrics.summary import ReadMetrics
 from actors.core.storage.ports import LogPage
 from actors.core.supervisor.log_record import STDERR, LogRecord

@@ -17,7 +17,7 @@ from contextlib import closing
 from pathlib import Path
 
 from actors import limits
-from actors.backends.state_sqlite import SqliteStateStore
+from actors.backends.replica.state_sqlite import SqliteStateStore
 from actors.core.retention.unit import RECORD_BYTES
 from actors.core.storage.ports import Row
 from actors.core.store.state import State

@@ -19,9 +19,9 @@ from pathlib import Path
 import uvloop
 
 from actors import addresses
-from actors.backends.event_segments import EventSegments
-from actors.backends.segment_log import SegmentLog
-from actors.backends.state_sqlite import SqliteStateStore
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.segment_log import SegmentLog
+from actors.backends.replica.state_sqlite import SqliteStateStore
 from actors.core.consensus.chain import alone
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn, absent

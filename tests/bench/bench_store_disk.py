@@ -16,10 +16,10 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from actors.backends.segment_log import SegmentLog
-from actors.backends.state_memory import MemoryStateStore
-from actors.backends.state_rocksdb import RocksdbStateStore
-from actors.backends.state_sqlite import SqliteStateStore
+from actors.backends.replica.segment_log import SegmentLog
+from actors.backends.replica.state_memory import MemoryStateStore
+from actors.backends.replica.state_rocksdb import RocksdbStateStore
+from actors.backends.replica.state_sqlite import SqliteStateStore
 from actors.core.storage.ports import LogEntry, Row, StateStore
 
 PAYLOAD = os.urandom(200)

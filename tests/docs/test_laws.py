@@ -34,7 +34,7 @@ BREAKS = (
     ),
     (
         "actors/backends/job_supervisor/planted.py",
-        "import actors.backends.work_directories",
+        "import actors.backends.directories.work_directories",
         "Backends have no import cycles",
     ),
     ("actors/core/spec/planted.py", "import time", "core and model use no clock"),

@@ -17,7 +17,7 @@ from typing import Any
 
 from actors import limits
 from actors.backends.job_supervisor.endpoint import socket_path, used_seats
-from actors.backends.proc import name_of
+from actors.backends.machine.proc import name_of
 from actors.core.spec.job_types import JOB_TYPES
 from jobd.system.process_tree import below
 from tests.support.forking.commands import NODE, forked, kill_with_history, pid_of_fork

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import msgspec
 
-from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_writer import LogWriter
+from actors.backends.logs.job_logs import JobLogs
 from actors.core.retention.logs import surplus_logs
 from actors.core.supervisor.log_record import STDOUT
 from actors.core.supervisor.supervisor_protocol import ExitRecord

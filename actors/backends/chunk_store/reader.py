@@ -7,7 +7,7 @@ import threading
 from pathlib import Path
 
 from actors.backends.chunk_store.index import INDEX
-from actors.backends.disk import refusing
+from actors.backends.disks.disk import refusing
 from actors.core.files.listing import digest_of, is_digest
 from actors.errors import Corrupt, NotFound
 

@@ -11,7 +11,7 @@ from typing import Final
 from actors.backends.chunk_store.index import DAMAGED_SETS, INDEX, open_index
 from actors.backends.chunk_store.reader import ChunkReader
 from actors.backends.chunk_store.store import DiskChunks
-from actors.backends.disk import refusing
+from actors.backends.disks.disk import refusing
 from actors.core.files.listing import Read
 from actors.errors import Corrupt, NotFound
 

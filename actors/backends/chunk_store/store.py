@@ -34,8 +34,8 @@ from typing import Final
 from actors import limits
 from actors.backends.chunk_store import index
 from actors.backends.chunk_store.reader import ChunkReader, chunk_path
-from actors.backends.disk import disk_usage, refusing, sync_path
-from actors.backends.file_copy import link
+from actors.backends.disks.disk import disk_usage, refusing, sync_path
+from actors.backends.disks.file_copy import link
 from actors.core.files.bundle import Chunk
 from actors.core.files.listing import (
     FileEntry,

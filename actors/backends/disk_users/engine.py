@@ -10,12 +10,12 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.build_records import BuildRecords
-from actors.backends.disk import disk_usage
 from actors.backends.disk_users.directories import WORTH_LISTING_BYTES
 from actors.backends.disk_users.docker_store import DockerStore
 from actors.backends.disk_users.engine_store import EngineStore, Stored
-from actors.backends.engine_address import is_cri, socket_of
+from actors.backends.disks.disk import disk_usage
+from actors.backends.engines.engine_address import is_cri, socket_of
+from actors.backends.reports.build_records import BuildRecords
 from actors.core.storage.disk_users import (
     BUILD_CACHE,
     DiskItem,

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import IO, Final
 
 from actors import limits
-from actors.backends.disk import refusing
+from actors.backends.disks.disk import refusing
 from actors.backends.fetch.session import Allowed, allowed_addresses
 from actors.core.files.listing import check_size
 from actors.core.files.work_port import Check

@@ -24,7 +24,7 @@ import msgspec
 
 from actors import limits
 from actors.backends.fetch.session import Allowed, cause, open_session
-from actors.backends.id_tokens import signed_claims
+from actors.backends.security.id_tokens import signed_claims
 from actors.core.security.secret_forms import masked
 from actors.core.security.url_policy import parse_networks, parse_url
 from actors.core.sso.claims import is_same_issuer

@@ -13,15 +13,15 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.cache_report import read_cache_report
-from actors.backends.copy_report import read_report
-from actors.backends.disk import link_or_copy, refusing
-from actors.backends.engine_files import Connect, has_private_files
+from actors.backends.directories.work_directories import WorkDirectories
+from actors.backends.disks.disk import link_or_copy, refusing
+from actors.backends.engines.engine_files import Connect, has_private_files
+from actors.backends.job_files.secret_files import delete_secret_files, secret_paths
+from actors.backends.job_files.sent_files import SENT, SentFiles, Stamp, read_sent, stamp_of
 from actors.backends.job_supervisor.work_files import write_files
 from actors.backends.moving.departure import Departure, Snapshot, stamps_of
-from actors.backends.secret_files import delete_secret_files, secret_paths
-from actors.backends.sent_files import SENT, SentFiles, Stamp, read_sent, stamp_of
-from actors.backends.work_directories import WorkDirectories
+from actors.backends.reports.cache_report import read_cache_report
+from actors.backends.reports.copy_report import read_report
 from actors.core.files.kept import Selection, WrittenFile, is_job_folder
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.patterns import Patterns, names_of

@@ -14,9 +14,9 @@ from collections.abc import Collection, Iterator
 from contextlib import suppress
 from typing import Final
 
-from actors.backends.disk import link_or_copy, refusing, sync_path
-from actors.backends.sent_files import SENT
-from actors.backends.work_directories import WorkDirectories
+from actors.backends.directories.work_directories import WorkDirectories
+from actors.backends.disks.disk import link_or_copy, refusing, sync_path
+from actors.backends.job_files.sent_files import SENT
 from actors.core.files.work_port import FILES, Check
 from actors.folders.packing import is_folder, walk
 from actors.folders.removing import remove_tree

@@ -16,12 +16,12 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.disk import refusing
-from actors.backends.engine_files import Connect, unlock
-from actors.backends.job_supervisor.spool import PASSABLE
-from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
-from actors.backends.secret_files import delete_secret_files, write_secret_files
-from actors.backends.sent_files import (
+from actors.backends.directories.work_directories import WorkDirectories, hand_over
+from actors.backends.directories.workspace_files import WorkspaceUpdate
+from actors.backends.disks.disk import refusing
+from actors.backends.engines.engine_files import Connect, unlock
+from actors.backends.job_files.secret_files import delete_secret_files, write_secret_files
+from actors.backends.job_files.sent_files import (
     SENT,
     SentFiles,
     commit,
@@ -30,8 +30,8 @@ from actors.backends.sent_files import (
     stamp_of,
     update,
 )
-from actors.backends.work_directories import WorkDirectories, hand_over
-from actors.backends.workspace_files import WorkspaceUpdate
+from actors.backends.job_supervisor.spool import PASSABLE
+from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
 from actors.core.files.listing import Read
 from actors.core.files.patterns import Patterns
 from actors.core.files.sending import Sending

@@ -10,12 +10,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from actors.backends.disk import refusing, sync_path
+from actors.backends.directories.work_directories import WorkDirectories
+from actors.backends.directories.workspace_comparison import Comparison
 from actors.backends.disk_users.directories import size_of
+from actors.backends.disks.disk import refusing, sync_path
 from actors.backends.folder_store.inner_paths import delete_inside, size_inside, survey
-from actors.backends.sent_files import read_sent
-from actors.backends.work_directories import WorkDirectories
-from actors.backends.workspace_comparison import Comparison
+from actors.backends.job_files.sent_files import read_sent
 from actors.core.files.kept import workspace_folder
 from actors.core.files.work_port import FILES, GENERATION, Check
 from actors.core.storage.workspace_paths import PathDeletion, PathSize, WorkspaceUsage

@@ -14,12 +14,12 @@ from typing import Final
 import msgspec
 import pynvml
 
-from actors.backends.ending import end_with
 from actors.backends.gpu.cuda import CudaCheck
 from actors.backends.gpu.driver import Driver
 from actors.backends.gpu.host import Host
 from actors.backends.gpu.recording import record
-from actors.backends.process_title import set_title
+from actors.backends.machine.ending import end_with
+from actors.backends.machine.process_title import set_title
 from actors.core.gpu.measurement import Measured, Unmeasured
 
 _EVERY_S: Final = 1.0

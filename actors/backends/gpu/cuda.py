@@ -13,8 +13,8 @@ import sys
 from time import monotonic, time
 from typing import Final
 
-from actors.backends.ending import end_with
-from actors.backends.wsl import is_wsl
+from actors.backends.machine.ending import end_with
+from actors.backends.machine.wsl import is_wsl
 from actors.core.gpu.measurement import CUDA_STARTING, SLEEP_S, CudaProblem
 
 _FIRST_S: Final = 10.0  # how long the first measurement waits for a check

@@ -12,7 +12,7 @@ import pynvml
 
 from actors.backends.gpu.host import Host
 from actors.backends.gpu.processes import COMPUTE, GRAPHICS, listed
-from actors.backends.proc import lineage
+from actors.backends.machine.proc import lineage
 from actors.core.gpu.measurement import Measured, Process, Reading, unnamed
 
 _TOGETHER_S: Final = 0.1

@@ -5,14 +5,14 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from actors.backends.proc import (
+from actors.backends.machine.proc import (
     machine_memory,
     name_of,
     nearest_mark,
     read_proc,
     sees_all_processes,
 )
-from actors.backends.wsl import is_wsl
+from actors.backends.machine.wsl import is_wsl
 from actors.core.supervisor.attempt_mark import MARK_MOUNT
 
 _MOUNTED_MARK: Final = re.compile(rf" {re.escape(MARK_MOUNT)}(\d{{19}}) ".encode())

@@ -21,7 +21,7 @@ from typing import Any, Final
 
 import msgspec
 
-from actors.backends.wsl import is_wsl
+from actors.backends.machine.wsl import is_wsl
 from actors.core.gpu.measurement import Measured, Unmeasured
 
 _log: Final = logging.getLogger(__name__)

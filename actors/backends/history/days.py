@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors import limits
-from actors.backends.disk import sync_path
+from actors.backends.disks.disk import sync_path
 from actors.backends.history.file import HistoryFile
 from actors.backends.history.schema import TABLES, VERSION, Table
 from actors.model.ids import id_time_ms, is_id

@@ -17,8 +17,8 @@ from typing import Final
 import duckdb
 
 from actors import limits
-from actors.backends.disk import refusing as disk_refusing
-from actors.backends.file_copy import copy_start, link
+from actors.backends.disks.disk import refusing as disk_refusing
+from actors.backends.disks.file_copy import copy_start, link
 from actors.backends.history.large import LargeValues
 from actors.backends.history.schema import TABLES, VERSION
 from actors.errors import JobdError, ReadOnly, StorageFailed, Unavailable

@@ -18,7 +18,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.disk import refusing, sync_path
+from actors.backends.disks.disk import refusing, sync_path
 from actors.core.history.history import EndedJob, Happened, Item
 from actors.model.event import Event
 from actors.model.run import RunSummary

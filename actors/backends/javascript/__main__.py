@@ -34,7 +34,7 @@ from actors.backends.javascript.messages import (
 )
 from actors.backends.javascript.sandbox import confine
 from actors.backends.javascript.script import Script
-from actors.backends.process_title import set_title
+from actors.backends.machine.process_title import set_title
 from actors.core.supervisor.supervisor_protocol import FrameReader, encode_frame
 
 _READ_BYTES: Final = 64 * 1024

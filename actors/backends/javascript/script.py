@@ -38,7 +38,7 @@ from actors.backends.javascript.module_set import ModuleSet
 from actors.backends.javascript.native.operations import Operations
 from actors.backends.javascript.quickjs import QuickJS
 from actors.backends.javascript.time_zones import zone_abbreviation, zone_offset
-from actors.backends.notice_lines import marked_line
+from actors.backends.reports.notice_lines import marked_line
 
 NEVER: Final = float("inf")
 _JOBS: Final = 1000  # of promises, between two looks at the outbox

@@ -35,7 +35,7 @@ from actors.backends.job_supervisor.endpoint import (
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import MakeRunner, Runner
 from actors.backends.job_supervisor.supervisor import LINGER_S, Supervisor
-from actors.backends.process_title import set_title
+from actors.backends.machine.process_title import set_title
 from actors.garbage import share_arenas
 from actors.system.prctl import SET_CHILD_SUBREAPER, SET_NO_NEW_PRIVS, prctl
 

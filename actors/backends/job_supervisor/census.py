@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from actors.backends.proc import read_proc
+from actors.backends.machine.proc import read_proc
 
 DELETED: Final = " (deleted)"  # the kernel appends it to the path of an open file
 

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from resource import struct_rusage
 from typing import Final
 
-from actors.backends.proc import mark_of_process
+from actors.backends.machine.proc import mark_of_process
 
 
 class Children:

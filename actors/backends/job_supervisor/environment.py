@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from actors.backends.wsl import WSL_PROGRAMS, is_wsl
+from actors.backends.machine.wsl import WSL_PROGRAMS, is_wsl
 
 _INHERITED: Final = ("PATH", "HOME", "LANG", "TZ")
 _DEFAULT_PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

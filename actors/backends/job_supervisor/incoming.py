@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from actors.backends.disk import check_room
+from actors.backends.disks.disk import check_room
 from actors.core.files.patterns import Patterns, names_of
 from actors.core.files.work_port import ARCHIVE, PARTIAL
 from actors.core.supervisor.launch import Work

@@ -16,7 +16,7 @@ from actors.backends.job_supervisor.census import DELETED, has_live_node, superv
 from actors.backends.job_supervisor.endpoint import pool_directory
 from actors.backends.job_supervisor.predecessors import MAKE_WAY, home_of, sees_path, send_signal
 from actors.backends.job_supervisor.spool import directory_name
-from actors.backends.proc import catches
+from actors.backends.machine.proc import catches
 from actors.core.supervisor.supervisor_protocol import Held
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.process_tree import read_stat
-from actors.backends.proc import read_proc
+from actors.backends.machine.proc import read_proc
 
 _CODE: Final = Path(__file__).parent
 

@@ -29,7 +29,7 @@ from actors.backends.job_supervisor.process_tree import (
     survivors,
     variable_of_process,
 )
-from actors.backends.proc import catches, lineage, mark_of_process, name_of, read_proc
+from actors.backends.machine.proc import catches, lineage, mark_of_process, name_of, read_proc
 from actors.core.supervisor.attempt_mark import mark_of
 
 MAKE_WAY: Final = signal.SIGURG  # supervisors up to release 0.3.0 ignore it

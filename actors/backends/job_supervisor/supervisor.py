@@ -45,7 +45,7 @@ from actors.backends.job_supervisor.runner import (
 from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spool, directory_name
 from actors.backends.job_supervisor.succession import boot_id, take_over
-from actors.backends.proc import name_of
+from actors.backends.machine.proc import name_of
 from actors.core.security.secret_forms import masked
 from actors.core.supervisor import attempt_registry as registry
 from actors.core.supervisor.report_batch import ReportBatch

@@ -12,7 +12,7 @@ import msgspec
 
 from actors import limits
 from actors.backends.chunk_store import ChunkReader
-from actors.backends.disk import check_room
+from actors.backends.disks.disk import check_room
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.work_port import ENTRIES, Check
 from actors.core.supervisor.launch import Work

@@ -20,8 +20,8 @@ from urllib.parse import unquote
 import msgspec
 
 from actors import limits
-from actors.backends.connection_user import user_at
-from actors.backends.socket_groups import user_of_socket
+from actors.backends.machine.connection_user import user_at
+from actors.backends.machine.socket_groups import user_of_socket
 from actors.core.python.call_lines import (
     FAREWELL,
     NARROW_HEADER,

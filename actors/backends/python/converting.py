@@ -11,8 +11,8 @@ import types
 from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
-from actors.backends.notice_lines import report
 from actors.backends.python.tracebacks import ArgumentError, ResultError
+from actors.backends.reports.notice_lines import report
 from actors.core.python.conversion import Annotations, form_of_results
 from actors.core.python.groups import RESULT_BYTES
 from actors.core.python.notice_warning import showing_notices

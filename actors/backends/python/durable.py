@@ -16,8 +16,8 @@ from collections.abc import Callable
 from typing import Any, NoReturn
 
 from actors.backends.fork_server.failure import report_failure
-from actors.backends.notice_lines import report
 from actors.backends.python.unwinding import flush_output
+from actors.backends.reports.notice_lines import report
 from actors.core.python.durable import RECORDED_CALLS, REPLAY, refuse, running, suspension
 from actors.model.notice import Notice
 

@@ -9,7 +9,7 @@ import time
 from contextlib import suppress
 from typing import Any, Final
 
-from actors.backends.proc import read_proc
+from actors.backends.machine.proc import read_proc
 
 PACKAGE_FOLDERS: Final = ("/site-packages/", "/dist-packages/")
 _EXEC_S: Final = 1.0

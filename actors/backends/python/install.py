@@ -21,6 +21,7 @@ from pathlib import Path
 from shlex import quote
 from typing import Final
 
+from actors.backends.disks.syncfs import sync_file_system
 from actors.backends.python import READY
 from actors.backends.python.environments import skipped
 from actors.backends.python.environments.declared import install_with_declared, retry_declared
@@ -42,7 +43,6 @@ from actors.backends.python.environments.uv import (
     uv_program,
 )
 from actors.backends.python.environments.versions import installed_versions
-from actors.backends.syncfs import sync_file_system
 from actors.core.python.distributions import name_of, own_metadata
 from actors.core.python.install_settings import (
     INDEX_SETTINGS,

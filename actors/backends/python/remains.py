@@ -26,7 +26,7 @@ from types import CodeType, FrameType
 from typing import Any, Final
 from weakref import WeakSet
 
-from actors.backends.proc import name_of
+from actors.backends.machine.proc import name_of
 from actors.backends.python.helper_processes import (
     PACKAGE_FOLDERS,
     children,

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
-from actors.backends.notice_lines import report
+from actors.backends.reports.notice_lines import report
 from actors.core.python.durable import WARNING
 from actors.core.python.variables import DISCARDED
 from actors.model.notice import Notice

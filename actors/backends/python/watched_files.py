@@ -9,8 +9,8 @@ import struct
 from collections.abc import Iterable
 from typing import Final
 
-from actors.backends.notice_lines import report
 from actors.backends.python.sent_files import SentFiles
+from actors.backends.reports.notice_lines import report
 from actors.model.notice import Notice
 
 _CHANGES: Final = 0x2 | 0x8 | 0x40 | 0x80 | 0x200  # MODIFY, CLOSE_WRITE, MOVED_FROM and _TO, DELETE

@@ -28,7 +28,7 @@ from typing import Final, NamedTuple
 import google_crc32c
 import msgspec
 
-from actors.backends.disk import Disk, DiskFile
+from actors.backends.disks.disk import Disk, DiskFile
 from actors.backends.topic_log.catalog import Commit
 from actors.backends.topic_log.crc import CRC_BYTES, checked, with_crc
 from actors.errors import Corrupt, DataDirectory

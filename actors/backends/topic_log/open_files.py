@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from actors import limits
-from actors.backends.disk import Disk, DiskFile
+from actors.backends.disks.disk import Disk, DiskFile
 
 
 class OpenFiles:

@@ -31,7 +31,7 @@ from typing import Final, NamedTuple
 
 import google_crc32c
 
-from actors.backends.disk import Disk
+from actors.backends.disks.disk import Disk
 from actors.backends.topic_log.catalog import (
     INDEX_ENTRY_BYTES,
     NO_COPY,

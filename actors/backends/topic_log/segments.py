@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from actors.backends.disk import refusal
+from actors.backends.disks.disk import refusal
 from actors.backends.topic_log.catalog import INDEX_ENTRY_BYTES, Segment
 from actors.backends.topic_log.crc import checked, with_crc
 from actors.backends.topic_log.open_files import OpenFiles

@@ -22,7 +22,7 @@ from typing import Final
 import google_crc32c
 
 from actors import limits
-from actors.backends.disk import NO_ROOM, Disk, refusal
+from actors.backends.disks.disk import NO_ROOM, Disk, refusal
 from actors.backends.topic_log.catalog import (
     NO_COPY,
     Change,

@@ -13,8 +13,8 @@ from typing import NamedTuple, Self
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.disk import Disk, disk_usage, refusing
-from actors.backends.file_copy import link
+from actors.backends.disks.disk import Disk, disk_usage, refusing
+from actors.backends.disks.file_copy import link
 from actors.backends.topic_log.catalog import NO_COPY, Change, Compacted, Copy, Segment, snapshot
 from actors.backends.topic_log.compactor import Compactor
 from actors.backends.topic_log.journal import Journal, encode_entry

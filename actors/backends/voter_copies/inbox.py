@@ -10,11 +10,11 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
-from actors.backends.disk import refusing
-from actors.backends.job_log_archive import Archive, Archived, Part
-from actors.backends.job_logs import INCOMING, incoming_copy
+from actors.backends.disks.disk import refusing
 from actors.backends.job_supervisor.spool import chunk_name, chunks_of
-from actors.backends.output_files import OutputFiles, sha256_of
+from actors.backends.logs.job_log_archive import Archive, Archived, Part
+from actors.backends.logs.job_logs import INCOMING, incoming_copy
+from actors.backends.logs.output_files import OutputFiles, sha256_of
 from actors.core.storage.ports import DiskUsage
 from actors.core.storage.voter_copies import (
     RUNNING_LOG,

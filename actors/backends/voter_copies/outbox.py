@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
-from actors.backends.disk import refusing
-from actors.backends.job_log_archive import Part
-from actors.backends.job_logs import JobLogs
+from actors.backends.disks.disk import refusing
 from actors.backends.job_supervisor.spool import chunks_of
-from actors.backends.output_files import OutputFiles, sha256_of
+from actors.backends.logs.job_log_archive import Part
+from actors.backends.logs.job_logs import JobLogs
+from actors.backends.logs.output_files import OutputFiles, sha256_of
 from actors.core.storage.voter_copies import (
     RUNNING_LOG,
     START,

@@ -11,7 +11,8 @@ and none walks the workspace, so the files of earlier runs don't delay a start.
    that attempt has exited. This is why all runs are commands.
 3. A first attempt creates the folder, and then commits its node.
 4. The node stores the artifacts of the run before, if that run lacks them.
-5. The node updates the files, but only while the attempt is open (`backends/workspace_files.py`).
+5. The node updates the files, but only while the attempt is open
+   (`backends/directories/workspace_files.py`).
 """
 
 from __future__ import annotations

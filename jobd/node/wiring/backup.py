@@ -10,14 +10,14 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from actors.backends.audit_log import copy_trail
 from actors.backends.chunk_store import DiskChunks
 from actors.backends.chunk_store.scrub import damaged_sets, scrub
-from actors.backends.disk import refusing
-from actors.backends.event_segments import EventSegments
-from actors.backends.job_log_archive import copy_archive
-from actors.backends.output_files import OutputFiles
-from actors.backends.segment_log import SegmentLog
+from actors.backends.disks.disk import refusing
+from actors.backends.logs.job_log_archive import copy_archive
+from actors.backends.logs.output_files import OutputFiles
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.segment_log import SegmentLog
+from actors.backends.security.audit_log import copy_trail
 from actors.core.cluster.restore import leaped, starting_txns, succession
 from actors.core.files.restore import only_holder
 from actors.core.retention.backed_up import lacked_by, lacked_text

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from actors.backends import machine_size
-from actors.backends.engine_address import is_cri
+from actors.backends.engines.engine_address import is_cri
+from actors.backends.machine import machine_size
 from actors.core.placement import NodeCapacity
 from actors.core.supervisor.container_rules import IMAGE_BUILDS
 from actors.core.supervisor.isolation import first_executors

@@ -8,8 +8,8 @@ import os
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from actors.backends.container_engine import closed_folder, find_engine, lacks_extra
-from actors.backends.engine_address import socket_of
+from actors.backends.engines.container_engine import closed_folder, find_engine, lacks_extra
+from actors.backends.engines.engine_address import socket_of
 from actors.backends.job_supervisor.seats import Seats
 from actors.core.supervisor.supervisor_protocol import NodeFrame, Welcome
 from actors.errors import Unavailable

@@ -6,7 +6,7 @@ import asyncio
 from contextlib import suppress
 from typing import Final
 
-from actors.backends.defined_images import DefinedImages
+from actors.backends.reports.defined_images import DefinedImages
 from actors.core.defined_images import NAMING_KINDS, images_by_definition
 from actors.core.store.view import View
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import logging
 from typing import Final, NamedTuple
 
-from actors.backends.event_segments import EventSegments
-from actors.backends.segment_log import SegmentLog
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.segment_log import SegmentLog
 from actors.core.storage.ports import StateStore
 from actors.core.store.level import check_level
 from jobd.config import Config

@@ -13,15 +13,15 @@ from pathlib import Path
 from typing import Any, Final, TypeVar
 
 from actors import addresses, limits
-from actors.backends.container_engine import engine_sockets, find_engine, lacks_extra
-from actors.backends.defined_images import DefinedImages
-from actors.backends.disk import MIN_FREE, disk_usage
-from actors.backends.disk_reserve import Reserve
 from actors.backends.disk_users.build_cache import BuildCache
 from actors.backends.disk_users.directories import OldLogs, OtherData
 from actors.backends.disk_users.engine import EngineData, Images, open_store, with_engine
 from actors.backends.disk_users.environments import Environments
 from actors.backends.disk_users.model_caches import ModelCaches
+from actors.backends.disks.disk import MIN_FREE, disk_usage
+from actors.backends.disks.disk_reserve import Reserve
+from actors.backends.engines.container_engine import engine_sockets, find_engine, lacks_extra
+from actors.backends.reports.defined_images import DefinedImages
 from actors.core.cluster.disk_conditions import overdue_text
 from actors.core.files.volumes import CACHES
 from actors.core.job.work import load_job

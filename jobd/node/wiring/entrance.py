@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors import addresses
-from actors.backends.segment_log import SegmentLog
+from actors.backends.replica.segment_log import SegmentLog
 from actors.cluster.formation import Founder
 from actors.core.cluster.formation import Form, Formation, Refuse
 from actors.core.cluster.joining import NO_TOKEN, JoinCluster, Joined, not_let_in

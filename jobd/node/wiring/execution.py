@@ -13,13 +13,13 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from actors import addresses, limits
-from actors.backends import machine_size
-from actors.backends.container_engine import engine_sockets
-from actors.backends.devices import find_devices
+from actors.backends.engines.container_engine import engine_sockets
 from actors.backends.job_supervisor.client import SupervisorClient
 from actors.backends.job_supervisor.endpoint import may_hold_attempts, pool_directory
 from actors.backends.job_supervisor.seats import Seats
-from actors.backends.sleep_lock import LogindLock
+from actors.backends.machine import machine_size
+from actors.backends.machine.devices import find_devices
+from actors.backends.machine.sleep_lock import LogindLock
 from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.measurement import GpuProbe

@@ -5,8 +5,8 @@ from __future__ import annotations
 import secrets
 from functools import partial
 
-from actors.backends.attempt_usage import usage_of
 from actors.backends.fetch.identity_provider import identity_providers
+from actors.backends.machine.attempt_usage import usage_of
 from actors.backends.module_check import check_module
 from actors.core.records import buckets
 from actors.core.retention.recoverability import recoverability

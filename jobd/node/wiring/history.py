@@ -18,12 +18,12 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
-from actors.backends.ending import end_with
 from actors.backends.history.file import HistoryFile
 from actors.backends.history.records import HistoryReading
 from actors.backends.history.sql import HistorySql
 from actors.backends.history.store import HistoryStore
-from actors.backends.process_title import set_title
+from actors.backends.machine.ending import end_with
+from actors.backends.machine.process_title import set_title
 from actors.errors import ReadOnly
 from actors.garbage import collect_daily, share_arenas
 from actors.history.store import (

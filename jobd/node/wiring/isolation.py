@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from actors.backends.container_engine import engine_sockets
+from actors.backends.engines.container_engine import engine_sockets
 from actors.core.supervisor.isolation import IsolationRules
 from actors.core.supervisor.launch import Isolation
 from jobd.config import Config

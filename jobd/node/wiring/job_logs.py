@@ -7,11 +7,11 @@ from functools import partial
 from pathlib import Path
 
 from actors import addresses
-from actors.backends.attempt_usage import usages_of
-from actors.backends.disk import disk_usage
-from actors.backends.job_log_summaries import LogSummaries
-from actors.backends.job_logs import JobLogs, attempts_in, spools_of
-from actors.backends.output_files import OutputFiles
+from actors.backends.disks.disk import disk_usage
+from actors.backends.logs.job_log_summaries import LogSummaries
+from actors.backends.logs.job_logs import JobLogs, attempts_in, spools_of
+from actors.backends.logs.output_files import OutputFiles
+from actors.backends.machine.attempt_usage import usages_of
 from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.meter import GpuMeter

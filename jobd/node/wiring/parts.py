@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Final
 
 from actors import addresses
-from actors.backends.audit_log import AuditSegments
-from actors.backends.disk import disk_usage
-from actors.backends.output_files import OutputFiles
+from actors.backends.disks.disk import disk_usage
+from actors.backends.logs.output_files import OutputFiles
+from actors.backends.security.audit_log import AuditSegments
 from actors.core.cluster.peers import Peers
 from actors.core.consensus.chain import Chain
 from actors.core.security.sealing import Vault

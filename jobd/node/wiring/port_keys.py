@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends import bubblewrap
-from actors.backends.connection_user import may_be_isolated, user_at
+from actors.backends.machine.connection_user import may_be_isolated, user_at
 from actors.core.store.view import View
 from actors.errors import ConfigError, Forbidden
 from actors.model.epoch import Epoch

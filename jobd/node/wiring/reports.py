@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from actors import addresses
-from actors.backends.disk import disk_usage
+from actors.backends.disks.disk import disk_usage
 from actors.cluster.detector import NodeReport
 from actors.controllers.evictor import Evictor
 from actors.controllers.group_lags import GroupLags

@@ -8,8 +8,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from actors.backends.certificates import X509Signer
-from actors.backends.seal_box import KeyFileBox
+from actors.backends.security.certificates import X509Signer
+from actors.backends.security.seal_box import KeyFileBox
 from actors.core.security.authority import can_sign, find_authority, public_addresses
 from actors.core.security.recovery import LINK_CONTEXT, lost_voter
 from actors.core.security.sealing import rewrapped

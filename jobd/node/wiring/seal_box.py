@@ -9,6 +9,6 @@ from actors.core.security.sealing import SealBox
 
 def open_seal_box(data: Path) -> SealBox:
     """Return the box over this data directory's key: 30 ms and 7 MiB at the first call."""
-    from actors.backends.seal_box import KeyFileBox
+    from actors.backends.security.seal_box import KeyFileBox
 
     return KeyFileBox(data / "keys")

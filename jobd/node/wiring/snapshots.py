@@ -21,9 +21,9 @@ from typing import Final
 
 import msgspec
 
-from actors.backends.disk import refusing, sync_path
-from actors.backends.event_segments import EventSegments
-from actors.backends.segment_log import SegmentLog
+from actors.backends.disks.disk import refusing, sync_path
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.segment_log import SegmentLog
 from actors.core.snapshot import Arrived, executed, placed
 from actors.core.storage.ports import StateStore
 from actors.errors import Corrupt

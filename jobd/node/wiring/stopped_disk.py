@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from actors.backends.event_segments import EventSegments
-from actors.backends.segment_log import SegmentLog
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.segment_log import SegmentLog
 from actors.core.storage.ports import Row
 from actors.core.store.txn import Txn
 from jobd.node.data.data_directory import NodeDirectory

@@ -7,12 +7,12 @@ from contextlib import closing
 from pathlib import Path
 from typing import IO, Final
 
-from actors.backends.event_segments import EventSegments
-from actors.backends.segment_log import SegmentLog
-from actors.backends.state_copy import export_ndjson, import_ndjson, migrate
-from actors.backends.state_memory import MemoryStateStore
-from actors.backends.state_rocksdb import RocksdbStateStore
-from actors.backends.state_sqlite import SqliteStateStore
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.segment_log import SegmentLog
+from actors.backends.replica.state_copy import export_ndjson, import_ndjson, migrate
+from actors.backends.replica.state_memory import MemoryStateStore
+from actors.backends.replica.state_rocksdb import RocksdbStateStore
+from actors.backends.replica.state_sqlite import SqliteStateStore
 from actors.core.storage.ports import StateStore
 from actors.errors import ConfigError, Conflict, Corrupt, DataDirectory
 from jobd.node.data.storage import recover

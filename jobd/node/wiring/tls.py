@@ -151,7 +151,7 @@ class NodeTls:
 
 def _signer_of(data: Path) -> Signer | None:
     """Return the signer, or None if the node has no usable key, which has been logged."""
-    from actors.backends.certificates import X509Signer
+    from actors.backends.security.certificates import X509Signer
 
     with suppress(JobdError):
         box, link = open_seal_box(data), LinkKeys(data).own()
@@ -162,7 +162,7 @@ def _signer_of(data: Path) -> Signer | None:
 
 def _own_public_key(files: CertificateFiles) -> bytes:
     """Return the node's public key. A missing or damaged key is replaced."""
-    from actors.backends.certificates import new_private_key, public_key_of
+    from actors.backends.security.certificates import new_private_key, public_key_of
 
     with suppress(OSError, ValueError, TypeError):
         return public_key_of(files.key.read_bytes())
@@ -176,7 +176,7 @@ def _own_public_key(files: CertificateFiles) -> bytes:
 
 def _check_expiry(chain: Path) -> None:
     """Log an expired certificate. The node starts anyway, because its jobs don't depend on it."""
-    from actors.backends.certificates import expiry_of
+    from actors.backends.security.certificates import expiry_of
 
     with suppress(OSError, ValueError):
         if (expiry := expiry_of(chain.read_bytes())) < datetime.now(UTC):

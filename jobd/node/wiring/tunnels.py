@@ -8,7 +8,7 @@ from pathlib import Path
 
 from actors import addresses
 from actors.backends.job_supervisor.client import connect_shell
-from actors.backends.listeners import ProcListeners, network_id
+from actors.backends.machine.listeners import ProcListeners, network_id
 from actors.core.cluster.peers import Peers
 from actors.core.server.stopping import Served
 from actors.core.store.view import View

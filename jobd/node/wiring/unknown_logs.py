@@ -13,10 +13,10 @@ from pathlib import Path
 from typing import Final
 
 from actors import addresses, limits
-from actors.backends.disk import refusing, sync_path
-from actors.backends.file_copy import link
+from actors.backends.disks.disk import refusing, sync_path
+from actors.backends.disks.file_copy import link
 from actors.backends.job_supervisor.spool import attempt_of, directory_name
-from actors.backends.output_files import OutputFiles
+from actors.backends.logs.output_files import OutputFiles
 from actors.core.files.listing import Summary
 from actors.core.job.carryover import HeldFiles, held_logs, keep_files
 from actors.core.storage.ports import LogPage

@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Final
 
 from actors import addresses
-from actors.backends import event_segments, job_log_archive
 from actors.backends.history import schema as history
+from actors.backends.logs import job_log_archive
+from actors.backends.replica import event_segments
 from actors.backends.topic_log import journal
 from actors.core.storage import image, log_format
 from actors.core.store.level import level_of

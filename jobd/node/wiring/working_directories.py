@@ -12,9 +12,10 @@ from pathlib import Path
 from typing import Final
 
 from actors import addresses, limits
-from actors.backends.container_engine import engine_sockets, find_engine, measure_engine
-from actors.backends.engine_address import is_cri
-from actors.backends.engine_files import KeptVolumes
+from actors.backends.directories.work_directories import WorkDirectories
+from actors.backends.engines.container_engine import engine_sockets, find_engine, measure_engine
+from actors.backends.engines.engine_address import is_cri
+from actors.backends.engines.engine_files import KeptVolumes
 from actors.backends.fetch.downloads import download
 from actors.backends.fetch.git import fetch_commit, resolve_ref
 from actors.backends.fetch.session import Allowed
@@ -23,11 +24,10 @@ from actors.backends.folder_store.kept import KeptDirectories
 from actors.backends.folder_store.paths import FolderPaths
 from actors.backends.folder_store.shared import JobDirectories
 from actors.backends.folder_store.workspaces import WorkspaceDirectories
-from actors.backends.home_volumes import HomeVolumes
+from actors.backends.job_files.home_volumes import HomeVolumes
+from actors.backends.job_files.regular_copies import copy_regularly
 from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals, fill_copy
-from actors.backends.regular_copies import copy_regularly
 from actors.backends.s3 import S3Objects
-from actors.backends.work_directories import WorkDirectories
 from actors.controllers.expiry import ExpiryHome
 from actors.core.cluster.peers import Peers
 from actors.core.files.work_port import WORK_ROOT

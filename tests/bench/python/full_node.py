@@ -10,7 +10,7 @@ from __future__ import annotations
 from contextlib import closing
 
 from actors import limits
-from actors.backends.state_sqlite import SqliteStateStore
+from actors.backends.replica.state_sqlite import SqliteStateStore
 from actors.core.retention.unit import RECORD_BYTES
 from actors.core.storage.ports import Row
 from actors.model.ids import id_time_ms, make_id

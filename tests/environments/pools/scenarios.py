@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from actors.backends.copy_report import read_report
+from actors.backends.reports.copy_report import read_report
 from jobd.api.base.stamp import stamp
 from tests.environments.pools.pool_node import POOL
 from tests.integration.job_files.conftest import artifacts, fetch, kept_files, succeeded, upload

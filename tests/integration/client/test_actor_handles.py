@@ -36,7 +36,7 @@ REPORT = {
 }
 SLOW_DISK = """
 import os, time
-from actors.backends import work_directories
+from actors.backends.directories import work_directories
 find = work_directories.artifacts_in
 def slowly(top, *arguments):
     while os.path.exists({!r}):

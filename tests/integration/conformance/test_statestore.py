@@ -17,10 +17,10 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
-from actors.backends.state_copy import export_ndjson, import_ndjson, migrate
-from actors.backends.state_memory import MemoryStateStore
-from actors.backends.state_rocksdb import RocksdbStateStore
-from actors.backends.state_sqlite import SqliteStateStore
+from actors.backends.replica.state_copy import export_ndjson, import_ndjson, migrate
+from actors.backends.replica.state_memory import MemoryStateStore
+from actors.backends.replica.state_rocksdb import RocksdbStateStore
+from actors.backends.replica.state_sqlite import SqliteStateStore
 from actors.core.storage.ports import Row, StateStore
 from actors.errors import ConfigError, Conflict, Corrupt, DataDirectory
 from tests.support.properties import state_machine

@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from actors.backends.proc import sees_all_processes
+from actors.backends.machine.proc import sees_all_processes
 from tests.integration.isolation.conftest import need_isolation
 from tests.integration.node_process import running, until
 from tests.support.nvml.cuda import with_cuda, write_cuda_image

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from actors.backends.proc import sees_all_processes
+from actors.backends.machine.proc import sees_all_processes
 from tests.integration.containers.engines import Engine
 from tests.integration.containers.kills import running_job
 from tests.integration.node_process import NodeProcess, running, until

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.proc import machine_memory
+from actors.backends.machine.proc import machine_memory
 from tests.integration.containers.engines import Engine
 from tests.integration.containers.jobs import IMAGE, ended, lines
 from tests.integration.containers.trainer import TRAINER, build, cancelled

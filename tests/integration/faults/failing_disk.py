@@ -10,7 +10,7 @@ import os
 import sys
 from pathlib import Path
 
-from actors.backends import disk
+from actors.backends.disks import disk
 from jobd.__main__ import main
 
 

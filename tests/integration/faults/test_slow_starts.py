@@ -11,7 +11,7 @@ from functools import partial
 
 import pytest
 
-from actors.backends.disk import disk_usage
+from actors.backends.disks.disk import disk_usage
 from actors.backends.job_supervisor import client
 from actors.core.history.history import Position
 from actors.core.history.history_port import Where

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.proc import sees_all_processes
+from actors.backends.machine.proc import sees_all_processes
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import GIB, GPU, RTX_4090, Machine

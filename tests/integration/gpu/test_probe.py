@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from actors.backends.gpu import probe
-from actors.backends.proc import sees_all_processes
+from actors.backends.machine.proc import sees_all_processes
 from actors.core.gpu.measurement import Measured, Process, Unmeasured
 from tests.support.nvml.machine import GIB, GPU, RTX_4090, Machine
 from tests.support.parts import need

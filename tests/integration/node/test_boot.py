@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from actors.backends.segment_log import SegmentLog
+from actors.backends.replica.segment_log import SegmentLog
 from actors.errors import DataDirectory, StorageFailed
 from jobd.config import Config, HttpSection, NodeSection, TelemetrySection
 from jobd.config_sections.cluster import ClusterSection

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from actors import limits
-from actors.backends.disk import disk_usage
-from actors.backends.proc import name_of
+from actors.backends.disks.disk import disk_usage
+from actors.backends.machine.proc import name_of
 from actors.core.history.history import Batch, Position
 from actors.core.history.history_port import RunQuery, Where, Write
 from actors.history.store import QUERIES, WRITER

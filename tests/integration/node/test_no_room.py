@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_logs import JobLogs
+from actors.backends.logs.job_logs import JobLogs
 from actors.errors import DataDirectory, ReadOnly, StorageFailed
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 

@@ -7,7 +7,7 @@ import socket
 
 import pytest
 
-from actors.backends import connection_user, socket_groups
+from actors.backends.machine import connection_user, socket_groups
 from actors.backends.python.callers import Listener
 from actors.core.python.call_lines import Greeting, Methods
 from tests.support.parts import need

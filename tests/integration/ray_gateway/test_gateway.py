@@ -18,13 +18,13 @@ from contextlib import closing, suppress
 import msgspec
 import pytest
 
+from actors.backends.job_files.sent_files import SentFiles, commit, stamps_in
 from actors.backends.job_supervisor.pools import copying
 from actors.backends.job_supervisor.pools.pooled import Stop
 from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE
 from actors.backends.job_supervisor.pools.ray.locator import new_identity
 from actors.backends.ray_gateway import CERTIFICATE, wire
 from actors.backends.ray_gateway.wire import Channel, pinning
-from actors.backends.sent_files import SentFiles, commit, stamps_in
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES, LEFT_FOLDER
 from actors.core.python import groups

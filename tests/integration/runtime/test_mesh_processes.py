@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from actors.backends.connection_user import user_at
+from actors.backends.machine.connection_user import user_at
 from tests.cluster.namespaces import Namespaces, namespaces
 from tests.integration.runtime.mesh_node import SILENCE_S
 

@@ -6,7 +6,7 @@ import errno
 import os
 from pathlib import Path
 
-from actors.backends.disk import Disk, DiskFile
+from actors.backends.disks.disk import Disk, DiskFile
 
 
 class FaultyDisk(Disk):

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.event_segments import EventSegments
+from actors.backends.replica.event_segments import EventSegments
 from actors.errors import Corrupt, DataDirectory, ReadOnly, StorageFailed
 from actors.model.event import Event, matches
 from tests.integration.storage.faults import FaultyDisk

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.state_rocksdb import RocksdbStateStore
-from actors.backends.state_sqlite import SqliteStateStore
+from actors.backends.replica.state_rocksdb import RocksdbStateStore
+from actors.backends.replica.state_sqlite import SqliteStateStore
 from actors.core.storage.ports import Row, StateStore
 from actors.errors import Corrupt, DataDirectory, JobdError, ReadOnly
 from tests.support.small_disk import mounted_disk

@@ -16,8 +16,8 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.disk import Disk
-from actors.backends.segment_log import SegmentLog
+from actors.backends.disks.disk import Disk
+from actors.backends.replica.segment_log import SegmentLog
 from actors.core.storage.log_format import decode_header, decode_slot, group_bytes
 from actors.core.storage.ports import LogEntry
 from actors.errors import Corrupt, DataDirectory, ReadOnly, StorageFailed
@@ -141,7 +141,7 @@ def test_a_real_full_file_system(tmp_path: Path) -> None:
 _CHILD = """
 import sys
 from pathlib import Path
-from actors.backends.segment_log import SegmentLog
+from actors.backends.replica.segment_log import SegmentLog
 from tests.integration.storage.test_log_faults import entries
 log = SegmentLog.open(Path(sys.argv[1]), 64 * 1024)
 print(log.last_index, flush=True)

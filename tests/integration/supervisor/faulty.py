@@ -14,7 +14,7 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from actors.backends.job_supervisor.process_tree import descendants_of, kill_all
-from actors.backends.proc import mark_of_process
+from actors.backends.machine.proc import mark_of_process
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.launch import SecretValues
 from actors.core.supervisor.supervisor_protocol import Ack, Kill, Signal, Start

@@ -11,10 +11,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypeVar
 
-from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.client import SupervisorClient
 from actors.backends.job_supervisor.endpoint import connect
 from actors.backends.job_supervisor.journal import find_entry
+from actors.backends.logs.job_logs import JobLogs
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import LogRecord
 from actors.core.supervisor.supervisor_protocol import (

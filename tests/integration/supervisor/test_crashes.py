@@ -9,7 +9,7 @@ from pathlib import Path
 
 from actors.backends.job_supervisor.endpoint import connect
 from actors.backends.job_supervisor.process_tree import descendants_of
-from actors.backends.proc import name_of
+from actors.backends.machine.proc import name_of
 from actors.core.supervisor.launch import InPool, Launch, Python, Reuse, Script, Wasm
 from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.pools.settings import PoolSettings

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_logs import JobLogs
+from actors.backends.logs.job_logs import JobLogs
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import PARTIAL, SUPERVISOR, TRUNCATED
 from actors.core.supervisor.supervisor_protocol import Ack, Output

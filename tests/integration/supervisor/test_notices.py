@@ -7,7 +7,7 @@ import shlex
 import pytest
 
 from actors import limits
-from actors.backends.notice_lines import marked_line
+from actors.backends.reports.notice_lines import marked_line
 from actors.core.supervisor.launch import SecretValues
 from actors.model.notice import Notice
 from tests.integration.supervisor.node import run, shell, text_of

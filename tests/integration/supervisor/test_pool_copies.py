@@ -8,12 +8,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.copy_report import read_report
 from actors.backends.job_supervisor.pools.held_state import HeldState
 from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState
 from actors.backends.job_supervisor.pools.kubernetes.script import SCRIPT
 from actors.backends.job_supervisor.pools.port import Handover
 from actors.backends.ray_gateway.worker.saved_state import SavedState
+from actors.backends.reports.copy_report import read_report
 from actors.core.files.settling import Cut
 from actors.core.supervisor.launch import Launch
 

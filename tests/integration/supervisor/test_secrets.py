@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_logs import JobLogs
+from actors.backends.logs.job_logs import JobLogs
 from actors.core.supervisor.launch import Launch, SecretValues
 from actors.core.supervisor.supervisor_protocol import Output
 from tests.integration.supervisor.node import Node, attempt, run, shell, text_of

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.attempt_usage import usage_of
 from actors.backends.gpu.host import Host
-from actors.backends.listeners import ProcListeners
+from actors.backends.machine.attempt_usage import usage_of
+from actors.backends.machine.listeners import ProcListeners
 from actors.core.supervisor.attempt_mark import mark_of
 from tests.integration.tunnels import server
 from tests.integration.tunnels.forwards import Forwarded
@@ -23,7 +23,7 @@ from tests.support.parts import need
 SERVE = (sys.executable, "-IS", server.__file__, "0", "127.0.0.1")
 AS_NOBODY = """
 import os, sys
-from actors.backends.listeners import ProcListeners
+from actors.backends.machine.listeners import ProcListeners
 os.setuid(65534)
 for port in sys.argv[2:]:
     print(*ProcListeners().on_node("attempt", sys.argv[1], int(port))[0])

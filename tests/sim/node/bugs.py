@@ -18,7 +18,7 @@ from unittest import mock
 import msgspec
 
 from actors import addresses
-from actors.backends.segment_log import SegmentLog
+from actors.backends.replica.segment_log import SegmentLog
 from actors.controllers.jobs import JobHome
 from actors.core.consensus.solo import Solo
 from actors.core.job import accept, finish

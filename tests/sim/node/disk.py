@@ -17,7 +17,7 @@ from pathlib import Path
 from threading import get_ident
 from typing import Any, cast
 
-from actors.backends.disk import Disk, DiskFile
+from actors.backends.disks.disk import Disk, DiskFile
 
 _SECTOR = 512
 

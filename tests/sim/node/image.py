@@ -10,7 +10,7 @@ import random
 from collections.abc import Iterable
 from typing import Any
 
-from actors.backends.state_memory import MemoryStateStore
+from actors.backends.replica.state_memory import MemoryStateStore
 from actors.core.storage.ports import Row, StoredState
 from actors.errors import ReadOnly
 from tests.sim.node.disk import SimDisk

@@ -12,8 +12,8 @@ from functools import partial
 from typing import Any, cast
 
 from actors import addresses
-from actors.backends.event_segments import EventSegments
-from actors.backends.segment_log import SegmentLog
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.segment_log import SegmentLog
 from actors.controllers.broadcasts import BroadcastHome
 from actors.controllers.evictor import Evictor
 from actors.controllers.hooks import Answer, Hooks

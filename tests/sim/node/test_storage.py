@@ -6,8 +6,8 @@ import random
 
 import pytest
 
-from actors.backends.event_segments import EventSegments
-from actors.backends.segment_log import SegmentLog
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.segment_log import SegmentLog
 from actors.core.consensus.records import BATCH
 from actors.core.storage.ports import LogEntry
 from actors.errors import StorageFailed

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from actors import limits
-from actors.backends.output_files import OutputFiles
+from actors.backends.logs.output_files import OutputFiles
 from actors.core.files.kept import FolderSize, KeptFolder, WrittenFile
 from actors.core.files.listing import Summary
 from actors.core.files.port import ChunkUsage

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from actors.backends.proc import read_proc
+from actors.backends.machine.proc import read_proc
 
 NODE, HISTORY = "jobd", "jobd.node.wiring.history"
 # The server of each program imports these modules, including those that the program loads later.
@@ -20,7 +20,7 @@ IMPORTS = {
     NODE: (
         *("jobd.__main__", "jobd.node.boot", "jobd.node.telemetry.logs"),
         *("uvloop", "jsonschema", "croniter", "encodings.idna"),
-        *("actors.backends.certificates", "actors.backends.seal_box"),
+        *("actors.backends.security.certificates", "actors.backends.security.seal_box"),
         *("jobd.cli.__main__", "jobd.cli.cluster.backup", "jobd.node.wiring.restored_keys"),
         "tests.support.forking.warm_node",
     ),

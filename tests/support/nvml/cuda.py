@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from actors.backends.proc import name_of
+from actors.backends.machine.proc import name_of
 from tests.support.nvml.machine import RTX_4090, Machine
 
 _FILES_OF_PYTHON = """import ctypes, sys

@@ -7,8 +7,8 @@ import ssl
 import time
 from pathlib import Path
 
-from actors.backends.certificates import X509Signer, new_private_key, public_key_of
-from actors.backends.seal_box import KeyFileBox
+from actors.backends.security.certificates import X509Signer, new_private_key, public_key_of
+from actors.backends.security.seal_box import KeyFileBox
 from actors.model.certificate import CertificateRequest
 from jobd.tls.contexts import CertificateFiles
 

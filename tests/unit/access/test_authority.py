@@ -9,8 +9,8 @@ import pytest
 from cryptography import x509
 from cryptography.x509.verification import PolicyBuilder, Store
 
-from actors.backends.certificates import X509Signer, new_private_key, public_key_of
-from actors.backends.seal_box import KeyFileBox
+from actors.backends.security.certificates import X509Signer, new_private_key, public_key_of
+from actors.backends.security.seal_box import KeyFileBox
 from actors.core.security import authority
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Conflict, Txn

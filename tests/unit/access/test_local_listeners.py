@@ -15,7 +15,7 @@ import msgspec
 import pytest
 
 from actors import limits
-from actors.backends.certificates import public_key_of
+from actors.backends.security.certificates import public_key_of
 from actors.core.cluster.peers import Peers
 from actors.errors import ActorUnavailable, ConfigError, NotFound
 from actors.model.certificate import CertificateRequest, NodeCertificate

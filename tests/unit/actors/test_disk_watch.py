@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from actors import addresses, limits
-from actors.backends.event_segments import EventSegments
-from actors.backends.segment_log import SegmentLog
-from actors.backends.state_memory import MemoryStateStore
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.segment_log import SegmentLog
+from actors.backends.replica.state_memory import MemoryStateStore
 from actors.core.cluster import session
 from actors.core.consensus.chain import alone
 from actors.core.storage.disk_users import Disks

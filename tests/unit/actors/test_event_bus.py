@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from actors import addresses, limits
-from actors.backends.event_segments import EventSegments
-from actors.backends.state_memory import MemoryStateStore
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.state_memory import MemoryStateStore
 from actors.core.storage.ports import EventPage
 from actors.model.event import Event
 from actors.runtime import Context, Effects, LoopActor, SimHost, Tell, handles

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from actors import addresses, limits
-from actors.backends.event_segments import EventSegments
-from actors.backends.state_memory import MemoryStateStore
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.state_memory import MemoryStateStore
 from actors.core.consensus.group import Imaged
 from actors.core.history.history_port import CatchUp
 from actors.core.storage.ports import Row

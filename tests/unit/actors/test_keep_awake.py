@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from actors.backends.sleep_lock import LogindLock
+from actors.backends.machine.sleep_lock import LogindLock
 from actors.execution.keep_awake import LINGER_S, RETRY_S, KeepAwake, StayAwake
 from actors.runtime import SimHost
 from tests.integration.node_process import until

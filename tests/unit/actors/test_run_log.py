@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.spool import Spool
-from actors.backends.output_files import OutputFiles
+from actors.backends.logs.job_logs import JobLogs
+from actors.backends.logs.output_files import OutputFiles
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import ReadOnly
 from actors.execution.results.run_log import Archive, Archived, Forget, ReadLog, RunLog

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from actors import addresses
-from actors.backends.event_segments import EventSegments
-from actors.backends.segment_log import SegmentLog
-from actors.backends.state_memory import MemoryStateStore
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.segment_log import SegmentLog
+from actors.backends.replica.state_memory import MemoryStateStore
 from actors.controllers.jobs import JobHome
 from actors.core.cluster import session
 from actors.core.cluster.peers import Peers

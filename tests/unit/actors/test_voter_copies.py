@@ -7,11 +7,11 @@ import random
 import pytest
 
 from actors import addresses, limits
-from actors.backends.job_log_summaries import LogSummaries
-from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_chunks import LogChunks
 from actors.backends.job_supervisor.spool import directory_name
-from actors.backends.output_files import OutputFiles
+from actors.backends.logs.job_log_summaries import LogSummaries
+from actors.backends.logs.job_logs import JobLogs
+from actors.backends.logs.output_files import OutputFiles
 from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.measurement import Process, Reading

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from actors import limits
-from actors.backends import audit_log
-from actors.backends.audit_log import AuditSegments
+from actors.backends.security import audit_log
+from actors.backends.security.audit_log import AuditSegments
 from actors.core.security.audit import PRUNED, AuditDraft, AuditRecord, Head
 from actors.errors import ReadOnly
 

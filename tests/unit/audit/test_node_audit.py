@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from actors import addresses, limits
-from actors.backends.audit_log import AuditSegments
+from actors.backends.security.audit_log import AuditSegments
 from actors.core.security.audit import AuditDraft
 from actors.core.store.state import State
 from actors.errors import ReadOnly

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.seal_box import KEY_FILE, KeyFileBox
+from actors.backends.security.seal_box import KEY_FILE, KeyFileBox
 from actors.core.cluster.adoption import adopt, may_leave
 from actors.core.cluster.restore import CEILING, LEAP, leaped, starting_txns
 from actors.core.security.sealing import Vault, rewrapped

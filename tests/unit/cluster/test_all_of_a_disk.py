@@ -10,7 +10,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from actors.backends.segment_log import SegmentLog
+from actors.backends.replica.segment_log import SegmentLog
 from actors.core.consensus.command import encode_batch
 from actors.core.consensus.records import PROPOSE, Known, encode_record
 from actors.core.consensus.recovery_of_log import found

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.segment_log import SegmentLog
+from actors.backends.replica.segment_log import SegmentLog
 from actors.core.consensus.recovery_of_log import found
 from actors.model.epoch import Epoch, Member
 from actors.runtime import SimHost

@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.event_segments import EventSegments
-from actors.backends.state_memory import MemoryStateStore
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.state_memory import MemoryStateStore
 from actors.core.consensus.chain import alone
 from actors.core.consensus.command import encode_batch
 from actors.core.consensus.group import Submit, Synced

@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from actors import addresses, limits
-from actors.backends.event_segments import EventSegments
-from actors.backends.segment_log import SegmentLog
-from actors.backends.state_sqlite import SqliteStateStore
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.segment_log import SegmentLog
+from actors.backends.replica.state_sqlite import SqliteStateStore
 from actors.core.consensus.group import Sending
 from actors.core.consensus.position import Position, decode_position, encode_position
 from actors.core.snapshot import Arrived, NextRows, OpenSnapshot, placed

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.disk import check_room, disk_usage
-from actors.backends.disk_reserve import Reserve
+from actors.backends.disks.disk import check_room, disk_usage
+from actors.backends.disks.disk_reserve import Reserve
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage

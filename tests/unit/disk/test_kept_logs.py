@@ -7,8 +7,8 @@ import pytest
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.job_logs import JobLogs
-from actors.backends.output_files import OutputFiles
+from actors.backends.logs.job_logs import JobLogs
+from actors.backends.logs.output_files import OutputFiles
 from actors.core.job.keeping import why_deleted
 from actors.core.job.work import put
 from actors.core.records.retention_policy import default_policy

@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends import container_engine
-from actors.backends.disk import check_room, disk_usage
 from actors.backends.disk_users import docker_store
 from actors.backends.disk_users.docker_store import DockerStore
 from actors.backends.disk_users.engine import with_engine
+from actors.backends.disks.disk import check_room, disk_usage
+from actors.backends.engines import container_engine
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.storage.cleaning import next_deletion, results_to_delete
 from actors.core.storage.disk_users import DiskItem, Disks

@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from actors import limits
+from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.job_supervisor.containers.cri import files as cri_files
 from actors.backends.job_supervisor.pools.kubernetes.script import SCRIPT
 from actors.backends.ray_gateway.worker import archives as ray_archives
-from actors.backends.work_directories import WorkDirectories
 from actors.core.files.patterns import Patterns
 from actors.errors import InvalidInput
 from actors.folders.collecting import artifacts_in

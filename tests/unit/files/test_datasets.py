@@ -11,7 +11,7 @@ import msgspec
 import pytest
 
 from actors import limits
-from actors.backends.tree_directories import TreeDirectories
+from actors.backends.directories.tree_directories import TreeDirectories
 from actors.core.files import holders, references
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn

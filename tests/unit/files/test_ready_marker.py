@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.work_directories import WorkDirectories
+from actors.backends.directories.work_directories import WorkDirectories
 from actors.model import keys
 
 ATTEMPT = keys.attempt("01mb8qbra4ragkck153d9c7btx", 0, 1)

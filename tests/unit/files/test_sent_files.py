@@ -6,11 +6,11 @@ from itertools import count
 
 import pytest
 
-from actors.backends import sent_files
+from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.folder_store.contents import FolderContents
 from actors.backends.folder_store.shared import JobDirectories
-from actors.backends.sent_files import read_sent
-from actors.backends.work_directories import WorkDirectories
+from actors.backends.job_files import sent_files
+from actors.backends.job_files.sent_files import read_sent
 from actors.core.files.kept import Selection, job_folder
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry, digest_of

@@ -9,12 +9,12 @@ from itertools import count
 
 import pytest
 
-from actors.backends import sent_files
+from actors.backends.directories.work_directories import WorkDirectories
+from actors.backends.directories.workspace_files import WorkspaceUpdate
 from actors.backends.folder_store.contents import FolderContents
 from actors.backends.folder_store.kept import KeptDirectories
 from actors.backends.folder_store.shared import JobDirectories
-from actors.backends.work_directories import WorkDirectories
-from actors.backends.workspace_files import WorkspaceUpdate
+from actors.backends.job_files import sent_files
 from actors.core.files.kept import Selection, workspace_folder
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry, digest_of

@@ -7,12 +7,12 @@ import threading
 
 import pytest
 
+from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.disk_users.directories import OtherData
 from actors.backends.folder_store.contents import FolderContents
 from actors.backends.folder_store.kept import KeptDirectories
 from actors.backends.folder_store.workspaces import WorkspaceDirectories
-from actors.backends.secret_files import write_secret_files
-from actors.backends.work_directories import WorkDirectories
+from actors.backends.job_files.secret_files import write_secret_files
 from actors.core.files.kept import KeptFolder, Selection, workspace_folder
 from actors.core.retention.folder_limits import FolderAge
 from actors.core.storage.workspace_paths import PathDeletion, how_to_free

@@ -9,7 +9,7 @@ import time
 import msgspec
 import pytest
 
-from actors.backends import sent_files
+from actors.backends.job_files import sent_files
 from actors.errors import InvalidInput
 from jobd.files import local_workspace
 from jobd.files.ignored_paths import IgnoredPaths

@@ -15,9 +15,9 @@ import shutil
 from itertools import count
 from pathlib import Path, PurePath
 
+from actors.backends.directories.work_directories import WorkDirectories
+from actors.backends.directories.workspace_comparison import Comparison
 from actors.backends.folder_store.shared import JobDirectories
-from actors.backends.work_directories import WorkDirectories
-from actors.backends.workspace_comparison import Comparison
 from actors.core.files.bundle import bundle
 from actors.core.files.kept import workspace_folder
 from actors.core.files.layout import lay_out

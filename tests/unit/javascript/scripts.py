@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from actors.backends.javascript.messages import Answer, Call, Ended, FromWorker, Log, Output, Run
 from actors.backends.javascript.script import Script
 from actors.backends.job_supervisor.scripts.requests import Requests
-from actors.backends.notice_lines import split_notices
+from actors.backends.reports.notice_lines import split_notices
 from actors.model.notice import Notice
 
 MEMORY = 64 * 1024 * 1024

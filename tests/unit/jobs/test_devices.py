@@ -6,9 +6,9 @@ import msgspec
 import pytest
 
 from actors import limits
-from actors.backends.devices import find_devices
 from actors.backends.job_supervisor.containers.devices import given_devices
 from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.machine.devices import find_devices
 from actors.core.placement import Candidate, NodeCapacity, NodeRoom, place
 from actors.core.supervisor.launch import Container
 from actors.errors import JobdError

@@ -10,8 +10,8 @@ import pytest
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.job_logs import JobLogs
-from actors.backends.output_files import OutputFiles
+from actors.backends.logs.job_logs import JobLogs
+from actors.backends.logs.output_files import OutputFiles
 from actors.core.job import Ending
 from actors.core.job.work import put
 from actors.core.retention.gone import artifacts_gone

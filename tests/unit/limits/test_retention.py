@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from actors import addresses, limits
-from actors.backends.output_files import OutputFiles
+from actors.backends.logs.output_files import OutputFiles
 from actors.history.load_series import SAMPLE_S, ReadLoads, _Sample
 from actors.model.ids import make_id
 from tests.unit.memory.node import NOW_MS

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 
-from actors.backends.seal_box import KeyFileBox
+from actors.backends.security.seal_box import KeyFileBox
 from actors.core.security.audit import (
     AuditDraft,
     AuditRecord,

@@ -7,9 +7,9 @@ import pytest
 
 import jobd
 from actors import limits
-from actors.backends.job_log_summaries import LogSummaries
-from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_chunks import LogChunks
+from actors.backends.logs.job_log_summaries import LogSummaries
+from actors.backends.logs.job_logs import JobLogs
 from actors.core.metrics.recognize import Completion
 from actors.core.metrics.series import Point
 from actors.core.metrics.summary import AttemptMetrics, LogSummary, ReadMetrics

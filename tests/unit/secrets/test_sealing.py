@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from actors import limits
-from actors.backends.seal_box import KEY_FILE, KeyFileBox
+from actors.backends.security.seal_box import KEY_FILE, KeyFileBox
 from actors.core.security.sealing import Vault
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Conflict, Txn

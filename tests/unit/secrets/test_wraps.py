@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.seal_box import KeyFileBox
+from actors.backends.security.seal_box import KeyFileBox
 from actors.core.security.sealing import Vault, exposed_generations, rewrapped
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Conflict, Txn

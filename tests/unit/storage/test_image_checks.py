@@ -2,7 +2,7 @@
 
 import pytest
 
-from actors.backends.state_memory import MemoryStateStore
+from actors.backends.replica.state_memory import MemoryStateStore
 from actors.core.storage.image import Mark, checked_row, decode_mark, encode_mark, row_check
 from actors.core.storage.ports import Row
 from actors.errors import Corrupt, DataDirectory

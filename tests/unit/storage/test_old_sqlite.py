@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.state_sqlite import SqliteStateStore
+from actors.backends.replica.state_sqlite import SqliteStateStore
 from actors.core.storage.ports import Row
 from actors.errors import ConfigError
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from actors import limits
-from actors.backends.output_files import OutputFiles
+from actors.backends.logs.output_files import OutputFiles
 from actors.model.ids import make_id
 
 NOW_MS = 1_800_000_000_000

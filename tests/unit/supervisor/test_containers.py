@@ -14,7 +14,7 @@ import pytest
 from docker.api.client import APIClient
 from docker.errors import APIError
 
-from actors.backends.container_engine import engine_sockets, find_engine
+from actors.backends.engines.container_engine import engine_sockets, find_engine
 from actors.backends.job_supervisor.containers.advice import advice_on, complaints_in
 from actors.backends.job_supervisor.containers.docker import creation, images
 from actors.backends.job_supervisor.containers.docker.daemon import refusing

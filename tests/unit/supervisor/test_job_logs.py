@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends import job_logs
-from actors.backends.job_log_archive import Archive
-from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.spool import chunks_behind
+from actors.backends.logs import job_logs
+from actors.backends.logs.job_log_archive import Archive
+from actors.backends.logs.job_logs import JobLogs
 from actors.core.supervisor.log_record import STDOUT
 from actors.errors import InvalidInput, NotFound, StorageFailed
 from tests.support.archived_logs import archived, key, prune, spooled, text_of
@@ -192,7 +192,7 @@ def test_what_is_not_there(tmp_path: Path) -> None:
 
 
 def test_segments_are_begun_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("actors.backends.job_log_archive._SEGMENT_BYTES", 2_000)
+    monkeypatch.setattr("actors.backends.logs.job_log_archive._SEGMENT_BYTES", 2_000)
     archive = Archive(tmp_path / "joblogs")
     archive.close()
     logs = JobLogs(tmp_path)
@@ -233,7 +233,7 @@ def test_a_short_first_chunk_is_not_taken_for_the_log(tmp_path: Path) -> None:
 def test_it_goes_on_after_a_new_segment_was_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("actors.backends.job_log_archive._SEGMENT_BYTES", 1)
+    monkeypatch.setattr("actors.backends.logs.job_log_archive._SEGMENT_BYTES", 1)
     logs = JobLogs(tmp_path)
     archived(tmp_path, logs, "first", b"1\n")
     spooled(tmp_path, "second", b"2\n")

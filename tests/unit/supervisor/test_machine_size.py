@@ -6,8 +6,8 @@ import os
 
 import pytest
 
-from actors.backends.machine_size import cores, cpu_milli, memory_bytes
-from actors.backends.proc import machine_memory
+from actors.backends.machine.machine_size import cores, cpu_milli, memory_bytes
+from actors.backends.machine.proc import machine_memory
 
 V1 = ("cpu/cpu.cfs_quota_us", "cpu/cpu.cfs_period_us", "memory/memory.limit_in_bytes")
 V2 = ("cpu.max", "memory.max")

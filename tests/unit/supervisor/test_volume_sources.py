@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.volume_sources import with_checked_volumes
+from actors.backends.engines.volume_sources import with_checked_volumes
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.supervisor.launch import Container, Volume
 from actors.core.supervisor.volume import volume_of

@@ -9,7 +9,7 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
-from actors.backends.disk import Disk, DiskFile
+from actors.backends.disks.disk import Disk, DiskFile
 
 _SECTOR = 512
 

@@ -36,6 +36,6 @@
   };
   // Log a fact on which nobody needs to act.
   host.note = (text) => sayOnce(`JobD: ${text}`);
-  // Report a notice about the job, in the form of `actors/backends/notice_lines.py`.
+  // Report a notice about the job, in the form of `actors/backends/reports/notice_lines.py`.
   host.notice = (code, text, remedy) => sayOnce(`\x1ewarning: ${text};\x1f ${remedy} [${code}]\x1e`);
 }

@@ -16,7 +16,7 @@ import os
 from pathlib import Path
 from typing import Final
 
-from actors.backends.memory_controller import CGROUP_ROOT, lacks_memory_controller
+from actors.backends.machine.memory_controller import CGROUP_ROOT, lacks_memory_controller
 from actors.core.supervisor.supervisor_protocol import CgroupMode
 
 _OURS: Final = "jobd"

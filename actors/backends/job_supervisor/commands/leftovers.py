@@ -22,7 +22,7 @@ from actors.backends.job_supervisor.process_tree import (
 )
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.spool import Spawned
-from actors.backends.proc import mark_of_process
+from actors.backends.machine.proc import mark_of_process
 from actors.core.supervisor.attempt_mark import mark_of
 
 _ROUNDS: Final = 500  # of 10 ms: what SIGKILL doesn't end by then waits for a disk

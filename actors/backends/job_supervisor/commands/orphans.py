@@ -19,7 +19,7 @@ from actors.backends.job_supervisor.process_tree import (
     descendants_of,
     kill_all,
 )
-from actors.backends.proc import mark_of_process
+from actors.backends.machine.proc import mark_of_process
 
 
 class Orphans:

@@ -43,7 +43,7 @@ from actors.backends.job_supervisor.process_tree import (
     kill_all,
 )
 from actors.backends.job_supervisor.spool import left_directory
-from actors.backends.proc import name_of, parent_of
+from actors.backends.machine.proc import name_of, parent_of
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
 from actors.core.supervisor.stop_plan import StopRequest

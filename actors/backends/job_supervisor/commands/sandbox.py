@@ -28,7 +28,7 @@ from actors.backends.bubblewrap import Mount, View, is_below, readable
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.commands.posix_spawn import memory_file
 from actors.backends.job_supervisor.process_tree import children_of, group_of
-from actors.backends.proc import name_of, read_proc
+from actors.backends.machine.proc import name_of, read_proc
 from actors.core.python.variables import ARGUMENTS, RESULTS
 from actors.core.supervisor.isolation import home_of
 from actors.core.supervisor.launch import Isolation, Volume

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.process_tree import SHELLS, read_stat, row_of
-from actors.backends.proc import name_of, read_proc
+from actors.backends.machine.proc import name_of, read_proc
 from actors.core.supervisor.stop_plan import (
     LINGER_S,
     ProcessRow,

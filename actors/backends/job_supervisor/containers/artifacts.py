@@ -13,6 +13,7 @@ from itertools import filterfalse
 from pathlib import Path
 from typing import BinaryIO
 
+from actors.backends.job_files.sent_files import Stamp, note_unwritten, read_sent, stamp_of
 from actors.backends.job_supervisor.containers.engine import (
     COPY_ERRORS,
     CopyError,
@@ -28,7 +29,6 @@ from actors.backends.job_supervisor.containers.places import (
 )
 from actors.backends.job_supervisor.containers.work import WORK, is_within
 from actors.backends.job_supervisor.incoming import incoming_artifacts
-from actors.backends.sent_files import Stamp, note_unwritten, read_sent, stamp_of
 from actors.core.files.container_files import SYSTEM_FOLDERS, is_from_container
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.launch import Work

@@ -17,7 +17,6 @@ from weakref import WeakValueDictionary
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.build_records import BuildRecord, BuildRecords
 from actors.backends.job_supervisor.containers.build_contexts import Contexts
 from actors.backends.job_supervisor.containers.build_files import build_files
 from actors.backends.job_supervisor.containers.engine import (
@@ -29,6 +28,7 @@ from actors.backends.job_supervisor.containers.engine import (
     Log,
 )
 from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.reports.build_records import BuildRecord, BuildRecords
 from actors.core.files.work_port import Check
 from actors.core.supervisor.container_rules import PUSH_INSTEAD
 from actors.core.supervisor.launch import Build, Container, SecretValues

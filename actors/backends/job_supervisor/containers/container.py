@@ -61,7 +61,7 @@ from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
 from actors.backends.job_supervisor.containers.writes import Outcome
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.spool import directory_name
-from actors.backends.memory_controller import (
+from actors.backends.machine.memory_controller import (
     CGROUP_ROOT,
     MEMORY_NOT_LIMITED,
     lacks_memory_controller,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from actors.backends.devices import devices_at
 from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.machine.devices import devices_at
 from actors.core.supervisor.launch import Container
 from actors.model.devices import DeviceRequest, device_request
 

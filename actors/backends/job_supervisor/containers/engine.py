@@ -12,10 +12,10 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import BinaryIO, Final, NamedTuple, Protocol, runtime_checkable
 
-from actors.backends.engine_files import Unlocker
+from actors.backends.engines.engine_files import Unlocker
+from actors.backends.job_files.sent_files import Stamp
 from actors.backends.job_supervisor.endpoint import SEAT_SUFFIX
 from actors.backends.job_supervisor.spool import directory_name
-from actors.backends.sent_files import Stamp
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import Check
 from actors.core.supervisor.launch import Container, Launch

@@ -15,10 +15,9 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.disk import check_room
-from actors.backends.engine_files import unlock
-from actors.backends.job_supervisor.containers.engine import ImageFolder
-from actors.backends.sent_files import (
+from actors.backends.disks.disk import check_room
+from actors.backends.engines.engine_files import unlock
+from actors.backends.job_files.sent_files import (
     FOLDER,
     ImageFiles,
     SentFiles,
@@ -29,6 +28,7 @@ from actors.backends.sent_files import (
     remove_entry,
     stamp_at,
 )
+from actors.backends.job_supervisor.containers.engine import ImageFolder
 from actors.core.files.work_port import Check
 from actors.core.text.named_paths import named_paths
 from actors.model.notice import Notice

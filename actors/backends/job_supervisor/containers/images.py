@@ -19,11 +19,11 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from actors.backends.defined_images import DefinedImages
 from actors.backends.job_supervisor.containers.builds import Builds, id_of
 from actors.backends.job_supervisor.containers.engine import NO_IMAGE, Engine, Image, Log
 from actors.backends.job_supervisor.containers.problems import CannotStartError, naming_login
 from actors.backends.job_supervisor.containers.tags import Tags, replaced_by_pull
+from actors.backends.reports.defined_images import DefinedImages
 from actors.core.supervisor.launch import Container
 from actors.core.text.image_names import short_name
 from actors.limits import IMAGE_KEEP_S

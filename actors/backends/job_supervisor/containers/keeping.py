@@ -13,7 +13,6 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from actors.backends.cache_report import write_cache_report
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.engine import (
     COPY_ERRORS,
@@ -25,6 +24,7 @@ from actors.backends.job_supervisor.containers.engine import (
 from actors.backends.job_supervisor.containers.places import Places, read_places
 from actors.backends.job_supervisor.containers.work import WORK, is_within
 from actors.backends.job_supervisor.containers.writes import Outcome, Writes, has_searches
+from actors.backends.reports.cache_report import write_cache_report
 from actors.core.files.work_port import IN_CONTAINER, IN_ENGINE
 from actors.model.notice import Notice
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from actors.backends.engine_address import is_cri, socket_of
+from actors.backends.engines.engine_address import is_cri, socket_of
 from actors.backends.job_supervisor.containers.engine import Engine
 from actors.backends.job_supervisor.containers.strays import home_label
 

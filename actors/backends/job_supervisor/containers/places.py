@@ -12,8 +12,8 @@ from typing import Final
 
 import msgspec
 
+from actors.backends.job_files.sent_files import read_sent
 from actors.backends.job_supervisor.containers.work import WORK, is_within, moved_to, normal_path
-from actors.backends.sent_files import read_sent
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import BUILD_ENTRIES, ENTRIES

@@ -13,12 +13,12 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from actors.backends.job_files.sent_files import FOLDER, commit, read_sent, stamp_at
 from actors.backends.job_supervisor.containers.engine import Handle, Image
 from actors.backends.job_supervisor.containers.image_files import update_from_image
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.start import Start
 from actors.backends.job_supervisor.containers.work import WORK, files_of, is_within, normal_path
-from actors.backends.sent_files import FOLDER, commit, read_sent, stamp_at
 from actors.core.files.work_port import FROM_IMAGE
 from actors.core.supervisor.launch import Launch, Volume
 from actors.model.notice import Notice

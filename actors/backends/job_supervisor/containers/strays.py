@@ -34,7 +34,7 @@ from actors.backends.job_supervisor.containers.engine import (
     EngineAwayError,
 )
 from actors.backends.job_supervisor.predecessors import ORPHAN_GRACE_S, predecessors_of
-from actors.backends.proc import name_of
+from actors.backends.machine.proc import name_of
 
 _AGAIN_S: Final = 0.2
 

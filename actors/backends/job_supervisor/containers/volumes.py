@@ -8,10 +8,10 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
+from actors.backends.engines.volume_sources import with_checked_volumes
 from actors.backends.job_supervisor.checkpoint import make_checkpoint
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.work import WORK, moved_to, normal_path
-from actors.backends.volume_sources import with_checked_volumes
 from actors.core.supervisor.launch import Container, Launch, Volume
 from actors.core.supervisor.volume import is_name
 from actors.errors import InvalidInput

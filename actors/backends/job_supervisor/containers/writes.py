@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors import limits
+from actors.backends.job_files.sent_files import folders_above
 from actors.backends.job_supervisor.containers.engine import Contents, Search, Written
 from actors.backends.job_supervisor.containers.environment import HOME
 from actors.backends.job_supervisor.containers.places import (
@@ -24,7 +25,6 @@ from actors.backends.job_supervisor.containers.places import (
     sent_stamps,
 )
 from actors.backends.job_supervisor.containers.work import is_within
-from actors.backends.sent_files import folders_above
 from actors.core.files.caches import CACHE_TAG, Caches, is_cache_tag
 from actors.core.files.container_files import FROM_CONTAINER, SYSTEM_FOLDERS, system_folder_of
 from actors.core.files.kept import CacheReport

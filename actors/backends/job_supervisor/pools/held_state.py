@@ -24,12 +24,12 @@ from typing import BinaryIO, Final
 
 import msgspec
 
-from actors.backends.copy_report import delete_report, write_report
-from actors.backends.disk import check_room, link_or_copy, sync_path
+from actors.backends.disks.disk import check_room, link_or_copy, sync_path
+from actors.backends.disks.syncfs import sync_file_system
 from actors.backends.job_supervisor.incoming import incoming
 from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE, Handover
-from actors.backends.syncfs import sync_file_system
+from actors.backends.reports.copy_report import delete_report, write_report
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.settling import Cut, Stamps, folders_of
 from actors.core.python.variables import ARGUMENT_FILES

@@ -6,7 +6,7 @@ from typing import Final
 
 import msgspec
 
-from actors.backends.proc import read_proc
+from actors.backends.machine.proc import read_proc
 
 CLIENT_KEY: Final = "keys/local.curve"  # it opens a connection, whose requests still need a token
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from actors.backends.proc import machine_memory, read_proc
+from actors.backends.machine.proc import machine_memory, read_proc
 from actors.limits import REUSED_WORKER_FREE_PERCENT
 
 # By controller, which is empty for cgroup v2: the limit, the usage, and the lines of file caches.

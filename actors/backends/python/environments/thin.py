@@ -137,9 +137,9 @@ def _build(folder: Path, thin: Path, cached: Path) -> dict[str, str]:
     """Install a project, and return its installed files if copies of them can replace a build."""
     import csv
 
-    from actors.backends.notice_lines import report
     from actors.backends.python.environments.local_builds import install_local
     from actors.backends.python.environments.uv import UvError, configure_uv
+    from actors.backends.reports.notice_lines import report
     from actors.model.notice import Notice
 
     configure_uv(cached)

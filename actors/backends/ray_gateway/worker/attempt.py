@@ -22,8 +22,8 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.fork_server.failure import take_failure
+from actors.backends.job_files.regular_copies import copy_regularly
 from actors.backends.job_supervisor.environment import base_environment
-from actors.backends.notice_lines import marked_line
 from actors.backends.python import REASONS
 from actors.backends.python.environments.choice import (
     THIN,
@@ -53,7 +53,7 @@ from actors.backends.ray_gateway.worker.home import Home
 from actors.backends.ray_gateway.worker.memory import guard, weigh
 from actors.backends.ray_gateway.worker.process import STREAMS, Process
 from actors.backends.ray_gateway.worker.ray_access import RayAccess
-from actors.backends.regular_copies import copy_regularly
+from actors.backends.reports.notice_lines import marked_line
 from actors.core.python.variables import CONVERT
 from actors.core.supervisor.machine_variables import machine_variables
 from actors.core.supervisor.pools.ray_memory import Weight

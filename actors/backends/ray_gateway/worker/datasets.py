@@ -21,10 +21,10 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
+from actors.backends.disks.syncfs import sync_file_system
 from actors.backends.ray_gateway.wire import Channel, Dataset
 from actors.backends.ray_gateway.worker import cache_folder
 from actors.backends.ray_gateway.worker.archives import extract, receive_archive
-from actors.backends.syncfs import sync_file_system
 from actors.core.text.sizes import size_text
 from actors.folders.removing import remove_tree
 from actors.folders.sealing import fingerprint, set_modes

@@ -5,9 +5,9 @@ from __future__ import annotations
 import io
 from pathlib import Path
 
-from actors.backends.event_segments import EventSegments
-from actors.backends.state_copy import export_ndjson, import_ndjson
-from actors.backends.state_memory import MemoryStateStore
+from actors.backends.replica.event_segments import EventSegments
+from actors.backends.replica.state_copy import export_ndjson, import_ndjson
+from actors.backends.replica.state_memory import MemoryStateStore
 from actors.core.storage.image import decode_mark, encode_mark
 from actors.core.storage.log_format import (
     SegmentHeader,

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.seal_box import KEY_FILE, KeyFileBox
+from actors.backends.security.seal_box import KEY_FILE, KeyFileBox
 from actors.core.security.sealing import Vault
 from actors.core.store.state import State
 from actors.core.store.txn import Txn

@@ -16,7 +16,7 @@ from typing import BinaryIO, Final
 
 from actors.backends.chunk_store import ChunkReader
 from actors.backends.cri.messages import Mount
-from actors.backends.disk import refusing
+from actors.backends.disks.disk import refusing
 from actors.backends.job_supervisor.containers.cri.directories import share
 from actors.backends.job_supervisor.containers.engine import CopyError
 from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT

@@ -12,6 +12,7 @@ from typing import BinaryIO, Final, NoReturn
 
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import CriError
+from actors.backends.job_files.sent_files import Stamp
 from actors.backends.job_supervisor.containers.cri.creation import SECRETS_LABEL, Site, create
 from actors.backends.job_supervisor.containers.cri.directories import stray_mark
 from actors.backends.job_supervisor.containers.cri.errors import refusing, responding
@@ -32,7 +33,6 @@ from actors.backends.job_supervisor.containers.problems import (
     cannot,
 )
 from actors.backends.job_supervisor.containers.work import WORK, is_within
-from actors.backends.sent_files import Stamp
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import STDERR
 from actors.folders.archives import TAR_END

@@ -15,7 +15,7 @@ from typing import Final
 
 from actors import limits
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.proc import mark_of_process
+from actors.backends.machine.proc import mark_of_process
 from actors.core.files.work_port import Check
 from actors.core.supervisor.attempt_mark import mark_of
 

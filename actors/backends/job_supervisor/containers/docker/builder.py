@@ -13,7 +13,7 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Final
 
-from actors.backends.docker_command import INSTALL_BUILDX, find_programs, has_buildkit
+from actors.backends.engines.docker_command import INSTALL_BUILDX, find_programs, has_buildkit
 from actors.backends.job_supervisor.containers.docker.build_process import (
     log_lines,
     marked_steps,

@@ -9,6 +9,7 @@ from typing import Any, Final
 from docker.api.client import APIClient
 from docker.errors import APIError
 
+from actors.backends.engines.podman_version import GPUS_SINCE
 from actors.backends.job_supervisor.containers.devices import GivenDevices, given_devices
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
 from actors.backends.job_supervisor.containers.docker.files import files
@@ -39,8 +40,7 @@ from actors.backends.job_supervisor.containers.engine import (
 )
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.work import WORK
-from actors.backends.podman_version import GPUS_SINCE
-from actors.backends.wsl import is_wsl
+from actors.backends.machine.wsl import is_wsl
 from actors.core.supervisor.container_rules import Injection
 from actors.core.supervisor.cuda import cuda_variables
 from actors.core.supervisor.launch import Container, Launch

@@ -11,7 +11,7 @@ from docker.errors import APIError, DockerException
 from requests.exceptions import RequestException
 from urllib3.exceptions import HTTPError
 
-from actors.backends.engine_address import socket_of
+from actors.backends.engines.engine_address import socket_of
 from actors.backends.job_supervisor.containers.docker.client import Client
 from actors.backends.job_supervisor.containers.docker.podman_repair import finish_removals
 from actors.backends.job_supervisor.containers.docker.traits import Traits, traits_of

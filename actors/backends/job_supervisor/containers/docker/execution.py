@@ -26,7 +26,7 @@ from actors.backends.job_supervisor.containers.docker.daemon import ANSWER_S, Da
 from actors.backends.job_supervisor.containers.docker.kept_output import pieces
 from actors.backends.job_supervisor.containers.placeholder import COMMAND_LABEL
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.proc import name_of, read_proc
+from actors.backends.machine.proc import name_of, read_proc
 from actors.core.supervisor.log_record import STDOUT
 from actors.core.supervisor.supervisor_protocol import Exec
 

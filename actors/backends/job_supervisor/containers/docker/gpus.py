@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from docker.api.client import APIClient
 
-from actors.backends.cdi import find_cdi_file
+from actors.backends.engines.cdi import find_cdi_file
 from actors.backends.job_supervisor.containers.environment import CDI_GPU, VISIBLE_GPUS
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.container_rules import Injection

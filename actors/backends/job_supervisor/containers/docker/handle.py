@@ -17,6 +17,7 @@ from docker.api.client import APIClient
 from docker.errors import APIError
 from requests.exceptions import HTTPError
 
+from actors.backends.job_files.sent_files import Stamp
 from actors.backends.job_supervisor.containers.docker.creation import OUTLIVES_LABEL, create
 from actors.backends.job_supervisor.containers.docker.daemon import HTTP_ERRORS, Daemon, refusing
 from actors.backends.job_supervisor.containers.docker.files import fetch_output
@@ -53,7 +54,6 @@ from actors.backends.job_supervisor.containers.problems import (
 )
 from actors.backends.job_supervisor.containers.volumes import has_dataset_in_work
 from actors.backends.job_supervisor.containers.work import WORK
-from actors.backends.sent_files import Stamp
 from actors.core.supervisor.launch import Launch
 from actors.core.text.named_paths import named_paths
 from actors.model.notice import Notice

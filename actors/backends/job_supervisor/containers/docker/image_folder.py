@@ -19,6 +19,7 @@ from typing import IO, Final
 from docker.api.client import APIClient
 from requests.exceptions import HTTPError
 
+from actors.backends.job_files.sent_files import FOLDER, Stamp
 from actors.backends.job_supervisor.containers.docker.daemon import remove_if_possible
 from actors.backends.job_supervisor.containers.docker.files import (
     DIRECTORY_BIT,
@@ -34,7 +35,6 @@ from actors.backends.job_supervisor.containers.docker.kept_volumes import (
 )
 from actors.backends.job_supervisor.containers.engine import Image
 from actors.backends.job_supervisor.containers.work import WORK, is_within, normal_path
-from actors.backends.sent_files import FOLDER, Stamp
 from actors.core.files.patterns import names_of
 from actors.core.files.work_port import Check
 from actors.folders.archives import TAR_END

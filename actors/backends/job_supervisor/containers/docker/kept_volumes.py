@@ -25,7 +25,7 @@ from docker.errors import NotFound as NotInEngine
 from requests.exceptions import HTTPError
 
 from actors import limits
-from actors.backends.disk import check_room, sync_path
+from actors.backends.disks.disk import check_room, sync_path
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.docker.contents import DockerContents
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible

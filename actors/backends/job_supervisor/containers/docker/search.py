@@ -17,6 +17,7 @@ from docker.api.client import APIClient
 from docker.errors import NotFound
 from requests.exceptions import HTTPError
 
+from actors.backends.job_files.sent_files import Stamp, folders_above
 from actors.backends.job_supervisor.containers.docker.files import (
     DIRECTORY_BIT,
     PIECE_BYTES,
@@ -31,7 +32,6 @@ from actors.backends.job_supervisor.containers.docker.files import (
 from actors.backends.job_supervisor.containers.engine import Search, Written
 from actors.backends.job_supervisor.containers.images import time_ms
 from actors.backends.job_supervisor.containers.work import WORK, is_within, normal_path
-from actors.backends.sent_files import Stamp, folders_above
 from actors.core.files.patterns import names_of
 from actors.folders.archives import TAR_END
 from actors.folders.tar_reader import TarReader

@@ -7,8 +7,8 @@ from typing import NamedTuple
 from docker.api.client import APIClient
 from docker.errors import NotFound
 
+from actors.backends.engines.podman_version import podman_version
 from actors.backends.job_supervisor.containers.environment import HOST_GATEWAY
-from actors.backends.podman_version import podman_version
 
 
 class Traits(NamedTuple):

@@ -20,7 +20,8 @@ from docker.api.client import APIClient
 from msgspec.structs import replace
 
 from actors.backends.chunk_store import ChunkReader
-from actors.backends.disk import check_room
+from actors.backends.disks.disk import check_room
+from actors.backends.job_files.sent_files import read_sent
 from actors.backends.job_supervisor.containers.docker.files import (
     DIRECTORY_BIT,
     stat_of,
@@ -29,7 +30,6 @@ from actors.backends.job_supervisor.containers.docker.names import volume_prefix
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.volumes import chosen_mounts
 from actors.backends.job_supervisor.containers.work import WORK, files_of, is_within, moved_to
-from actors.backends.sent_files import read_sent
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, Read
 from actors.core.supervisor.launch import Launch, Work

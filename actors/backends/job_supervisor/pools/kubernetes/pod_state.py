@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from actors.backends.job_files.regular_copies import copy_regularly
 from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.backends.job_supervisor.pools.held_state import HeldState, open_to_all
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
@@ -16,7 +17,6 @@ from actors.backends.job_supervisor.pools.kubernetes.script import ROOT
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
-from actors.backends.regular_copies import copy_regularly
 from actors.core.files.settling import Cut, Stamps
 from actors.folders.archives import TAR_END
 from actors.folders.state_archive import CHECKPOINT, StateFile, cut_member

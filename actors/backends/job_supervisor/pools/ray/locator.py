@@ -15,11 +15,11 @@ import ssl
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from actors.backends.certificates import new_self_signed
 from actors.backends.job_supervisor.pools.ray.dashboard import Dashboard, Problem, RayJob
 from actors.backends.job_supervisor.pools.ray.upload import packed, release
 from actors.backends.ray_gateway import CERTIFICATE, PASSWORD_DIGEST, PRIVATE_KEY
 from actors.backends.ray_gateway.wire import pinning
+from actors.backends.security.certificates import new_self_signed
 from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.supervisor_protocol import Configure
 

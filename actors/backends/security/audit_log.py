@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
-from actors.backends.disk import Disk, DiskFile, refusing
-from actors.backends.file_copy import copy_segments
+from actors.backends.disks.disk import Disk, DiskFile, refusing
+from actors.backends.disks.file_copy import copy_segments
 from actors.core.security.audit import (
     PRUNED,
     AuditDraft,

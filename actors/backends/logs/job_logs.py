@@ -28,8 +28,7 @@ from itertools import chain
 from pathlib import Path
 from typing import Final
 
-from actors.backends.disk import refusing
-from actors.backends.job_log_archive import Archive, Archived
+from actors.backends.disks.disk import refusing
 from actors.backends.job_supervisor.endpoint import pool_directory
 from actors.backends.job_supervisor.spool import (
     attempt_of,
@@ -40,6 +39,7 @@ from actors.backends.job_supervisor.spool import (
     logged_seq,
     read_exit,
 )
+from actors.backends.logs.job_log_archive import Archive, Archived
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.storage.ports import LogPage, StoredLog
 from actors.core.storage.voter_copies import RUNNING_LOG

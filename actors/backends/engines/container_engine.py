@@ -14,7 +14,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Final
 
-from actors.backends.engine_address import DOCKER, is_cri, socket_of
+from actors.backends.engines.engine_address import DOCKER, is_cri, socket_of
 from actors.model.extras import CRI
 
 PODMAN_SOCKET: Final = "/run/podman/podman.sock"

@@ -9,8 +9,8 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from actors.backends.memory_controller import CGROUP_ROOT
-from actors.backends.proc import read_proc
+from actors.backends.machine.memory_controller import CGROUP_ROOT
+from actors.backends.machine.proc import read_proc
 
 
 def cpu_milli(root: Path = CGROUP_ROOT) -> int:

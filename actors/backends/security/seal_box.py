@@ -19,7 +19,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
-from actors.backends.disk import Disk, refusing
+from actors.backends.disks.disk import Disk, refusing
 from actors.errors import InvalidInput, SealingKeyLost
 from actors.model.secret import SealKey
 

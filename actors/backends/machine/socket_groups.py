@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from actors.backends.proc import read_proc
+from actors.backends.machine.proc import read_proc
 
 _HIERARCHIES: Final = ("/sys/fs/cgroup/unified", "/sys/fs/cgroup")
 

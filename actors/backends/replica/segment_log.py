@@ -26,7 +26,7 @@ from pathlib import Path
 from typing import Final, Self
 
 from actors import limits
-from actors.backends.disk import NO_ROOM, Disk, DiskFile, refusal
+from actors.backends.disks.disk import NO_ROOM, Disk, DiskFile, refusal
 from actors.core.storage.log_format import (
     PAGE,
     SCHEMA,

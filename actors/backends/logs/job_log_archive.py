@@ -1,6 +1,6 @@
 """The job log archive: shared segments for small logs, files for large logs, and an index.
 
-`actors/backends/job_logs.py` describes the layout and its invariants.
+`actors/backends/logs/job_logs.py` describes the layout and its invariants.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 import google_crc32c
 import msgspec
 
-from actors.backends.file_copy import copy_segments, link
+from actors.backends.disks.file_copy import copy_segments, link
 from actors.backends.job_supervisor.spool import (
     chunk_name,
     chunks_behind,

@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from actors.backends.disk import sync_path
+from actors.backends.disks.disk import sync_path
 from actors.core.files.work_port import FILES, SECRETS
 from actors.errors import InvalidInput
 

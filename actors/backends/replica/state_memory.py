@@ -1,7 +1,7 @@
 """An in-memory state store for tests and interactive use, which is lost when its process exits.
 
-Only a checkpoint is written to disk, in the engine-neutral format of `actors.backends.state_copy`.
-Opening a checkpoint's path loads it.
+Only a checkpoint is written to disk, in the engine-neutral format of
+`actors.backends.replica.state_copy`. Opening a checkpoint's path loads it.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Self
 
 from sortedcontainers import SortedDict
 
-from actors.backends.state_copy import export_ndjson, import_ndjson
+from actors.backends.replica.state_copy import export_ndjson, import_ndjson
 from actors.core.storage import image
 from actors.core.storage.ports import Row
 

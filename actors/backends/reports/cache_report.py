@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 
-from actors.backends.disk import sync_path
+from actors.backends.disks.disk import sync_path
 from actors.core.files.kept import CacheReport
 
 _FILE: Final = "caches"  # in the attempt's directory

@@ -9,7 +9,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
-from actors.backends.disk import refusing
+from actors.backends.disks.disk import refusing
 from actors.core.files.listing import FileEntry
 from actors.core.files.volumes import CACHES, VOLUME_PREFIX, linked_volumes
 from actors.core.supervisor.isolation import ISOLATED_HOME

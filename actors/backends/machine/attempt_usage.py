@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from actors.backends.proc import nearest_mark, read_proc
+from actors.backends.machine.proc import nearest_mark, read_proc
 from actors.core.supervisor.attempt_mark import mark_of
 
 

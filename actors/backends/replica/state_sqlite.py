@@ -19,7 +19,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, Final, Self
 
-from actors.backends.disk import sync_path
+from actors.backends.disks.disk import sync_path
 from actors.core.storage import image
 from actors.core.storage.ports import Row
 from actors.errors import ConfigError, Corrupt, DataDirectory, ReadOnly, StorageFailed

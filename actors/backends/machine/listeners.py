@@ -16,8 +16,8 @@ from pathlib import Path
 from socket import AddressFamily
 from typing import Final, NamedTuple
 
-from actors.backends.proc import nearest_mark, read_proc
-from actors.backends.socket_groups import group_of_listener, group_of_process
+from actors.backends.machine.proc import nearest_mark, read_proc
+from actors.backends.machine.socket_groups import group_of_listener, group_of_process
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.system.tcp_table import TABLES, tcp_sockets
 

@@ -33,8 +33,8 @@ import google_crc32c
 import msgspec
 
 from actors import limits
-from actors.backends.disk import Disk, DiskFile, refusal, refusing
-from actors.backends.file_copy import copy_start, link
+from actors.backends.disks.disk import Disk, DiskFile, refusal, refusing
+from actors.backends.disks.file_copy import copy_start, link
 from actors.core.storage.ports import EventPage
 from actors.errors import Corrupt, DataDirectory, StorageFailed
 from actors.model.event import LAST_K, Event, matches

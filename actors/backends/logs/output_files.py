@@ -10,8 +10,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from actors import limits
-from actors.backends.disk import refusing, sync_path
-from actors.backends.file_copy import link
+from actors.backends.disks.disk import refusing, sync_path
+from actors.backends.disks.file_copy import link
 from actors.core.files.listing import is_digest
 from actors.errors import InvalidInput, NotFound
 from actors.model.ids import is_id

@@ -17,8 +17,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.job_supervisor.work_files import file_clock_ns
-from actors.backends.sent_files import (
+from actors.backends.directories.workspace_comparison import Comparison
+from actors.backends.job_files.sent_files import (
     FOLDER,
     SentFiles,
     Stamp,
@@ -31,7 +31,7 @@ from actors.backends.sent_files import (
     stamp_of,
     stamps_in,
 )
-from actors.backends.workspace_comparison import Comparison
+from actors.backends.job_supervisor.work_files import file_clock_ns
 from actors.core.files.sending import Sending
 from actors.core.files.times import SECOND_NS, in_later_second
 from actors.core.files.unreceived import Unreceived, by_job, lost_sending, unreceived_notice

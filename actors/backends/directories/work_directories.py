@@ -49,16 +49,16 @@ from typing import Final
 
 import msgspec
 
-from actors.backends.disk import NO_ROOM, refusing, sync_path
-from actors.backends.job_supervisor.spool import PASSABLE, attempt_of, directory_name
-from actors.backends.job_supervisor.succession import boot_id
-from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
-from actors.backends.secret_files import (
+from actors.backends.disks.disk import NO_ROOM, refusing, sync_path
+from actors.backends.job_files.secret_files import (
     delete_secret_files,
     write_mounted_secrets,
     write_secret_files,
 )
-from actors.backends.sent_files import note_sent
+from actors.backends.job_files.sent_files import note_sent
+from actors.backends.job_supervisor.spool import PASSABLE, attempt_of, directory_name
+from actors.backends.job_supervisor.succession import boot_id
+from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
 from actors.core.files.kept import (
     WORKSPACE,
     is_workspace,

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from actors.backends.sent_files import Stamp, read_sent, stamp_at
+from actors.backends.job_files.sent_files import Stamp, read_sent, stamp_at
 from actors.core.files.listing import check_path
 from actors.core.files.unreceived import OutOfTime, differs_by_stamp
 from actors.core.files.work_port import DIGESTS, FILES, Check

@@ -20,8 +20,8 @@ from typing import Final, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from actors.backends.disk import sync_path
-from actors.backends.syncfs import sync_file_system
+from actors.backends.disks.disk import sync_path
+from actors.backends.disks.syncfs import sync_file_system
 from actors.core.files.layout import inside_work
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ENTRIES, FILES, PARTIAL, Check

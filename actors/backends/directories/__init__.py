@@ -1,0 +1,1 @@
+"""Create the directories in which attempts work, their workspaces and their datasets."""

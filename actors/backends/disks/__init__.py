@@ -1,0 +1,1 @@
+"""Write, copy and sync files, and hold some of the disk's space back."""

@@ -1,0 +1,1 @@
+"""Find this machine's container engine, and decide what its containers may reach."""

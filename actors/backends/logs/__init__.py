@@ -1,0 +1,1 @@
+"""Store and read the logs and the large outputs of jobs."""

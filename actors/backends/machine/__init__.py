@@ -1,0 +1,1 @@
+"""Ask the operating system about this machine, its processes and their sockets."""

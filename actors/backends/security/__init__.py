@@ -1,0 +1,1 @@
+"""Create certificates, check signatures, encrypt secrets and keep the audit trail."""
