@@ -1,4 +1,4 @@
-"""The actor that records the report of an adopted worker (`actors/core/job/carryover.py`)."""
+"""The actor that records the report of an adopted worker (`core/job/outages/carryover.py`)."""
 
 from __future__ import annotations
 
@@ -7,14 +7,19 @@ from typing import NamedTuple
 
 from actors import addresses
 from actors.core.cluster.adoption import former_of
-from actors.core.job.carryover import (
+from actors.core.job.outages.carryover import (
     CarriedOver,
     Carryover,
     next_txn,
     unknown_attempts,
     unknown_checkpoints,
 )
-from actors.core.job.newer_state import AskBackupRecords, Differences, backup_records, record
+from actors.core.job.outages.newer_state import (
+    AskBackupRecords,
+    Differences,
+    backup_records,
+    record,
+)
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import Forbidden, JobdError

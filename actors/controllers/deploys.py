@@ -8,7 +8,7 @@ from typing import ClassVar, Final
 from actors.controllers.home import Home
 from actors.core.cluster.peers import Peers
 from actors.core.deploy import progress
-from actors.core.job.deployed import unchecked_deploy
+from actors.core.job.apps.deployed import unchecked_deploy
 from actors.core.placement import NodeRoom
 from actors.core.records import buckets
 from actors.core.store.txn import Txn

@@ -15,7 +15,7 @@ from actors.controllers.home import Home
 from actors.core.cluster.lacked_sets import is_member
 from actors.core.cluster.peers import Peers
 from actors.core.dag.reuses import Reuses
-from actors.core.job import cache
+from actors.core.job.caching import cache
 from actors.core.job.files.copies import drop_superseded
 from actors.core.retention.artifacts import expire, expiry_of, trimming
 from actors.core.retention.keep import end_keep, keep_ends_ms

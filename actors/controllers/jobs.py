@@ -15,10 +15,10 @@ from actors.controllers.entity import Advance
 from actors.controllers.home import Home
 from actors.core import job
 from actors.core.cluster.peers import Peers
-from actors.core.job.displace import has_given_way
+from actors.core.job.children.owner import Owned
 from actors.core.job.due import waits_only_for_a_slot
-from actors.core.job.owner import Owned
-from actors.core.job.permits import Waiters, hash_of
+from actors.core.job.stopping.displace import has_given_way
+from actors.core.job.waiting.permits import Waiters, hash_of
 from actors.core.job.work import open_jobs, peek_spec
 from actors.core.placement import NodeRoom
 from actors.core.scheduling.wait_log import describe_awaited

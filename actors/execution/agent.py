@@ -26,7 +26,7 @@ from actors.core import job
 from actors.core.cluster import node_state, session
 from actors.core.cluster.peers import Peers
 from actors.core.cluster.pool_lease import node_of
-from actors.core.job.launch import late_ending
+from actors.core.job.attempt.launch import late_ending
 from actors.core.store.level import check_level, level_of, raise_level
 from actors.core.store.txn import Committed, Conflict, Txn
 from actors.core.store.view import Change, View

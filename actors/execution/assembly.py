@@ -13,7 +13,7 @@ from typing import Generic, NamedTuple, Protocol, TypeVar
 from actors import addresses
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.load import GpuLoad
-from actors.core.job.local_stops import LocalStops
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.placement import NodeCapacity, Offer
 from actors.core.server.stopping import Served
 from actors.core.store.state import State

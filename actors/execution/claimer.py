@@ -22,7 +22,7 @@ from actors import addresses
 from actors.core import hand_over, job
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.peers import Peers
-from actors.core.job.local_stops import LocalStops
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.placement import (
     NodeCapacity,
     NodeRoom,

@@ -21,8 +21,8 @@ from actors.core.gpu.measurement import SLEEP_S, GpuProbe, Measured, Unmeasured
 from actors.core.gpu.meter import GpuMeter
 from actors.core.gpu.owner import Running
 from actors.core.gpu.unused import UnusedGpus
-from actors.core.job.local_stops import LocalStops
-from actors.core.job.unused_gpu import record_unused_gpu
+from actors.core.job.display.unused_gpu import record_unused_gpu
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.scheduling.worker_calls import marked, with_workers
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View

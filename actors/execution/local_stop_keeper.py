@@ -1,6 +1,6 @@
 """The actor that keeps a node's unrecorded cancels and pause, and records them when it can.
 
-The rules are in `actors/core/job/local_stops.py`. Slots, the scheduler and `/gpus` read `stops`.
+The rules are in `core/job/outages/local_stops.py`. Slots, the scheduler and `/gpus` read `stops`.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import addresses
-from actors.core.job.local_stops import LocalStops, record_cancel, record_pause
+from actors.core.job.outages.local_stops import LocalStops, record_cancel, record_pause
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.errors import DataDirectory

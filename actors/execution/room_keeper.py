@@ -15,7 +15,7 @@ from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.admission import beside
-from actors.core.job.local_stops import LocalStops
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.job.work import Work, load_job
 from actors.core.placement import (
     Candidate,

@@ -17,7 +17,7 @@ import msgspec
 from actors import addresses
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.cluster.hold import is_on_hold
-from actors.core.job.permits import hash_of, in_use
+from actors.core.job.waiting.permits import hash_of, in_use
 from actors.core.placement import (
     HeldBack,
     Placed,

@@ -14,7 +14,7 @@ supervisor as dormant, and disconnects only when the scheduler confirms that it 
 way. A supervisor without attempts and without a node then exits by itself.
 
 A kill that comes before `Connect` opens the link early, for kills alone: the slots and the agent
-learn nothing from it (see `actors/core/job/local_stops.py`).
+learn nothing from it (see `actors/core/job/outages/local_stops.py`).
 """
 
 from __future__ import annotations

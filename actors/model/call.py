@@ -1,4 +1,4 @@
-"""The record of a durable function's call. `actors/core/job/calls.py` has the rules."""
+"""The record of a durable function's call. `actors/core/job/children/calls.py` has the rules."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class CallRecord(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class ChildInputs(msgspec.Struct, frozen=True, array_like=True):
-    """The inputs of a job's descendants (`actors/core/job/child_inputs.py`)."""
+    """The inputs of a job's descendants (`actors/core/job/caching/child_inputs.py`)."""
 
     versions: dict[str, str] = {}  # a dataset's set or a secret's revision, by its key in the store
     unseen: str = ""  # an input whose changes JobD can't see

@@ -139,7 +139,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     retry_of: str | None = None
     principal: str = ""  # id of the token that submitted it
     body_hash: str = ""  # of the request, for idempotent replay
-    cancel_reason: str = ""  # see `actors/core/job/stop_reasons.py`
+    cancel_reason: str = ""  # see `actors/core/job/stopping/stop_reasons.py`
     trace: str = ""  # the traceparent of the request that submitted it
     cause: Cause | None = None  # what started it; None: a request
     run: str = ""  # the run that it is a step of

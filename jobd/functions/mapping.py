@@ -369,7 +369,7 @@ class _Map:
         if not wanted.is_plain or mismatch(results, list[wanted.schema_type]):  # type: ignore[name-defined]
             results = [self._typed(each, job, group.first + i) for i, each in enumerate(results)]
         for position, (reason, summary, traceback) in output[ERRORS].items():
-            from actors.core.job.retry import may_retry  # its package takes long to load
+            from actors.core.job.waiting.retry import may_retry  # its package takes long to load
 
             i = int(position)
             if may_retry(retry, 1, reason, exit_code_in(summary)):

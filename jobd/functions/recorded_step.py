@@ -18,7 +18,7 @@ from typing import Any
 import msgspec
 
 from actors import limits
-from actors.core.job.retry import delay_ms, may_retry
+from actors.core.job.waiting.retry import delay_ms, may_retry
 from actors.core.python.conversion import result_conversion
 from actors.core.python.durable import DurableAttempt, running
 from actors.core.python.failures import class_name, reason_for, split_reason

@@ -11,7 +11,7 @@ import subprocess
 from typing import Final
 
 from actors import addresses, limits
-from actors.core.job.slot import stops_with_machine
+from actors.core.job.attempt.slot import stops_with_machine
 from actors.core.scheduling.waiting import spec_of
 from actors.execution.slot import MachineStops
 from actors.execution.supervisor_link import SupervisorLink

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, Final, Self
 
-from actors.core.job.retry import may_retry
+from actors.core.job.waiting.retry import may_retry
 from actors.core.python.conversion import Annotations, Conversion
 from actors.core.python.durable import refuse
 from actors.core.python.failures import exit_code_in

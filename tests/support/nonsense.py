@@ -2,7 +2,7 @@
 
 import pytest
 
-from actors.core.job.end_causes import SENTENCES
+from actors.core.job.stopping.end_causes import SENTENCES
 
 
 def garble_details(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from actors.core.alert.announce import announce_finding
 from actors.core.cluster.node_names import name_of
-from actors.core.job.started_over import started_over_notice
+from actors.core.job.display.started_over import started_over_notice
 from actors.core.job.work import load, put
 from actors.core.metrics.course import Setback
 from actors.core.store.level import level_of

@@ -15,8 +15,8 @@ from actors.core.health.origin import origin_of
 from actors.core.health.results import is_inconclusive, result_of
 from actors.core.health.subjects import notifies, subject_name
 from actors.core.health.unprocessed import is_left_to_group, source_of
-from actors.core.job.display_name import display_name
-from actors.core.job.starter import starter_of
+from actors.core.job.display.display_name import display_name
+from actors.core.job.origin.starter import starter_of
 from actors.core.python.map_progress import map_of
 from actors.core.store.level import level_of
 from actors.core.store.view import View

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
-from actors.core.job.run_changes import (
+from actors.core.job.origin.run_changes import (
     arguments_of,
     changed_files,
     changed_input,

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from actors.core.attention.item import Item
 from actors.core.cluster.node_names import name_of
-from actors.core.job.deployed import code_of
+from actors.core.job.apps.deployed import code_of
 from actors.core.job.usual_node.nodes import current_node, usual_of
 from actors.core.places.parts import sign_of_definition
 from actors.core.places.where import Place, pinnable_nodes, places_of

@@ -7,8 +7,8 @@ from typing import Any, Final, NamedTuple
 
 from actors import limits
 from actors.core.broadcast.targets import share
-from actors.core.job.failure_text import failure_text
 from actors.core.job.output import output_of, value_of_output
+from actors.core.job.stopping.failure_text import failure_text
 from actors.core.store.view import View
 from actors.errors import InvalidInput, TooLarge
 from actors.model import keys

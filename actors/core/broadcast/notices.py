@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from actors.core.job.display.notices import job_notices
 from actors.core.job.notice_groups import by_code, listed, within
-from actors.core.job.notices import job_notices
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.broadcast import Broadcast

@@ -12,8 +12,8 @@ Rules:
 - A worker that can't read the restored cluster's schema doesn't count as adopted. It would give up
   its own state for one with which it can't start.
 
-`actors/core/job/carryover.py` has the rules for work and data that are newer than the backup.
-`actors/core/job/newer_state.py` says when a worker that has such work must not follow.
+`core/job/outages/carryover.py` has the rules for work and data that are newer than the backup.
+`actors/core/job/outages/newer_state.py` says when a worker that has such work must not follow.
 """
 
 from __future__ import annotations

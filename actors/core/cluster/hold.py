@@ -31,7 +31,7 @@ def awaited_workers(view: View) -> list[str]:
     """Return the workers that the hold still waits for.
 
     The hold ends when each other node of the backup has opened a session here, or was removed. A
-    worker reports its newer work before that (`actors/core/job/carryover.py`). The state doesn't
+    worker reports its newer work before that (`core/job/outages/carryover.py`). The state doesn't
     say which nodes were voters, so all count as workers.
     """
     entry = view.get(keys.RESTORE)

@@ -32,7 +32,7 @@ from actors.core.consumer.consumer import Consumer, with_spans
 from actors.core.consumer.dead_letters import Failure
 from actors.core.consumer.window import Seen, Window
 from actors.core.job import accept, cancel, within
-from actors.core.job.failure_text import failure_text
+from actors.core.job.stopping.failure_text import failure_text
 from actors.core.job.work import brief
 from actors.core.store.txn import Txn, at, merged
 from actors.core.store.view import View

@@ -43,7 +43,7 @@ from actors.core.dag.step_end import end_of_map, end_of_step, is_hopeless
 from actors.core.dag.step_start import continue_step, grow, retried, start_step
 from actors.core.dag.stop import TIMEOUT, asked_to_stop, stop
 from actors.core.dag.wait import delays_timeout, is_over, with_start
-from actors.core.job.cancel import cancel
+from actors.core.job.stopping.cancel import cancel
 from actors.core.job.usual_node.learning import beside_reused_steps
 from actors.core.store.txn import Txn
 from actors.core.store.view import View

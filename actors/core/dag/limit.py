@@ -22,7 +22,7 @@ from actors.core.dag.lineage import enclosing_runs
 from actors.core.dag.states import move_run
 from actors.core.dag.stop import stop
 from actors.core.dag.template import Ref, as_text, fill
-from actors.core.job.permits import key_hash
+from actors.core.job.waiting.permits import key_hash
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.json_path import MISSING, follow

@@ -12,8 +12,8 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.dag.definition import plan_of
 from actors.core.dag.missing_values import prefixed
+from actors.core.job.display.notices import job_notices, with_remedy
 from actors.core.job.notice_groups import by_code, ignoring, listed, within
-from actors.core.job.notices import job_notices, with_remedy
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.text.stored_notices import notices_in_detail, stored_notice

@@ -17,7 +17,7 @@ from actors.core.dag.states import first_run
 from actors.core.dag.step_files import sets_of
 from actors.core.dag.trigger import NotBegun, begin, inputs_of, is_closed, runs_to_reuse
 from actors.core.files.references import is_sent
-from actors.core.job.commits import commits_of_run
+from actors.core.job.origin.commits import commits_of_run
 from actors.core.store.txn import Txn, at, with_checks
 from actors.core.store.view import View
 from actors.model import keys

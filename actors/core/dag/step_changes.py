@@ -15,7 +15,7 @@ from actors.core.dag.graph import Node
 from actors.core.dag.rerun import is_outdated
 from actors.core.dag.step_files import entries_of
 from actors.core.dag.template import Ref, read_ref, refs_in
-from actors.core.job.commits import commits_of_run, ref_name
+from actors.core.job.origin.commits import commits_of_run, ref_name
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job_files import FileSource

@@ -14,8 +14,8 @@ from actors.core.dag.states import move_step
 from actors.core.dag.step_start import needed_of
 from actors.core.dag.verdict import why_it_ended
 from actors.core.dag.wait import awaited
-from actors.core.job.failure_text import failure_text
 from actors.core.job.output import output_notice
+from actors.core.job.stopping.failure_text import failure_text
 from actors.core.job.work import brief
 from actors.core.store.view import View
 from actors.core.text.unmatched import unmatched_note

@@ -42,7 +42,7 @@ from actors.core.dag.values import Values
 from actors.core.dag.verdict import so_far
 from actors.core.dag.wait import begin_wait
 from actors.core.job.accept import accept
-from actors.core.job.cache import refreshing
+from actors.core.job.caching.cache import refreshing
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
 from actors.core.job.resume import with_updates
 from actors.core.job.work import brief

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import msgspec
 
-from actors.core.job.end_causes import storable
+from actors.core.job.stopping.end_causes import storable
 from actors.core.job.work import brief
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View

@@ -7,7 +7,7 @@ import zlib
 from actors.core.dag.definition import plan_of
 from actors.core.dag.standing import standing_of
 from actors.core.dag.verdict import fatal_step
-from actors.core.job.retry import backoff_ms, delay_ms, may_retry
+from actors.core.job.waiting.retry import backoff_ms, delay_ms, may_retry
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.run import Step

@@ -28,7 +28,7 @@ from actors.core.dag.missing_values import prefixed, with_warnings
 from actors.core.dag.path import text_of_path
 from actors.core.dag.run_datasets import keep_datasets
 from actors.core.dag.states import first_run
-from actors.core.job.run_date import DATE_SCHEMA, date_of, inherited_date
+from actors.core.job.origin.run_date import DATE_SCHEMA, date_of, inherited_date
 from actors.core.python.own_keys import hidden_from_schema
 from actors.core.records import buckets
 from actors.core.spec.date_formats import date_warnings

@@ -19,8 +19,8 @@ from actors.core.dag.carried import whole
 from actors.core.dag.definition import Plan, plan_of
 from actors.core.dag.path import Path, text_of_path
 from actors.core.dag.template import Ref, TemplateError, fill
+from actors.core.job.origin.run_date import date_of
 from actors.core.job.output import output_of, value_of_output
-from actors.core.job.run_date import date_of
 from actors.core.records.content import value_of
 from actors.core.store.view import View
 from actors.errors import TooLarge

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from actors.core.job.deployed import read_spec, written_spec
+from actors.core.job.apps.deployed import read_spec, written_spec
 from actors.core.python.app_check import OF_IMPORT, constructed_class
 from actors.core.spec.job import job_warnings
 from actors.core.spec.unfilled_templates import unfilled_in_job

@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from actors.core.job.deployed import written_spec
+from actors.core.job.apps.deployed import written_spec
 from actors.core.job.notice_groups import storable
 from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.store.view import View

@@ -32,9 +32,9 @@ from actors.core.deploy.notices import judged, warned
 from actors.core.deploy.records import stored_app, with_current, write
 from actors.core.deploy.unfit import why_unfit
 from actors.core.job import accept
-from actors.core.job.deployed import code_of, fitting_nodes, stored_spec, written_spec
-from actors.core.job.failure_text import failure_text
+from actors.core.job.apps.deployed import code_of, fitting_nodes, stored_spec, written_spec
 from actors.core.job.output import output_of
+from actors.core.job.stopping.failure_text import failure_text
 from actors.core.job.work import Work, brief, load_job
 from actors.core.placement import NodeRoom
 from actors.core.python.app_check import check_of, unchecked_version, warnings_in

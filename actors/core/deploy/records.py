@@ -5,8 +5,8 @@ Rules:
 - The app refers to the blobs and file sets of its versions, and of a version that is being checked.
   A job has references of its own, so a call that keeps its version keeps its files too.
 - A check that its deploy no longer needs is cancelled in the same transaction.
-- Calls may be waiting for a check (see `job/deployed.py`). The app's record is rewritten when such
-  a wait may be over.
+- Calls may be waiting for a check (see `job/apps/deployed.py`). The app's record is rewritten when
+  such a wait may be over.
 - The app remembers the number of a discarded version, so that no other version gets that number.
 """
 
@@ -20,7 +20,7 @@ from actors import limits
 from actors.core.files.references import drop, gain
 from actors.core.health.usual_nodes import record_deployed
 from actors.core.job import cancel
-from actors.core.job.deployed import unchecked_deploy
+from actors.core.job.apps.deployed import unchecked_deploy
 from actors.core.job.work import put
 from actors.core.records.content import Change, release
 from actors.core.store.extension import ViewAfter

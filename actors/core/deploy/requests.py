@@ -23,7 +23,7 @@ from actors.core.deploy.gpu_functions import unshared_workers
 from actors.core.deploy.notices import judged, warned
 from actors.core.deploy.records import last_number, stored_app, with_current, write
 from actors.core.deploy.worker_starts import forget_starts
-from actors.core.job.deployed import code_of, find_app, unchecked_deploy
+from actors.core.job.apps.deployed import code_of, find_app, unchecked_deploy
 from actors.core.job.work import put
 from actors.core.records.content import hold
 from actors.core.store.level import level_of, too_new

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from actors.core.job.deployed import stored_spec
+from actors.core.job.apps.deployed import stored_spec
 from actors.core.job.work import brief
 from actors.core.placement import NodeRoom
 from actors.core.scheduling.explain import forecast

@@ -11,10 +11,10 @@ from actors.core.cluster.absence import obstacles
 from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
 from actors.core.job.files.file_sets import holders_for
-from actors.core.job.permits import first_full
 from actors.core.job.usual_node.choice import awaited_worker_of, usual_wait
 from actors.core.job.usual_node.nodes import sole_node
 from actors.core.job.usual_node.ties import as_part, tie_of
+from actors.core.job.waiting.permits import first_full
 from actors.core.job.work import Work, load_job, waits_since_ms
 from actors.core.placement import NodeRoom, feasible
 from actors.core.scheduling.explain import explain

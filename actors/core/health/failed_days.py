@@ -20,7 +20,7 @@ from actors.core.health.days import (
     still_listed,
 )
 from actors.core.health.origin import Origin
-from actors.core.job.run_date import date_of
+from actors.core.job.origin.run_date import date_of
 from actors.core.recurrence.times import next_ms
 from actors.core.store.view import View
 from actors.model.health import HealthFinding, HealthRecord

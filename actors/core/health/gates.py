@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from actors.core.dag.definition import plan_of
 from actors.core.health.subjects import notifies
-from actors.core.job.starter import runs_around
+from actors.core.job.origin.starter import runs_around
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthFinding, HealthRecord, shortened

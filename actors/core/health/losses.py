@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.node_names import name_of
-from actors.core.job.display_name import named
+from actors.core.job.display.display_name import named
 from actors.core.job.keeping import why_deleted
 from actors.core.store.view import View
 from actors.model import keys

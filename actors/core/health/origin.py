@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from actors.core.job.starter import first_cause
+from actors.core.job.origin.starter import first_cause
 from actors.core.recurrence.zone_data import zone_of
 from actors.core.store.view import View
 from actors.model import keys

@@ -7,7 +7,7 @@ from typing import Final
 from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
 from actors.core.health.apps import app_of
-from actors.core.job.starter import runs_around, starter_of
+from actors.core.job.origin.starter import runs_around, starter_of
 from actors.core.store.view import Entry, View
 from actors.core.trigger.health_subject import subject_of
 from actors.model import keys

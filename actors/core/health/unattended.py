@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from actors.core.health.origin import origin_of
-from actors.core.job.starter import runs_around, starter_of
+from actors.core.job.origin.starter import runs_around, starter_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.cause import Cause

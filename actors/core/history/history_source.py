@@ -23,7 +23,7 @@ from actors.core.history.history import (
     TaskTotals,
     batch_of,
 )
-from actors.core.job.shared_code import has_shared_code
+from actors.core.job.origin.shared_code import has_shared_code
 from actors.core.records.content import joined
 from actors.core.store.state import State
 from actors.model import keys

@@ -7,7 +7,17 @@ invariants that the model checker (`tests/sim/jobs`) verifies.
 """
 
 from actors.core.job.accept import KeyUse, accept, first_due_ms, first_state, retry_job, within
-from actors.core.job.cancel import cancel
+from actors.core.job.attempt.slot import (
+    Finish,
+    HeldAttempt,
+    Leave,
+    ReportLost,
+    SendAck,
+    SendKill,
+    SendStart,
+    SlotAction,
+    slot_action,
+)
 from actors.core.job.claim import Wait, can_claim_with_accept, claim, frees_room_early, only_new_job
 from actors.core.job.due import due, due_at
 from actors.core.job.evict import Retention, evict, held_by, kept_since_ms
@@ -19,22 +29,12 @@ from actors.core.job.finish import (
     loss_due_at,
     lost_by_own_node,
 )
-from actors.core.job.input import whole
-from actors.core.job.late import superseded
+from actors.core.job.origin.input import whole
+from actors.core.job.outages.late import superseded
 from actors.core.job.output import output_of, text_of_output
-from actors.core.job.slot import (
-    Finish,
-    HeldAttempt,
-    Leave,
-    ReportLost,
-    SendAck,
-    SendKill,
-    SendStart,
-    SlotAction,
-    slot_action,
-)
 from actors.core.job.spans import attempt_span, job_span
 from actors.core.job.states import ATTEMPT, JOB, TASK, Transition
+from actors.core.job.stopping.cancel import cancel
 
 __all__ = [
     "ATTEMPT",

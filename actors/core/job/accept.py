@@ -22,21 +22,22 @@ from typing import NamedTuple
 
 import msgspec
 
-from actors.core.job import cache, permits, rates
-from actors.core.job.child_inputs import add_to_ancestors
-from actors.core.job.deployed import as_deployed
+from actors.core.job.apps.deployed import as_deployed
+from actors.core.job.apps.parents import Claim, tied
+from actors.core.job.caching import cache
+from actors.core.job.caching.child_inputs import add_to_ancestors
 from actors.core.job.files.file_sets import keep_files
 from actors.core.job.files.lost_inputs import check_inputs
 from actors.core.job.files.workspace_turns import join_line, repeated_run
-from actors.core.job.input import keep_input, whole
-from actors.core.job.modules import keep_module
-from actors.core.job.parents import Claim, tied
+from actors.core.job.origin.input import keep_input, whole
+from actors.core.job.origin.modules import keep_module
+from actors.core.job.origin.run_changes import changed_files, changes_of_repeat
+from actors.core.job.origin.run_date import inherited_date
+from actors.core.job.origin.shared_code import share_code
 from actors.core.job.resume import resumed_spec, take_checkpoint
-from actors.core.job.run_changes import changed_files, changes_of_repeat
-from actors.core.job.run_date import inherited_date
-from actors.core.job.shared_code import share_code
 from actors.core.job.states import first
 from actors.core.job.usual_node.ties import inherited_tie
+from actors.core.job.waiting import permits, rates
 from actors.core.job.work import Work, event, pipeline_of, put
 from actors.core.records import buckets
 from actors.core.records.content import Change, combined

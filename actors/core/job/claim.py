@@ -30,8 +30,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from actors.core.job import permits
-from actors.core.job.deployed import is_outdated, version_checks, why_held
+from actors.core.job.apps.deployed import is_outdated, version_checks, why_held
 from actors.core.job.due import as_pending
 from actors.core.job.files.checkpoint_wait import fresh_start, required_node, start_after_pool_loss
 from actors.core.job.files.moves import at_claim
@@ -41,6 +40,7 @@ from actors.core.job.finish import Ending
 from actors.core.job.states import move
 from actors.core.job.usual_node.choice import Choice, choice_for, wait_of
 from actors.core.job.usual_node.moving import move_warning, record_claim
+from actors.core.job.waiting import permits
 from actors.core.job.work import Work, is_queued, load, put
 from actors.core.records.content import combined
 from actors.core.spec.job_types import JOB_TYPES

@@ -19,17 +19,18 @@ from collections.abc import Callable
 
 import msgspec
 
-from actors.core.job import calls, permits, rates, retry
 from actors.core.job.accept import first_due_ms
-from actors.core.job.calls import awaited_child
-from actors.core.job.cancel import cancel, flag
-from actors.core.job.deployed import is_outdated
-from actors.core.job.displace import displacer, has_given_way
+from actors.core.job.apps.deployed import is_outdated
+from actors.core.job.children import calls
+from actors.core.job.children.calls import awaited_child
+from actors.core.job.children.owner import why_abandoned
 from actors.core.job.finish import lose, loss_due_at
-from actors.core.job.owner import why_abandoned
 from actors.core.job.redeploy import update_call
 from actors.core.job.states import move
-from actors.core.job.stop_reasons import EXPIRED, TOTAL_TIMEOUT
+from actors.core.job.stopping.cancel import cancel, flag
+from actors.core.job.stopping.displace import displacer, has_given_way
+from actors.core.job.stopping.stop_reasons import EXPIRED, TOTAL_TIMEOUT
+from actors.core.job.waiting import permits, rates, retry
 from actors.core.job.work import Work, load_job, load_task, put, waits_since_ms
 from actors.core.records import buckets
 from actors.core.store.txn import Check, Txn, absent, at

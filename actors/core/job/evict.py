@@ -15,7 +15,7 @@ from collections.abc import Container, Iterable, Iterator
 from sortedcontainers import SortedList
 
 from actors import limits
-from actors.core.job.calls import is_needed
+from actors.core.job.children.calls import is_needed
 from actors.core.job.files.checkpoint import release_custody
 from actors.core.job.files.file_sets import drop_files
 from actors.core.job.output import let_output_go

@@ -31,9 +31,8 @@ from actors.core.cluster.absence import checkpoint_patience_ms, loss_wait_ms, po
 from actors.core.cluster.hold import awaited_workers
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.pool_lease import lease_of, node_of
-from actors.core.job import cache, calls, child_inputs, retry
-from actors.core.job.displace import displacer
-from actors.core.job.end_causes import sentence, storable
+from actors.core.job.caching import cache, child_inputs
+from actors.core.job.children import calls
 from actors.core.job.files.artifact_records import keep_artifacts
 from actors.core.job.files.checkpoint_wait import (
     longer_wait_ms,
@@ -46,9 +45,10 @@ from actors.core.job.files.leftovers import with_leftovers
 from actors.core.job.files.moves import Move, awaited_by
 from actors.core.job.notice_groups import shortened
 from actors.core.job.output import keep_output, storable_output
-from actors.core.job.poll import after_check, is_unmet_check
 from actors.core.job.states import ATTEMPT, move
-from actors.core.job.stop_reasons import (
+from actors.core.job.stopping.displace import displacer
+from actors.core.job.stopping.end_causes import sentence, storable
+from actors.core.job.stopping.stop_reasons import (
     EVICTED,
     SERVER_IDLE,
     SERVER_NOT_READY,
@@ -57,6 +57,8 @@ from actors.core.job.stop_reasons import (
 )
 from actors.core.job.usual_node.learning import record_job_success
 from actors.core.job.usual_node.ties import may_be_tied
+from actors.core.job.waiting import retry
+from actors.core.job.waiting.poll import after_check, is_unmet_check
 from actors.core.job.work import Work, brief, load, part_of, put
 from actors.core.metrics.series import merged
 from actors.core.python.durable import REPLAY, WARNING

@@ -12,9 +12,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from actors.core.job import cache
 from actors.core.job.accept import keep_content
-from actors.core.job.deployed import as_deployed, misfit
+from actors.core.job.apps.deployed import as_deployed, misfit
+from actors.core.job.caching import cache
 from actors.core.job.files.file_sets import drop_files
 from actors.core.job.states import move
 from actors.core.job.work import Work, brief, put

@@ -18,7 +18,7 @@ import msgspec
 
 from actors import limits
 from actors.core.job.states import first, move
-from actors.core.job.stop_reasons import EXPIRED, TOTAL_TIMEOUT, cancel_text
+from actors.core.job.stopping.stop_reasons import EXPIRED, TOTAL_TIMEOUT, cancel_text
 from actors.core.job.work import Work, load_job, put
 from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import View

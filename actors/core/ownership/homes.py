@@ -25,7 +25,7 @@ from functools import lru_cache
 from typing import Final
 
 from actors.core.cluster.peers import Peers
-from actors.core.job.permits import key_hash
+from actors.core.job.waiting.permits import key_hash
 from actors.core.store.view import View
 from actors.model import keys
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from actors.core.dag.definition import plan_of
-from actors.core.job.deployed import code_of, find_function, stored_spec
+from actors.core.job.apps.deployed import code_of, find_function, stored_spec
 from actors.core.job.usual_node.part import Part, function_part, is_covered
 from actors.core.spec.machine_signs import is_fan_out, is_unplaced, is_unplaced_job
 from actors.core.store.level import level_of

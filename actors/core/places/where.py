@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from actors.core.job.deployed import code_of
+from actors.core.job.apps.deployed import code_of
 from actors.core.job.usual_node.nodes import current_node, usual_of
 from actors.core.job.usual_node.part import Part, stays
 from actors.core.job.usual_node.ties import tie_to_app

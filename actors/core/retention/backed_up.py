@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from actors.core.files.references import holders_of
-from actors.core.job.display_name import named
+from actors.core.job.display.display_name import named
 from actors.core.job.files.artifact_records import name_and_cost
 from actors.core.job.keeping import kept_until_ms
 from actors.core.job.work import load_job

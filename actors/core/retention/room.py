@@ -19,7 +19,7 @@ from actors import limits
 from actors.core.dag.reuses import Reuses
 from actors.core.files import holders, references
 from actors.core.files.originals import is_cache, makers_of
-from actors.core.job import cache
+from actors.core.job.caching import cache
 from actors.core.job.files.artifact_records import expires_ms, runs_of
 from actors.core.records.retention_policy import same_policy
 from actors.core.retention.artifacts import deletion, result_of

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from sortedcontainers import SortedList
 
-from actors.core.job.permits import hash_of
+from actors.core.job.waiting.permits import hash_of
 from actors.core.scheduling.pending import Pending
 from actors.model.spec import Concurrency
 

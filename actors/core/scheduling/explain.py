@@ -14,14 +14,14 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.cluster.hold import hold_text
-from actors.core.job import permits
 from actors.core.job.accept import first_due_ms, first_state
-from actors.core.job.cache import lookup_of
-from actors.core.job.calls import awaited_child
-from actors.core.job.display_name import named
+from actors.core.job.caching.cache import lookup_of
+from actors.core.job.children.calls import awaited_child
+from actors.core.job.display.display_name import named
 from actors.core.job.due import due_at
-from actors.core.job.stop_reasons import cancel_text
+from actors.core.job.stopping.stop_reasons import cancel_text
 from actors.core.job.task_set import census
+from actors.core.job.waiting import permits
 from actors.core.job.work import Work, load, load_job
 from actors.core.placement import NodeRoom
 from actors.core.recurrence.times import next_ms

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from actors.core.cluster.absence import recorded_room
 from actors.core.gpu.admission import CardRoom
-from actors.core.job.permits import holders
+from actors.core.job.waiting.permits import holders
 from actors.core.job.work import Work
 from actors.core.placement import NodeRoom, feasible
 from actors.core.scheduling.precedence import may_interrupt

@@ -15,7 +15,7 @@ from typing import Final
 import msgspec
 from sortedcontainers import SortedList
 
-from actors.core.job.priority import URGENT
+from actors.core.job.waiting.priority import URGENT
 
 GPU_PACE: Final = 60  # the minutes of waiting that earn a point among the jobs that need GPUs
 _CAP: Final = URGENT - 1

@@ -8,18 +8,18 @@ from typing import Any
 from actors.core import placement
 from actors.core.cluster.hold import hold_text
 from actors.core.cluster.node_names import name_of, with_node_names
-from actors.core.job import permits, rates
-from actors.core.job.deployed import why_held
-from actors.core.job.displace import MACHINE_OWNER
+from actors.core.job.apps.deployed import why_held
+from actors.core.job.display.sentence import workspace_wait
 from actors.core.job.files.checkpoint import resumed_on
 from actors.core.job.files.checkpoint_wait import Bound, bound_to
 from actors.core.job.files.copies import fallback
 from actors.core.job.files.file_sets import holders_for
 from actors.core.job.files.moves import can_send
 from actors.core.job.files.workspace import awaited_run, unfinished_runs, workspace_of
-from actors.core.job.sentence import workspace_wait
+from actors.core.job.stopping.displace import MACHINE_OWNER
 from actors.core.job.usual_node.choice import usual_wait
 from actors.core.job.usual_node.nodes import sole_node
+from actors.core.job.waiting import permits, rates
 from actors.core.job.work import Work
 from actors.core.placement import NodeRoom
 from actors.core.scheduling.node_reasons import node_obstacles

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from actors.core.job.displace import reserve
+from actors.core.job.stopping.displace import reserve
 from actors.core.scheduling.planner import Plan
 from actors.core.scheduling.tenancy import Booking, Tenancy, Tenant
 from actors.core.scheduling.worker_tenants import reason_to_give_way

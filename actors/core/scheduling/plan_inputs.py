@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from functools import partial
 from itertools import chain, takewhile
 
-from actors.core.job.displace import takes_jobs
+from actors.core.job.stopping.displace import takes_jobs
 from actors.core.job.work import Work
 from actors.core.placement import NodeRoom, fits
 from actors.core.scheduling.precedence import lends_on, may_borrow, may_displace, outranks

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from actors import limits
-from actors.core.job.display_name import named
+from actors.core.job.display.display_name import named
 from actors.core.job.work import Work
 from actors.core.placement import fits
 from actors.core.scheduling.planner import NoPlan, Plan, Refusal, fewest

@@ -19,7 +19,7 @@ from itertools import chain, combinations, islice
 from typing import Final, Literal, NamedTuple
 
 from actors import limits
-from actors.core.job.permits import hash_of, in_use
+from actors.core.job.waiting.permits import hash_of, in_use
 from actors.core.job.work import Work
 from actors.core.placement import NodeRoom, fits
 from actors.core.scheduling.precedence import (

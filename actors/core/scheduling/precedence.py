@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from actors.core.job.end_causes import cause_of
-from actors.core.job.priority import DEFAULT, URGENT, raising_attempt, rank_of
+from actors.core.job.stopping.end_causes import cause_of
+from actors.core.job.waiting.priority import DEFAULT, URGENT, raising_attempt, rank_of
 from actors.core.job.work import Work, load_job
 from actors.core.python.worker_settings import gpu_worker_kind
 from actors.core.scheduling.pending import GPU_PACE, Pending, order_at

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from actors.core.job.display_name import named
+from actors.core.job.display.display_name import named
 from actors.core.job.files.checkpoint_wait import unsaved_notice
 from actors.core.store.view import View
 from actors.model.job import Job, Task

@@ -10,7 +10,7 @@ from actors import limits
 from actors.core.cluster.absence import checkpoint_patience_ms
 from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.pool_lease import is_adopted, node_of
-from actors.core.job.display_name import named
+from actors.core.job.display.display_name import named
 from actors.core.job.files.checkpoint_wait import longer_wait_ms
 from actors.core.job.files.file_sets import lacking_bytes
 from actors.core.job.finish import loss_due_at

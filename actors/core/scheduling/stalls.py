@@ -20,7 +20,7 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from actors import limits
-from actors.core.job.display_name import named
+from actors.core.job.display.display_name import named
 from actors.core.job.files.checkpoint_wait import pinned
 from actors.core.job.usual_node.choice import usual_wait
 from actors.core.job.work import Work

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from actors.core.job.calls import awaited_child
+from actors.core.job.children.calls import awaited_child
 from actors.core.job.work import Work, is_queued, load, load_job
 from actors.core.placement import NodeRoom
 from actors.core.python.function_name import caller_of

@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from actors.core.job.abandonment import Awaited
-from actors.core.job.display_name import display_name
+from actors.core.job.attempt.abandonment import Awaited
+from actors.core.job.display.display_name import display_name
 from actors.core.job.work import Work, load_job
 from actors.core.placement import NodeRoom
 from actors.core.scheduling.explain import explain, forecast

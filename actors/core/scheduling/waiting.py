@@ -18,10 +18,10 @@ from actors.core.cluster.node_state import is_alone
 from actors.core.job.files.checkpoint_wait import bound_to, pinned, placed_there
 from actors.core.job.files.file_sets import Holders, holders_for
 from actors.core.job.files.workspace import awaited_run
-from actors.core.job.permits import first_full, hash_of, is_full
-from actors.core.job.priority import DEFAULT, URGENT, raising_attempt, rank_of
 from actors.core.job.usual_node.choice import choose, usual_wait
 from actors.core.job.usual_node.ties import may_be_tied
+from actors.core.job.waiting.permits import first_full, hash_of, is_full
+from actors.core.job.waiting.priority import DEFAULT, URGENT, raising_attempt, rank_of
 from actors.core.job.work import Work, is_queued, load, open_jobs, peek_spec
 from actors.core.placement import (
     Candidate,

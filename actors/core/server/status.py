@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 from zlib import crc32
 
-from actors.core.job import retry
+from actors.core.job.waiting import retry
 from actors.core.job.work import Work, load, load_job
 from actors.core.scheduling.precedence import may_displace
 from actors.core.store.view import View

@@ -20,8 +20,8 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.gpu.load import GpuLoad
-from actors.core.job.cancel import request_stop
-from actors.core.job.stop_reasons import EVICTED, SERVER_IDLE, SERVER_NOT_READY
+from actors.core.job.stopping.cancel import request_stop
+from actors.core.job.stopping.stop_reasons import EVICTED, SERVER_IDLE, SERVER_NOT_READY
 from actors.core.job.work import load_job, put
 from actors.core.scheduling.tenancy import STARTING, ServerUse
 from actors.core.server.status import find_server

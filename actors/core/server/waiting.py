@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple
 
 from actors.core.cluster.gpu_pause import paused_until_ms
 from actors.core.cluster.node_names import name_of
-from actors.core.job.failure_text import failure_text
+from actors.core.job.stopping.failure_text import failure_text
 from actors.core.server.chance import NO_CHANCE
 from actors.core.server.status import Server, node_of, state_of
 from actors.core.spec.job_types.python import is_warm_class

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from actors.core.dag import NotBegun
 from actors.core.dag.narrow import seated
-from actors.core.job.input import input_problems
+from actors.core.job.origin.input import input_problems
 from actors.core.store.txn import Txn, at, with_checks
 from actors.core.store.view import View
 from actors.core.trigger.definition import find_trigger

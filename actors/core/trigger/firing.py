@@ -27,7 +27,7 @@ import msgspec
 
 from actors import limits
 from actors.core.dag import takes_input
-from actors.core.job.run_date import date_behind
+from actors.core.job.origin.run_date import date_behind
 from actors.core.job.work import brief
 from actors.core.spec.effort import Effort
 from actors.core.spec.event_types import START_NOTHING

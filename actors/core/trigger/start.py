@@ -20,9 +20,9 @@ import msgspec
 from actors import limits
 from actors.core.dag import NotBegun, stop, trigger
 from actors.core.job import KeyUse, accept, cancel
-from actors.core.job.end_causes import sentence
-from actors.core.job.input import with_input
-from actors.core.job.rates import lack_of_permits
+from actors.core.job.origin.input import with_input
+from actors.core.job.stopping.end_causes import sentence
+from actors.core.job.waiting.rates import lack_of_permits
 from actors.core.python.own_keys import hidden_from_schema
 from actors.core.records.content import lack_of_space
 from actors.core.security.sign_ins import continues

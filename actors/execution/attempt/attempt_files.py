@@ -18,6 +18,8 @@ from msgspec.structs import replace
 
 from actors import addresses
 from actors.core.files.volumes import linked_volumes
+from actors.core.job.attempt.launch import with_checkpoint
+from actors.core.job.caching.reuse import without_worker_files
 from actors.core.job.files.moves import awaited_by, keeps_copies
 from actors.core.job.files.value_files import may_have_result_files
 from actors.core.job.finish import LOST, Ending, unmoved
@@ -36,9 +38,7 @@ from actors.core.job.kept_files.folder_fate import (
     may_forget_artifacts,
     was_given_up,
 )
-from actors.core.job.launch import with_checkpoint
-from actors.core.job.reuse import without_worker_files
-from actors.core.job.run_date import date_of
+from actors.core.job.origin.run_date import date_of
 from actors.core.job.work import load
 from actors.core.python.durable import WARNING
 from actors.core.python.worker_settings import worker_files

@@ -11,10 +11,10 @@ from actors import limits
 from actors.core import job
 from actors.core.gpu.cards import cuda_indexes
 from actors.core.health.unattended import definition_revision
+from actors.core.job.attempt.launch import launch, with_calls
+from actors.core.job.caching.reuse import with_reuse
 from actors.core.job.files.value_files import is_call, with_value_folders
-from actors.core.job.launch import launch, with_calls
-from actors.core.job.reuse import with_reuse
-from actors.core.job.run_date import date_of
+from actors.core.job.origin.run_date import date_of
 from actors.core.schedule.moment import nominal_time
 from actors.core.security.job_token import job_token
 from actors.core.spec.job_types import JobType

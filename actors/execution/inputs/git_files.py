@@ -14,8 +14,8 @@ from typing import Final
 from weakref import WeakValueDictionary
 
 from actors.core.files.work_port import Check
-from actors.core.job.commits import commit_of, pin_commit
-from actors.core.job.late_lookup import look_up_late
+from actors.core.job.attempt.late_lookup import look_up_late
+from actors.core.job.origin.commits import commit_of, pin_commit
 from actors.core.store.view import View
 from actors.errors import InvalidInput
 from actors.files.node_files import NodeFiles

@@ -24,11 +24,11 @@ from actors.core.files.sending import Sending, is_sent_once, sources_of
 from actors.core.files.volumes import VolumeStore
 from actors.core.files.work_port import FILES, FOR_WORKER, SECRETS, Download
 from actors.core.files.workspace_update import Visit, take_changes
+from actors.core.job.attempt.launch import with_build_files, with_own_volume
 from actors.core.job.kept_files.artifacts import (
     runs_apart,
     works_in_job_folder,
 )
-from actors.core.job.launch import with_build_files, with_own_volume
 from actors.core.supervisor.launch import Launch, Volume, Work
 from actors.core.supervisor.supervisor_protocol import WorkerFiles
 from actors.errors import Corrupt, JobdError, NotFound, ReadOnly, Unavailable

@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from actors import addresses, limits
-from actors.core.job.launch import FiledOutput
+from actors.core.job.attempt.launch import FiledOutput
 from actors.core.metrics.summary import AttemptMetrics, ReadMetrics, SummaryStore
 from actors.core.metrics.usage import UsageSampled
 from actors.core.spec import read_output

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.cluster.gpu_pause import UNTIL_RESUMED, paused
 from actors.core.gpu.admission import CardRoom
-from actors.core.job.display_name import display_name
+from actors.core.job.display.display_name import display_name
 from actors.core.placement import NodeRoom
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.core.store.view import View

@@ -13,7 +13,7 @@ from actors.core.deploy.requests import (
     put_app,
     roll_back,
 )
-from actors.core.job.deployed import code_of, find_app
+from actors.core.job.apps.deployed import code_of, find_app
 from actors.core.placement import NodeRoom
 from actors.core.store.txn import Check, Txn, with_checks
 from actors.model import keys

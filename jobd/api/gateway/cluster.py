@@ -20,8 +20,8 @@ from actors.core.cluster import (
 from actors.core.cluster.absence import is_waited_for
 from actors.core.cluster.peers import Peers
 from actors.core.files import references
-from actors.core.job import newer_state
 from actors.core.job.files.workspace_life import name_removed_node
+from actors.core.job.outages import newer_state
 from actors.core.ownership.homes import home_key, ranks
 from actors.core.records.buckets import evicted_before_ms
 from actors.core.security import client_keys

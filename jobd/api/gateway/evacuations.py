@@ -24,7 +24,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.files.holders import awaits_copy
 from actors.core.files.originals import makers_of
 from actors.core.files.references import holders_of
-from actors.core.job.display_name import named
+from actors.core.job.display.display_name import named
 from actors.core.job.files.checkpoint_wait import way_out
 from actors.core.job.files.copies import copies_of
 from actors.core.job.files.moves import (

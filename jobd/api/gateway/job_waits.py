@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from actors import addresses, limits
-from actors.core.job.abandonment import Awaited
-from actors.core.job.calls import has_finished
+from actors.core.job.attempt.abandonment import Awaited
+from actors.core.job.children.calls import has_finished
 from actors.core.placement import NodeRoom
 from actors.core.python.function_name import function_of
 from actors.core.python.poll import Poll

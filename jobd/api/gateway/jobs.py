@@ -11,12 +11,16 @@ import msgspec
 from actors.core.attention.seen import mark_seen
 from actors.core.job import KeyUse, accept, cancel, evict, held_by, retry_job, within
 from actors.core.job.accept import with_current_version
-from actors.core.job.cache import forget
-from actors.core.job.calls import record_call
-from actors.core.job.deployed import as_deployed
-from actors.core.job.inheritance import as_child
-from actors.core.job.parents import Claim
-from actors.core.job.repeated_calls import is_left_to_parent, repeated_children, replaced_call
+from actors.core.job.apps.deployed import as_deployed
+from actors.core.job.apps.parents import Claim
+from actors.core.job.caching.cache import forget
+from actors.core.job.children.calls import record_call
+from actors.core.job.children.inheritance import as_child
+from actors.core.job.children.repeated_calls import (
+    is_left_to_parent,
+    repeated_children,
+    replaced_call,
+)
 from actors.core.job.work import Work, load_job
 from actors.core.records import buckets
 from actors.core.security.succession import key_owner

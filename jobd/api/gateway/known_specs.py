@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from actors import limits
-from actors.core.job.shared_code import can_share_code
+from actors.core.job.origin.shared_code import can_share_code
 from actors.core.spec.job import parse_job, with_other_input
 from actors.core.store.view import View
 from actors.errors import InvalidInput, NotFound

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from actors.core.job.modules import code_of, delete_module, put_module
+from actors.core.job.origin.modules import code_of, delete_module, put_module
 from actors.core.module_users import is_awaited
 from actors.core.store.state import State
 from actors.core.store.txn import Txn

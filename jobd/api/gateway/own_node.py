@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from actors.core.consensus.group import GroupStatus
 from actors.core.gpu.meter import GpuMeter
-from actors.core.job.local_stops import LocalStops
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.placement import NodeRoom
 from actors.core.scheduling.listing import QueueListing
 from actors.core.scheduling.load import Load

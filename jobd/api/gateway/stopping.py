@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from actors import addresses
 from actors.core.cluster.gpu_pause import paused_until_ms
-from actors.core.job.local_stops import own_attempts
+from actors.core.job.outages.local_stops import own_attempts
 from actors.core.job.work import brief
 from actors.core.store.view import View
 from actors.errors import NoQuorum, OutcomeUnknown, ReadOnly

@@ -13,8 +13,8 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.listing import check_path
-from actors.core.job.deployed import Deployed, candidates_for, filled_in, first_fitting
-from actors.core.job.priority import URGENT
+from actors.core.job.apps.deployed import Deployed, candidates_for, filled_in, first_fitting
+from actors.core.job.waiting.priority import URGENT
 from actors.core.python.own_keys import hidden_from_limits
 from actors.core.python.tags import FILE, TAG
 from actors.core.python.variables import ARGUMENT_FILES

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from actors.core.attention.runs_on import runs_on
 from actors.core.deploy.contents import contents_of
-from actors.core.job.deployed import code_of, find_app
+from actors.core.job.apps.deployed import code_of, find_app
 from actors.core.security.expired_tokens import has_ended
 from actors.core.store.view import Entry
 from actors.model import keys

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from actors.core.job.notices import artifact_notices
+from actors.core.job.display.notices import artifact_notices
 from actors.core.store.view import View
 from actors.model.spec import JobSpec
 from actors.model.spec_warning import SpecWarning

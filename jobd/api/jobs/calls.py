@@ -9,7 +9,7 @@ from msgspec import Meta
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.job.calls import has_slept
+from actors.core.job.children.calls import has_slept
 from actors.core.job.output import output_of, text_of_output
 from actors.core.store.view import View
 from actors.errors import Forbidden, InvalidSpec, NotFound, Problem

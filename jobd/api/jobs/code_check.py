@@ -6,7 +6,7 @@ import re
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from actors.core.job.modules import code_of
+from actors.core.job.origin.modules import code_of
 from actors.core.spec.entry_parameters import extra_parameters
 from actors.errors import InvalidSpec, NotFound, Problem, Unavailable
 from actors.model import keys

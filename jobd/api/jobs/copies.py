@@ -9,7 +9,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from actors.core.job import whole
-from actors.core.job.copy import changed_copy
+from actors.core.job.origin.copy import changed_copy
 from actors.errors import JobdError
 from actors.model import keys
 from actors.model.labels import COPY_OF, SWEPT, without_original

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.job import output_of
-from actors.core.job.shared_code import with_shared_code
+from actors.core.job.origin.shared_code import with_shared_code
 from actors.core.metrics.series import merged
 from actors.core.python.groups import ERRORS, FIRST, ITEMS, VALUES
 from actors.core.python.map_progress import RANGE, REPEATS, TOTAL

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from actors.core.job.cache import lookup_of
+from actors.core.job.caching.cache import lookup_of
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.txn import EXISTS
 from actors.errors import NotFound, PreconditionFailed

@@ -15,8 +15,8 @@ from msgspec.structs import asdict, replace
 from actors import limits
 from actors.core.history.history import EndedJob
 from actors.core.history.past_job import PastJob
-from actors.core.job.notices import job_notices
-from actors.core.job.overview import Row, Rows
+from actors.core.job.display.notices import job_notices
+from actors.core.job.display.overview import Row, Rows
 from actors.core.store.view import View
 from actors.errors import Unavailable
 from actors.model import keys

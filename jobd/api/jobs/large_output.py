@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from actors.core.cluster.node_names import name_of
 from actors.core.files.listing import FileEntry
-from actors.core.job.cache import lookup_of
+from actors.core.job.caching.cache import lookup_of
 from actors.core.job.files.output_records import OUTPUT_NAME
 from actors.core.job.keeping import HOW_TO_KEEP
 from actors.core.python.variables import RESULT_FILES

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from actors.core.cluster.node_names import name_of
-from actors.core.job.started_over import started_over_notice
-from actors.core.job.unused_gpu import unused_gpu_notice
+from actors.core.job.display.started_over import started_over_notice
+from actors.core.job.display.unused_gpu import unused_gpu_notice
 from actors.core.job.work import load
 from actors.core.store.view import View
 from actors.model import keys

@@ -6,7 +6,7 @@ from typing import Final
 
 import msgspec
 
-from actors.core.job.modules import code_of
+from actors.core.job.origin.modules import code_of
 from actors.core.store.view import Entry
 from actors.errors import InvalidInput
 from actors.model import keys

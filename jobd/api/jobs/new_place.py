@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import is_known
-from actors.core.job.input import whole
-from actors.core.job.shared_code import with_shared_code
+from actors.core.job.origin.input import whole
+from actors.core.job.origin.shared_code import with_shared_code
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.spec import job_from_mapping
 from actors.errors import InvalidInput, NotFound

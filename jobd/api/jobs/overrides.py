@@ -8,10 +8,10 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.job.copy import changed_copy
-from actors.core.job.input import whole, with_input
-from actors.core.job.latest import find_template
-from actors.core.job.run_changes import (
+from actors.core.job.origin.copy import changed_copy
+from actors.core.job.origin.input import whole, with_input
+from actors.core.job.origin.latest import find_template
+from actors.core.job.origin.run_changes import (
     arguments_key,
     arguments_of,
     changed_files,

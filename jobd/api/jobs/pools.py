@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.node_names import name_of
-from actors.core.job.sentence import handed_to
+from actors.core.job.display.sentence import handed_to
 from actors.core.scheduling.pool_report import PoolReport
 from actors.core.store.view import View
 from actors.errors import JobdError, NotFound

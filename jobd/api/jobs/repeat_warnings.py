@@ -8,8 +8,8 @@ from typing import Any, Final
 from actors.core.job.files.checkpoint import saved
 from actors.core.job.files.copies import copies_of
 from actors.core.job.files.saves import has_saved
-from actors.core.job.input import whole
-from actors.core.job.latest import is_outdated, template_of
+from actors.core.job.origin.input import whole
+from actors.core.job.origin.latest import is_outdated, template_of
 from actors.core.job.resume import resumed_spec
 from actors.core.job.work import Work, load_job
 from actors.core.spec.form import PROGRAM_KEYS

@@ -9,8 +9,8 @@ from typing import Any, Final
 
 from actors.core.deploy.definitions import owned
 from actors.core.deploy.worker_starts import starts_of
-from actors.core.job.cancel import cancel, is_backlog
-from actors.core.job.deployed import code_of, find_app
+from actors.core.job.apps.deployed import code_of, find_app
+from actors.core.job.stopping.cancel import cancel, is_backlog
 from actors.core.job.work import Work, part_of
 from actors.core.server.status import find_server
 from actors.core.store.txn import Txn

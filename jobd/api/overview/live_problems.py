@@ -11,8 +11,8 @@ from typing import Final
 from actors import limits
 from actors.core.attention.item import Item
 from actors.core.health.unprocessed import record_problems
-from actors.core.job.display_name import display_name
-from actors.core.job.notices import job_notices
+from actors.core.job.display.display_name import display_name
+from actors.core.job.display.notices import job_notices
 from actors.core.job.work import is_queued
 from actors.core.placement import DISK_FULL
 from actors.core.python.map_progress import MAP, has_failed_items, map_of

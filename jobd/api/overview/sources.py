@@ -10,10 +10,10 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from actors.core.job import whole
-from actors.core.job.copy import printed_labels
-from actors.core.job.deployed import as_named
+from actors.core.job.apps.deployed import as_named
+from actors.core.job.origin.copy import printed_labels
+from actors.core.job.origin.shared_code import with_shared_code
 from actors.core.job.resume import resumed_spec
-from actors.core.job.shared_code import with_shared_code
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.spec import Trigger

@@ -17,7 +17,7 @@ from actors.core.dag.limit import sharing_warning
 from actors.core.dag.risky_templates import risky_templates
 from actors.core.define.request import DefineRequest
 from actors.core.health.references import references_of_filter, references_of_steps
-from actors.core.job.run_date import date_of
+from actors.core.job.origin.run_date import date_of
 from actors.core.pipeline_spec import ReadPipeline, parse_pipeline, pipeline_schema, written_form
 from actors.core.pipeline_spec.ignoring import marked_in_pipeline
 from actors.core.records.names import check_known

@@ -14,7 +14,7 @@ from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.dag.reused_steps import Reuse, repeated_for_artifacts
 from actors.core.dag.run_datasets import keep_datasets
 from actors.core.dag.trigger import defaults_of
-from actors.core.job.commits import commits_of_run
+from actors.core.job.origin.commits import commits_of_run
 from actors.core.pipeline_spec import written_form
 from actors.core.spec.problems import shown
 from actors.core.store.view import View

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from actors.core.job.isolated_children import is_child, may_call_server
+from actors.core.job.apps.isolated_children import is_child, may_call_server
 from actors.core.server.status import find_server
 from actors.errors import Forbidden, NotFound
 from actors.model import keys

@@ -15,7 +15,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from actors.core.job import job_span, within
-from actors.core.job.isolated_children import as_isolated_child
+from actors.core.job.apps.isolated_children import as_isolated_child
 from actors.core.places.saving import saver_on
 from actors.core.store.level import level_of
 from actors.errors import JobdError

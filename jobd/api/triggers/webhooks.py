@@ -11,7 +11,7 @@ import msgspec
 from actors import limits
 from actors.core.dag import whole_run
 from actors.core.job import output_of
-from actors.core.job.sentence import sentence_of
+from actors.core.job.display.sentence import sentence_of
 from actors.core.store.view import View
 from actors.core.webhook.holes import as_text
 from actors.errors import NotFound

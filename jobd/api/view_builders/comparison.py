@@ -10,7 +10,7 @@ from typing import Any, Final, Literal
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.job.parameters import (
+from actors.core.job.origin.parameters import (
     arguments,
     corrected_by_flags,
     leaves,

@@ -11,7 +11,7 @@ from actors.core.attention.unpinned import advice_for
 from actors.core.deploy.definitions import key_of, owned
 from actors.core.deploy.notices import judged
 from actors.core.deploy.unfit import why_unfit
-from actors.core.job.deployed import code_of, stored_spec
+from actors.core.job.apps.deployed import code_of, stored_spec
 from actors.core.placement import NodeRoom
 from actors.core.security.succession import standing
 from actors.core.store.view import View

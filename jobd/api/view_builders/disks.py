@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from actors import limits
-from actors.core.job.display_name import display_name
+from actors.core.job.display.display_name import display_name
 from actors.core.storage.disk_users import DiskItem, Disks
 from actors.core.storage.workspace_paths import how_to_free
 from actors.core.store.view import View

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from actors.core.cluster.node_names import name_of
-from actors.core.job.display_name import display_name
+from actors.core.job.display.display_name import display_name
 from actors.core.store.view import View
 from actors.core.text.amounts import count, span
 from actors.core.text.sizes import size_text

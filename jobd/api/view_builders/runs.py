@@ -13,7 +13,7 @@ from actors.core.dag.notices import run_notices
 from actors.core.dag.rerun import is_outdated
 from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.dag.wait import awaited
-from actors.core.job.sentence import sentence_of
+from actors.core.job.display.sentence import sentence_of
 from actors.core.job.work import load_job
 from actors.core.pipeline_spec import written_form
 from actors.core.records.names import unknown

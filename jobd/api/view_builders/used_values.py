@@ -6,7 +6,7 @@ import json
 from itertools import islice
 from typing import Any, Final
 
-from actors.core.job.run_date import date_of
+from actors.core.job.origin.run_date import date_of
 from actors.core.store.view import View
 from actors.model import keys
 

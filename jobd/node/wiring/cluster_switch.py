@@ -18,8 +18,8 @@ from actors.core.cluster.adoption import AskDescent, Descent, may_leave, why_not
 from actors.core.consensus.group import Group
 from actors.core.files.kept import is_job_folder, job_folder
 from actors.core.files.work_port import WORK_ROOT
-from actors.core.job.carryover import CarriedOver, Carryover, report
-from actors.core.job.newer_state import AskBackupRecords, Differences, differences
+from actors.core.job.outages.carryover import CarriedOver, Carryover, report
+from actors.core.job.outages.newer_state import AskBackupRecords, Differences, differences
 from actors.core.store.view import View
 from actors.errors import JobdError
 from actors.model.codec import SCHEMA

@@ -23,7 +23,7 @@ from actors.backends.machine.sleep_lock import LogindLock
 from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.measurement import GpuProbe
-from actors.core.job.abandonment import Awaited
+from actors.core.job.attempt.abandonment import Awaited
 from actors.core.placement import NodeCapacity, Offer
 from actors.core.security.sealing import Vault
 from actors.core.server.stopping import Served

@@ -17,8 +17,8 @@ from actors.core.consensus.group import Tick
 from actors.core.consensus.messages import Packet
 from actors.core.history.history import Batch
 from actors.core.history.history_port import ReadRange
-from actors.core.job.carryover import CARRYOVER_TYPES
-from actors.core.job.newer_state import NEWER_STATE_TYPES
+from actors.core.job.outages.carryover import CARRYOVER_TYPES
+from actors.core.job.outages.newer_state import NEWER_STATE_TYPES
 from actors.core.snapshot import SNAPSHOT_TYPES
 from actors.core.store.view import View
 from actors.core.text.starting_over import CLEAR_DATA

@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 
 from actors import addresses
-from actors.core.job.local_stops import LocalStops
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.store.view import View
 from actors.execution.agent import NodeAgent
 from actors.execution.local_stop_keeper import LocalStopKeeper

@@ -18,7 +18,7 @@ from actors.backends.disks.file_copy import link
 from actors.backends.job_supervisor.spool import attempt_of, directory_name
 from actors.backends.logs.output_files import OutputFiles
 from actors.core.files.listing import Summary
-from actors.core.job.carryover import HeldFiles, held_logs, keep_files
+from actors.core.job.outages.carryover import HeldFiles, held_logs, keep_files
 from actors.core.storage.ports import LogPage
 from actors.core.store.view import View
 from actors.errors import Corrupt, JobdError, NotFound

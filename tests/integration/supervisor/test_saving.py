@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.core.job.stop_reasons import CANCELLED, eviction
+from actors.core.job.stopping.stop_reasons import CANCELLED, eviction
 from actors.core.supervisor.supervisor_protocol import CTRL_C, Kill
 from actors.model.end_cause import Interruption
 from tests.integration.supervisor import trainer

@@ -23,7 +23,8 @@ from actors.core.cluster.failure_detector import FailureDetector
 from actors.core.cluster.peers import Peers
 from actors.core.dag import trigger
 from actors.core.history import history_gate
-from actors.core.job import launch, slot_action
+from actors.core.job import slot_action
+from actors.core.job.attempt import launch
 from actors.core.ownership.turns import Turns
 from actors.core.placement import NodeRoom
 from actors.core.scheduling import room

@@ -9,7 +9,7 @@ from typing import Any, Final, cast
 
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.meter import GpuMeter
-from actors.core.job.local_stops import LocalStops
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.security.sealing import Vault
 from actors.core.storage.ports import OutputStore
 from actors.core.store.state import State

@@ -29,7 +29,7 @@ from collections import Counter
 from actors import addresses
 from actors.controllers.jobs import JobHome
 from actors.core import job as jobs
-from actors.core.job.permits import hash_of
+from actors.core.job.waiting.permits import hash_of
 from actors.core.job.work import is_queued, load
 from actors.core.scheduling.room import cordoned
 from actors.core.store.state import State

@@ -1,4 +1,4 @@
-"""Stories of a PC that is cut off. They check the rules in `actors/core/job/local_stops.py`."""
+"""Stories of a PC that is cut off. They check the rules in `core/job/outages/local_stops.py`."""
 
 from msgspec.structs import replace
 

@@ -4,8 +4,8 @@ import pytest
 
 from actors.core import job
 from actors.core.cluster.node_state import pause_gpus
-from actors.core.job.local_stops import LocalStops
-from actors.core.job.slot import slot_action
+from actors.core.job.attempt.slot import slot_action
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.schedule.overlap import overlap_reason
 from actors.errors import DataDirectory, NoQuorum, ReadOnly
 from actors.model import keys

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from actors.core.job.permits import hash_of
+from actors.core.job.waiting.permits import hash_of
 from actors.core.store.level import level_of
 from actors.model.codec import SCHEMA
 from actors.model.spec import Concurrency, NodeLost, Placement

@@ -26,9 +26,10 @@ from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.files import datasets, holders
 from actors.core.files.listing import Summary
 from actors.core.files.restore import only_holder
-from actors.core.job import carryover, task_set
+from actors.core.job import task_set
 from actors.core.job.files.checkpoint import is_kept
 from actors.core.job.files.checkpoint_wait import bound_to
+from actors.core.job.outages import carryover
 from actors.core.job.work import load
 from actors.core.store.state import State
 from actors.model import keys

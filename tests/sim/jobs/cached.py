@@ -7,8 +7,8 @@ import sys
 
 from msgspec.structs import replace
 
-from actors.core.job import cache
-from actors.core.job.cache_key import key_of
+from actors.core.job.caching import cache
+from actors.core.job.caching.cache_key import key_of
 from actors.core.store.view import Entry
 from actors.model import keys
 from actors.model.cache import CACHED, Cache

@@ -12,7 +12,8 @@ import sys
 from msgspec.structs import replace
 
 from actors.core import job as jobs
-from actors.core.job import Ending, HeldAttempt, calls
+from actors.core.job import Ending, HeldAttempt
+from actors.core.job.children import calls
 from actors.core.python.durable import REPLAY
 from actors.core.store.txn import Txn
 from actors.core.store.view import Entry

@@ -9,7 +9,7 @@ import sys
 
 from msgspec.structs import replace
 
-from actors.core.job.permits import key_hash
+from actors.core.job.waiting.permits import key_hash
 from actors.core.store.txn import Txn
 from actors.core.store.view import Entry
 from actors.model import keys

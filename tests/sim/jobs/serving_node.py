@@ -9,7 +9,7 @@ from typing import Any
 from actors import addresses
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.load import GpuLoad
-from actors.core.job.local_stops import LocalStops
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.job.work import put
 from actors.core.server.starting import next_step
 from actors.core.server.status import server_named

@@ -27,7 +27,7 @@ from functools import partial
 
 from actors.core import job
 from actors.core.job import steering
-from actors.core.job.permits import first_full
+from actors.core.job.waiting.permits import first_full
 from actors.core.job.work import Work, load_job
 from actors.errors import Conflict, Unavailable
 from actors.limits import REUSED_WORKER_IDLE_S

@@ -19,9 +19,9 @@ from typing import Any
 from msgspec.structs import replace
 
 from actors.core.job import SendKill, SlotAction, steering
-from actors.core.job.displace import MACHINE_OWNER
-from actors.core.job.permits import first_full
-from actors.core.job.stop_reasons import EVICTED
+from actors.core.job.stopping.displace import MACHINE_OWNER
+from actors.core.job.stopping.stop_reasons import EVICTED
+from actors.core.job.waiting.permits import first_full
 from actors.core.job.work import load_job
 from actors.core.placement import NodeCapacity, NodeRoom
 from actors.core.scheduling.plan_actions import next_reservation

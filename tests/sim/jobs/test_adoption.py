@@ -3,8 +3,8 @@
 import pytest
 
 from actors.core.cluster import adoption, lacked_sets
-from actors.core.job import carryover
 from actors.core.job.files import checkpoint_wait
+from actors.core.job.outages import carryover
 from tests.sim.jobs.adoption import Worker
 from tests.sim.violation import ViolationError
 from tests.support.nonsense import garble_details

@@ -25,7 +25,7 @@ from actors.controllers.task_set import TaskSet
 from actors.controllers.triggers import Triggers
 from actors.core.cluster.peers import Peers
 from actors.core.history.history import NodeSample
-from actors.core.job.local_stops import LocalStops
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.ownership.homes import Homes
 from actors.core.placement import NodeCapacity
 from actors.core.security.fetch_port import Outgoing

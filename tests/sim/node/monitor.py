@@ -26,7 +26,7 @@ from typing import Any
 from actors import addresses
 from actors.controllers.jobs import JobHome
 from actors.core import job as jobs
-from actors.core.job.permits import key_hash
+from actors.core.job.waiting.permits import key_hash
 from actors.core.job.work import is_queued, load
 from actors.core.store.state import State
 from actors.core.store.view import Entry

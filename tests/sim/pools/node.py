@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from actors.core import job as jobs
 from actors.core.cluster import node_state, pool_lease
-from actors.core.job.stop_reasons import DRAINED
+from actors.core.job.stopping.stop_reasons import DRAINED
 from actors.core.scheduling.room import cordoned
 from actors.core.store.txn import Txn
 from actors.core.supervisor.launch import InPool, Launch

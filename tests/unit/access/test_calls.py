@@ -7,7 +7,7 @@ from typing import Annotated
 from msgspec import Meta
 from msgspec.structs import replace
 
-from actors.core.job.isolated_children import APP
+from actors.core.job.apps.isolated_children import APP
 from actors.core.store.txn import EXISTS
 from actors.errors import Forbidden, InvalidInput, NotFound
 from actors.model import keys

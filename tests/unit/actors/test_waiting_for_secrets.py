@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.job.launch import launch
+from actors.core.job.attempt.launch import launch
 from actors.core.security.sealing import Vault
 from actors.core.store.txn import Txn
 from actors.errors import Unavailable

@@ -2,7 +2,7 @@
 
 import msgspec
 
-from actors.core.job.carryover import Carryover, next_txn, unknown_attempts
+from actors.core.job.outages.carryover import Carryover, next_txn, unknown_attempts
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.job import Job

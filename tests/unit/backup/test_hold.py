@@ -1,4 +1,4 @@
-"""A restore's hold (`cluster/hold.py`), and a worker that is ahead (`job/newer_state.py`)."""
+"""A restore's hold (`cluster/hold.py`), and a worker that is ahead (`job/outages/newer_state.py`)."""
 
 from contextlib import closing
 
@@ -10,8 +10,9 @@ from actors.controllers import consumers
 from actors.core import job
 from actors.core.cluster import adoption, hold, node_state, restore, session
 from actors.core.cluster.peers import Peers
-from actors.core.job import newer_state, task_set
-from actors.core.job.newer_state import Differences, Verdict
+from actors.core.job import task_set
+from actors.core.job.outages import newer_state
+from actors.core.job.outages.newer_state import Differences, Verdict
 from actors.core.security import authority
 from actors.core.store.state import State
 from actors.core.store.txn import Txn

@@ -2,8 +2,8 @@
 
 from msgspec.structs import replace
 
-from actors.core.job.carryover import next_txn, report, unknown_attempts
-from actors.core.job.newer_state import (
+from actors.core.job.outages.carryover import next_txn, report, unknown_attempts
+from actors.core.job.outages.newer_state import (
     Differences,
     Verdict,
     backup_records,

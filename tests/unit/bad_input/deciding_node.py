@@ -16,7 +16,7 @@ from actors.controllers.registrations import RegistrationHome
 from actors.controllers.schedules import ScheduleHome
 from actors.controllers.triggers import Triggers
 from actors.core import job
-from actors.core.job.launch import ending, launch
+from actors.core.job.attempt.launch import ending, launch
 from actors.core.ownership.homes import Homes
 from actors.core.supervisor.supervisor_protocol import CAPABILITIES, ExitRecord, Start, encode_frame
 from actors.model import keys

@@ -13,7 +13,7 @@ from actors import limits
 from actors.core import broadcast, job
 from actors.core.cluster import session
 from actors.core.cluster.peers import Peers
-from actors.core.job.modules import delete_module, put_module
+from actors.core.job.origin.modules import delete_module, put_module
 from actors.core.placement import NodeCapacity, NodeRoom
 from actors.core.spec.broadcast import parse_broadcast
 from actors.core.store.txn import Txn

@@ -5,7 +5,7 @@ import json
 import msgspec
 import pytest
 
-from actors.core.job.run_date import date_of
+from actors.core.job.origin.run_date import date_of
 from actors.core.schedule.turn import Turn
 from actors.core.store.txn import Txn
 from actors.core.trigger.firing import SearchResult, fire

@@ -7,7 +7,7 @@ from actors.core.cluster import session
 from actors.core.cluster.absence import recorded_room
 from actors.core.deploy import progress, requests
 from actors.core.deploy.contents import contents_of
-from actors.core.job.deployed import code_of
+from actors.core.job.apps.deployed import code_of
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.app import AppCall, AppCode, Function

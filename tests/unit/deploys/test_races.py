@@ -13,7 +13,7 @@ import pytest
 from actors import limits
 from actors.core import job
 from actors.core.deploy.definitions import owned
-from actors.core.job.deployed import code_of, unchecked_deploy
+from actors.core.job.apps.deployed import code_of, unchecked_deploy
 from actors.core.job.files.file_sets import is_up
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Busy, NotFound

@@ -13,10 +13,10 @@ from actors.backends.job_supervisor.containers.places import Places
 from actors.backends.job_supervisor.containers.writes import Outcome, Writes, has_searches
 from actors.core.files.container_files import system_folder_of
 from actors.core.files.kept import WrittenFile
+from actors.core.job.attempt.launch import _keeps_all_after_ms
 from actors.core.job.files.leftovers import with_leftovers
 from actors.core.job.kept_files.artifacts import own_files
 from actors.core.job.kept_files.skipped_caches import FolderCaches, as_recorded, volume_advice
-from actors.core.job.launch import _keeps_all_after_ms
 from actors.model import keys
 from actors.model.job import Job
 from actors.model.job_files import Artifacts

@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from actors.core.alert.started_over import record_started_over
-from actors.core.job.notices import job_notices
+from actors.core.job.display.notices import job_notices
 from actors.core.job.work import put
 from actors.core.metrics.course import Setback
 from actors.core.store.txn import Txn

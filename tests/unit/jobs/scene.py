@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from actors.core.cluster.absence import recorded_room
-from actors.core.job.permits import hash_of
+from actors.core.job.waiting.permits import hash_of
 from actors.core.job.work import load_job
 from actors.core.python.function_name import function_of
 from actors.core.scheduling.lending import with_loans

@@ -1,6 +1,6 @@
 """Which of the calls that a stopped attempt was waiting for are cancelled with it."""
 
-from actors.core.job.abandonment import Awaited, abandons_calls, cancel_awaited
+from actors.core.job.attempt.abandonment import Awaited, abandons_calls, cancel_awaited
 from actors.core.job.finish import Ending
 from actors.model import keys
 from tests.support.tables import table

@@ -5,10 +5,15 @@ from contextlib import nullcontext
 import pytest
 from msgspec.structs import replace
 
-from actors.core.job.calls import has_slept, record_call
+from actors.core.job.children.calls import has_slept, record_call
 from actors.core.job.files.moves import Move
 from actors.core.job.finish import LOST, Ending, finish, unmoved
-from actors.core.job.stop_reasons import EVICTED, SERVER_IDLE, SERVER_NOT_READY, TOTAL_TIMEOUT
+from actors.core.job.stopping.stop_reasons import (
+    EVICTED,
+    SERVER_IDLE,
+    SERVER_NOT_READY,
+    TOTAL_TIMEOUT,
+)
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, NOT_STARTED
 from actors.errors import JobdError

@@ -10,10 +10,10 @@ import pytest
 from actors import limits
 from actors.core import job
 from actors.core.files.references import is_referenced
-from actors.core.job import cache
-from actors.core.job.commits import pin_commit
+from actors.core.job.attempt.late_lookup import look_up_late
+from actors.core.job.caching import cache
 from actors.core.job.files.artifact_records import delete_artifacts
-from actors.core.job.late_lookup import look_up_late
+from actors.core.job.origin.commits import pin_commit
 from actors.core.job.output import value_of_output
 from actors.core.scheduling.explain import explain
 from actors.core.store.txn import Txn

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from actors.core.job.cache_key import differences, parts_of
+from actors.core.job.caching.cache_key import differences, parts_of
 from actors.core.spec.hook import hook_warnings
 from actors.core.spec.job import job_from_mapping, job_warnings
 from actors.core.spec.job_types import JOB_TYPES

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from actors.backends.job_supervisor.checkpoint import make_checkpoint
 from actors.core.cluster import session
-from actors.core.job.launch import with_checkpoint
+from actors.core.job.attempt.launch import with_checkpoint
 from actors.core.scheduling.explain import explain
 from actors.core.supervisor.launch import Container, Launch, Volume
 from actors.model.job import Outcome

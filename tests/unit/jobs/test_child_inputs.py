@@ -7,8 +7,8 @@ import pytest
 
 from actors import limits
 from actors.core import job
-from actors.core.job.calls import record_call
-from actors.core.job.inheritance import as_child
+from actors.core.job.children.calls import record_call
+from actors.core.job.children.inheritance import as_child
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.cache import Cache

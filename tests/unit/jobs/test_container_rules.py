@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from actors.core.job.launch import launch
+from actors.core.job.attempt.launch import launch
 from actors.core.spec import job_from_mapping
 from actors.core.spec.job_types.container import CONTAINER
 from actors.core.supervisor.container_rules import ContainerRules

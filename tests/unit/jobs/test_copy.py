@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from actors.core.job.copy import changed_copy, printed_labels
-from actors.core.job.display_name import display_name
+from actors.core.job.display.display_name import display_name
+from actors.core.job.origin.copy import changed_copy, printed_labels
 from actors.core.spec.job import job_from_mapping
 from actors.model.job import Job
 from actors.model.job_files import FileSource

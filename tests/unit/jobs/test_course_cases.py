@@ -3,9 +3,9 @@
 from msgspec.structs import replace
 
 from actors.core.job import due, due_at, steering
-from actors.core.job.launch import FiledOutput, ending, in_pool, late_ending, output_to_file
-from actors.core.job.notices import artifact_notices, job_notices
-from actors.core.job.sentence import sentence_of
+from actors.core.job.attempt.launch import FiledOutput, ending, in_pool, late_ending, output_to_file
+from actors.core.job.display.notices import artifact_notices, job_notices
+from actors.core.job.display.sentence import sentence_of
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import SHUTDOWN, ExitRecord
 from actors.errors import Conflict

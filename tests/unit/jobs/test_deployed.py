@@ -9,7 +9,7 @@ from actors.core import job
 from actors.core.deploy.contents import contents_of
 from actors.core.deploy.requests import delete_app, put_app
 from actors.core.files.references import is_referenced
-from actors.core.job.launch import ending
+from actors.core.job.attempt.launch import ending
 from actors.core.spec.job import job_from_mapping
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import InvalidSpec

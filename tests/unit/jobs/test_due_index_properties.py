@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from actors.core import job
 from actors.core.job import task_set
-from actors.core.job.retry import backoff_ms, delay_ms
+from actors.core.job.waiting.retry import backoff_ms, delay_ms
 from actors.core.timing.due import DueIndex
 from actors.model import keys
 from actors.model.spec import Concurrency, Retry, Trigger

@@ -13,7 +13,7 @@ import pytest
 from actors import limits
 from actors.backends.job_supervisor.pools.ray.upload import packed
 from actors.core import job
-from actors.core.job.calls import record_call
+from actors.core.job.children.calls import record_call
 from actors.core.store.txn import Txn
 from actors.errors import ReadOnly
 from actors.model.call import CallRecord

@@ -6,10 +6,10 @@ from msgspec.structs import replace
 
 from actors.core import job
 from actors.core.gpu.eviction import gives_way
-from actors.core.job.end_causes import cause_of
+from actors.core.job.attempt.launch import ending
 from actors.core.job.files.checkpoint_wait import bound_to
-from actors.core.job.launch import ending
-from actors.core.job.stop_reasons import DRAINED, ISOLATED, NO_CHECKPOINT, eviction
+from actors.core.job.stopping.end_causes import cause_of
+from actors.core.job.stopping.stop_reasons import DRAINED, ISOLATED, NO_CHECKPOINT, eviction
 from actors.core.scheduling.waiting import spec_of
 from actors.core.security.masking import with_texts
 from actors.core.supervisor.supervisor_protocol import SHUTDOWN, ExitRecord

@@ -9,8 +9,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.deploy.records import last_number, with_current
 from actors.core.job.accept import KeyUse, accept, retry_job, within
-from actors.core.job.claim import Wait, can_claim_with_accept, claim, frees_room_early
-from actors.core.job.deployed import (
+from actors.core.job.apps.deployed import (
     as_named,
     filled_in,
     find_function,
@@ -20,6 +19,7 @@ from actors.core.job.deployed import (
     misfit,
     version_checks,
 )
+from actors.core.job.claim import Wait, can_claim_with_accept, claim, frees_room_early
 from actors.core.job.finish import Ending
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Conflict, InvalidInput, NotFound

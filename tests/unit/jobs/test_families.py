@@ -1,10 +1,14 @@
 """Which job a call belongs to, what it takes over from that job, and who repeats it."""
 
-from actors.core.job.owner import why_abandoned
-from actors.core.job.parents import Claim, tied
-from actors.core.job.priority import raising_attempt, rank_of
-from actors.core.job.repeated_calls import is_left_to_parent, repeated_children, replaced_call
-from actors.core.job.run_date import date_behind, date_of, has_own_date, inherited_date
+from actors.core.job.apps.parents import Claim, tied
+from actors.core.job.children.owner import why_abandoned
+from actors.core.job.children.repeated_calls import (
+    is_left_to_parent,
+    repeated_children,
+    replaced_call,
+)
+from actors.core.job.origin.run_date import date_behind, date_of, has_own_date, inherited_date
+from actors.core.job.waiting.priority import raising_attempt, rank_of
 from actors.model import keys
 from actors.model.app import AppCall
 from actors.model.cache import Cache

@@ -21,7 +21,7 @@ from actors.core.job.kept_files.artifacts import (
     release_gpus,
     with_artifacts,
 )
-from actors.core.job.stop_reasons import DRAINED
+from actors.core.job.stopping.stop_reasons import DRAINED
 from actors.core.placement import Candidate, NodeCapacity, NodeRoom, place
 from actors.core.retention.artifacts import expiry_of
 from actors.core.scheduling.explain import explain

@@ -7,7 +7,7 @@ import pytest
 
 from actors.core import job
 from actors.core.gpu.eviction import gives_way
-from actors.core.job.launch import ending
+from actors.core.job.attempt.launch import ending
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.model.end_cause import Interruption
 from actors.model.gpu import GpuGrant, GpuRequest

@@ -7,7 +7,7 @@ import pytest
 
 from actors.core import job
 from actors.core.files.references import is_referenced
-from actors.core.job.modules import code_of, delete_module, put_module
+from actors.core.job.origin.modules import code_of, delete_module, put_module
 from actors.core.store.txn import Txn
 from actors.errors import NotFound
 from actors.model import keys

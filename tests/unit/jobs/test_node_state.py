@@ -9,8 +9,8 @@ import pytest
 from actors import limits
 from actors.core import job
 from actors.core.cluster import node_state
-from actors.core.job.launch import ending, late_ending
-from actors.core.job.stop_reasons import DRAINED, ISOLATED
+from actors.core.job.attempt.launch import ending, late_ending
+from actors.core.job.stopping.stop_reasons import DRAINED, ISOLATED
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import NotFound

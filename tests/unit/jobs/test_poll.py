@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from actors.core.job.launch import launch
+from actors.core.job.attempt.launch import launch
 from actors.limits import POLL_CHECKS
 from actors.model import keys
 from actors.model.spec import Poll, Retry

@@ -7,7 +7,7 @@ import pytest
 from actors.core import job
 from actors.core.cluster import hold, node_state, pool_lease, session
 from actors.core.cluster.pool_lease import Standing
-from actors.core.job.launch import in_pool
+from actors.core.job.attempt.launch import in_pool
 from actors.core.store.txn import Txn
 from actors.core.supervisor.launch import Launch
 from actors.model import keys

@@ -11,7 +11,7 @@ import pytest
 from actors.core import schedule
 from actors.core.define.define import define
 from actors.core.define.request import DefineRequest
-from actors.core.job.modules import delete_module, put_module, with_module
+from actors.core.job.origin.modules import delete_module, put_module, with_module
 from actors.core.registration import deregister, register
 from actors.core.spec.registration import RegistrationSpec, parse_registration
 from actors.core.spec.trigger_document import parse_trigger

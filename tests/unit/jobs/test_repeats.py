@@ -3,15 +3,15 @@
 import pytest
 from msgspec.structs import replace
 
-from actors.core.job.latest import find_template, is_outdated
-from actors.core.job.resume import take_checkpoint, with_old_files
-from actors.core.job.run_changes import (
+from actors.core.job.origin.latest import find_template, is_outdated
+from actors.core.job.origin.run_changes import (
     arguments_of,
     changed_files,
     changed_input,
     changes_of_repeat,
     merged_input,
 )
+from actors.core.job.resume import take_checkpoint, with_old_files
 from actors.errors import Conflict, JobdError
 from actors.model import keys
 from actors.model.cache import Cache

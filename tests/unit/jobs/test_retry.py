@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from actors.core.job.retry import backoff_ms, delay_ms, may_retry
+from actors.core.job.waiting.retry import backoff_ms, delay_ms, may_retry
 from actors.model.spec import Retry
 
 

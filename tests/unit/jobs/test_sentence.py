@@ -3,7 +3,7 @@
 import pytest
 
 from actors.core.job import steering
-from actors.core.job.sentence import sentence_of
+from actors.core.job.display.sentence import sentence_of
 from actors.model.gpu import GpuRequest
 from actors.model.spec import Checkpoint, Concurrency, Placement, Retry, Trigger
 from actors.model.trigger import ServerJob, ServeSource

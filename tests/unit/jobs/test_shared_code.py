@@ -7,7 +7,7 @@ import msgspec
 from actors import limits
 from actors.core import job
 from actors.core.history.history import EndedJob
-from actors.core.job.cache_key import parts_of
+from actors.core.job.caching.cache_key import parts_of
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.txn import Txn
 from actors.model import keys

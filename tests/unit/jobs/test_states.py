@@ -8,7 +8,8 @@ from typing import Any, get_args
 import pytest
 
 from actors.core import job
-from actors.core.job import calls, task_set
+from actors.core.job import task_set
+from actors.core.job.children import calls
 from actors.core.job.states import ATTEMPT, JOB, NEW, TASK, Transition, first, move
 from actors.model import keys
 from actors.model.cache import Cache

@@ -4,7 +4,7 @@ import pytest
 
 from actors.core import job
 from actors.core.job import task_set
-from actors.core.job.launch import ending
+from actors.core.job.attempt.launch import ending
 from actors.core.scheduling.waiting import spec_of
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.model.spec import Placement

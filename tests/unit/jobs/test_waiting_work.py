@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core import placement
-from actors.core.job.permits import hash_of
+from actors.core.job.waiting.permits import hash_of
 from actors.core.placement import Candidate, HeldBack, PoolRoom, Slots
 from actors.core.scheduling import wanted
 from actors.core.scheduling.explain import explain

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from actors.core.job.commits import commit_of, pin_commit
+from actors.core.job.origin.commits import commit_of, pin_commit
 from actors.core.store.txn import Txn
 from actors.errors import TooLarge
 from actors.limits import GIT_COMMITS_BYTES

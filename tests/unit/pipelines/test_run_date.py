@@ -7,7 +7,7 @@ from datetime import datetime
 import pytest
 
 from actors.core import schedule
-from actors.core.job.run_date import DATE_SCHEMA, date_of
+from actors.core.job.origin.run_date import DATE_SCHEMA, date_of
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode

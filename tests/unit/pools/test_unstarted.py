@@ -4,7 +4,7 @@ import pytest
 
 from actors import limits
 from actors.core import job
-from actors.core.job.launch import ending
+from actors.core.job.attempt.launch import ending
 from actors.core.scheduling.explain import explain
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED, ExitRecord
 from actors.model import keys

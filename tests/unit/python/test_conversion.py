@@ -20,7 +20,7 @@ import pytest
 from pydantic import BaseModel, Field, HttpUrl, PrivateAttr, RootModel, SecretStr
 
 import jobd
-from actors.core.job.cache_key import parts_of
+from actors.core.job.caching.cache_key import parts_of
 from actors.core.python.conversion import conversion_of
 from actors.core.python.marked_json import read_marked, with_hidden_marks
 from actors.core.python.plain_json import to_json

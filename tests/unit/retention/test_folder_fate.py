@@ -37,7 +37,7 @@ from actors.core.job.kept_files.workspace_artifacts import (
     keep_late_artifacts,
     without_copied,
 )
-from actors.core.job.stop_reasons import DRAINED, TOTAL_TIMEOUT
+from actors.core.job.stopping.stop_reasons import DRAINED, TOTAL_TIMEOUT
 from actors.core.python.durable import SUSPENSIONS
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import Conflict

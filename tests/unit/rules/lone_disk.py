@@ -16,7 +16,7 @@ from actors.core.dag.reuses import Reuses
 from actors.core.files.kept import job_folder
 from actors.core.health.losses import LOSSES, assess_losses
 from actors.core.history.history_source import Position, _of_job
-from actors.core.job import launch
+from actors.core.job.attempt import launch
 from actors.core.job.files.checkpoint import directory_of
 from actors.core.job.kept_files.artifacts import Collected, with_artifacts
 from actors.core.retention import artifacts

@@ -23,10 +23,10 @@ from actors.core.cluster import session
 from actors.core.dag.evict import evict_runs
 from actors.core.history.history import Item, Position
 from actors.core.history.history_source import next_batch
-from actors.core.job import launch
+from actors.core.job.attempt import launch
 from actors.core.job.files import leftovers
 from actors.core.job.kept_files.artifacts import Collected, with_artifacts
-from actors.core.job.stop_reasons import DRAINED
+from actors.core.job.stopping.stop_reasons import DRAINED
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.supervisor.log_record import SUPERVISOR
 from actors.core.supervisor.supervisor_protocol import ExitRecord

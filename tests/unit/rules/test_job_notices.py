@@ -13,14 +13,15 @@ from actors.backends.job_supervisor.containers.tags import replaced_by_pull
 from actors.core.dag.wait import skip_lost_events
 from actors.core.files.kept import WrittenFile
 from actors.core.health.empty_results import empty_artifacts
-from actors.core.job import Ending, launch
+from actors.core.job import Ending
+from actors.core.job.attempt import launch
+from actors.core.job.display.unused_gpu import record_unused_gpu
 from actors.core.job.files import leftovers
 from actors.core.job.files.copies import record_copy
 from actors.core.job.kept_files.artifacts import Collected, with_artifacts
 from actors.core.job.kept_files.skipped_caches import volume_advice
 from actors.core.job.kept_files.stray_files import stray_notice
-from actors.core.job.stop_reasons import DRAINED
-from actors.core.job.unused_gpu import record_unused_gpu
+from actors.core.job.stopping.stop_reasons import DRAINED
 from actors.core.notice_codes import CODES, SECTIONS, jobs
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import SHUTDOWN, ExitRecord

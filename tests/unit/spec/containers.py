@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from actors.core.job.launch import launch
+from actors.core.job.attempt.launch import launch
 from actors.core.spec import job_from_mapping
 from actors.core.supervisor.launch import Launch
 from actors.model.spec import JobSpec

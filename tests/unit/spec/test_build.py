@@ -7,7 +7,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from actors.core.job.cache_key import parts_of
+from actors.core.job.caching.cache_key import parts_of
 from actors.core.placement import NodeRoom, feasible, fits, shape_of
 from actors.core.supervisor.isolation import offered
 from actors.errors import InvalidSpec

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from actors.core.job.retry import backoff_ms
+from actors.core.job.waiting.retry import backoff_ms
 from actors.core.spec import job_from_mapping, job_schema, parse_job
 from actors.errors import InvalidSpec, Problem, TooLarge
 from actors.limits import ARGV_BYTES, ENV_BYTES, SPEC_BYTES, SPEC_PROBLEMS, TASKS

@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from actors.core import dag
-from actors.core.job.cache_key import key_of, parts_of
+from actors.core.job.caching.cache_key import key_of, parts_of
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.registration import _fingerprint
 from actors.core.spec import job_from_mapping

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from actors.core.job.launch import ending
+from actors.core.job.attempt.launch import ending
 from actors.core.spec import job_from_mapping
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from jobd.api.jobs.written_job import written_job

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.references import drop, gain
-from actors.core.job.calls import is_needed
+from actors.core.job.children.calls import is_needed
 from actors.core.job.work import Work, is_costly_run, load
 from actors.core.records.content import Change
 from actors.core.records.retention_policy import policy_of

@@ -34,12 +34,12 @@ from actors.core.cluster.absence import (
 from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.node_state import is_draining
-from actors.core.job.displace import takes_jobs
-from actors.core.job.end_causes import cause_of
 from actors.core.job.files.checkpoint import resumed_on, saved_on
 from actors.core.job.files.copies import copies_of, fallback, oldest_held
 from actors.core.job.files.moves import can_send, keeps_copies
 from actors.core.job.files.workspace import workspace_of
+from actors.core.job.stopping.displace import takes_jobs
+from actors.core.job.stopping.end_causes import cause_of
 from actors.core.job.work import Work, load, waits_since_ms
 from actors.core.placement import Reason
 from actors.core.spec.quantity import duration_text

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 
 from actors.core.files.references import holders_of, is_sent
-from actors.core.job.latest import template_of
+from actors.core.job.origin.latest import template_of
 from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys

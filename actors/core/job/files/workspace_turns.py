@@ -22,7 +22,6 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.cluster.absence import obstacles
 from actors.core.cluster.node_names import id_of, name_of
-from actors.core.job.displace import takes_jobs
 from actors.core.job.files.checkpoint_wait import lasting_obstacles
 from actors.core.job.files.workspace import (
     attempts_that_ran,
@@ -33,6 +32,7 @@ from actors.core.job.files.workspace import (
     unfinished_runs,
     workspace_of,
 )
+from actors.core.job.stopping.displace import takes_jobs
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
 from actors.core.store.txn import at

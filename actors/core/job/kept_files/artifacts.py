@@ -27,9 +27,9 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import REPLACEABLE, is_bytecode_or_metadata
-from actors.core.job import launch
+from actors.core.job.attempt import launch
 from actors.core.job.finish import LOST, Ending
-from actors.core.job.poll import is_unmet_check
+from actors.core.job.waiting.poll import is_unmet_check
 from actors.core.job.work import brief, is_costly_run, load, put
 from actors.core.python.variables import RESULT_FILES
 from actors.core.spec.job_types import JOB_TYPES

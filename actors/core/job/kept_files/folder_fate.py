@@ -11,8 +11,8 @@ from msgspec.structs import replace
 
 from actors.core.job.finish import Ending
 from actors.core.job.kept_files.artifacts import has_artifacts, has_own_folder, has_record, work_of
-from actors.core.job.poll import is_unmet_check
-from actors.core.job.stop_reasons import TOTAL_TIMEOUT
+from actors.core.job.stopping.stop_reasons import TOTAL_TIMEOUT
+from actors.core.job.waiting.poll import is_unmet_check
 from actors.core.job.work import is_costly_run, load
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord

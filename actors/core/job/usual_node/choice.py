@@ -8,7 +8,7 @@ from actors import limits
 from actors.core.cluster.absence import patience_ms
 from actors.core.cluster.adoption import is_member
 from actors.core.job.files.checkpoint_wait import Bound, bound_to
-from actors.core.job.starter import runs_around
+from actors.core.job.origin.starter import runs_around
 from actors.core.job.usual_node.nodes import absence_of, keys_of_node, misfit_of, usual_of
 from actors.core.job.usual_node.ties import may_be_tied, tie_of
 from actors.core.job.work import Work, is_queued, waits_since_ms

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from actors.core.cluster.adoption import is_member
-from actors.core.job.starter import runs_around, starter_of
+from actors.core.job.origin.starter import runs_around, starter_of
 from actors.core.job.usual_node.nodes import usual_of
 from actors.core.job.usual_node.part import Part, child_part, function_part, stays
 from actors.core.job.work import load_job

@@ -1,0 +1,1 @@
+"""Accept calls by name, and decide which jobs another job may start."""

@@ -1,0 +1,1 @@
+"""Tie the calls that a job submits to that job."""

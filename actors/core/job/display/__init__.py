@@ -1,0 +1,1 @@
+"""Describe jobs for people: their names, rows, sentences and notices."""

@@ -1,0 +1,1 @@
+"""Decide what a job runs and where it comes from: its code, input, date and starter."""

@@ -1,0 +1,1 @@
+"""Record what happened on a node while it was cut off, or since the cluster's backup."""

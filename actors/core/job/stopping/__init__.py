@@ -1,0 +1,1 @@
+"""Stop a job, and name the cause of its ending."""

@@ -1,0 +1,1 @@
+"""Decide when a job gets its turn: priority, permits, rates, retries and polls."""
