@@ -16,7 +16,7 @@ from typing import Final
 
 from actors.errors import InvalidInput, InvalidSpec, JobdError
 from actors.model.notice import Notice
-from jobd.files.project import code_folder
+from jobd.files.projects.project import code_folder
 from jobd.functions.app import App
 from jobd.functions.app_version import DeployOptions
 from jobd.functions.failure import JobFailed

@@ -3,7 +3,7 @@
 The scheduler claims an attempt and gives it to a free slot. The slot has it run by the job
 supervisor, a separate process that outlives the node's, and records how it ended. Whenever the
 attempt changes in the store or at the job supervisor, the slot compares the two and takes the next
-step: start, watch, kill, finish, report as lost, or release (see `actors/core/job/slot.py`).
+step: start, watch, kill, finish, report as lost, or release (see `actors/core/job/attempt/slot.py`).
 
 So a slot keeps nothing that must survive a restart. It gets `Begin` again, and finds the attempt
 still running, or its exit record. The parts of an attempt are in `actors/execution/attempt`.
@@ -39,12 +39,12 @@ import msgspec
 from actors import addresses, limits
 from actors.core import job
 from actors.core.gpu.eviction import gives_way
-from actors.core.job.abandonment import Awaited
+from actors.core.job.attempt.abandonment import Awaited
+from actors.core.job.attempt.launch import in_pool
 from actors.core.job.files.value_files import may_have_result_files
 from actors.core.job.finish import LOST
-from actors.core.job.launch import in_pool
-from actors.core.job.local_stops import LocalStops
-from actors.core.job.stop_reasons import NO_CHECKPOINT
+from actors.core.job.outages.local_stops import LocalStops
+from actors.core.job.stopping.stop_reasons import NO_CHECKPOINT
 from actors.core.python.worker_settings import worker_files
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.view import View

@@ -1,4 +1,4 @@
-"""Why work has ended, if not by itself. `actors/core/job/stopping/end_causes.py` reads and words a cause."""
+"""Why work has ended, if not by itself. `core/job/stopping/end_causes.py` words each cause."""
 
 from __future__ import annotations
 

@@ -18,11 +18,11 @@ from actors.model.notice import Notice
 from jobd.client.flow import Call
 from jobd.client.job_download import read_listing_chunk
 from jobd.client.sent_again import absolute, is_sent_by
-from jobd.files.build_context import BuildChoices
+from jobd.files.choosing.build_context import BuildChoices
 from jobd.files.comparison import edits_in
+from jobd.files.downloads.sent_sets import stored_listing
 from jobd.files.local_paths import jobs_in, map_jobs
 from jobd.files.sendings import PACKAGE_LISTS, Sending, Sendings
-from jobd.files.sent_sets import stored_listing
 from jobd.files.sizes import some_of
 from jobd.files.sources import Source, located
 from jobd.files.stored_copies import Copy, copies_in

@@ -15,13 +15,13 @@ from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
 from jobd.client.operation import Operation, as_it_is, body_of, json_body
 from jobd.client.workspace_questions import note_choices
-from jobd.files.download import Download, ReadChunks, write_replanning
-from jobd.files.merge import Before
+from jobd.files.downloads.download import Download, ReadChunks, write_replanning
+from jobd.files.downloads.merge import Before
+from jobd.files.downloads.received import Received
+from jobd.files.downloads.sent_sets import Sent
 from jobd.files.outcomes import Downloaded
-from jobd.files.received import Received
-from jobd.files.sent_sets import Sent
 from jobd.files.transfer import Progress
-from jobd.files.workspace_downloads import WorkspaceDownload
+from jobd.files.workspaces.workspace_downloads import WorkspaceDownload
 from jobd.notices import ignoring, mention
 
 _MERGES: Final = 3  # tries, if local files change while they are being downloaded

@@ -86,7 +86,7 @@ def with_changes(old: dict[str, Any], keys: Mapping[str, Any]) -> dict[str, Any]
     if old["type"] == "python" and "code" in keys:
         old = without_script_needs(old)
     if project := resent_project(old, keys):
-        from jobd.files.project import code_folder
+        from jobd.files.projects.project import code_folder
 
         old, keys = _without_project(old, project), {**keys, "project": project}
         code = code_folder(Path(project)) if keys.get("type", old["type"]) == "python" else project
@@ -125,7 +125,7 @@ def resent_project(old: dict[str, Any], keys: Mapping[str, Any]) -> StrPath | No
     """Return the project to read again: that of `keys`, or the old one if they send its lists."""
     if "project" in keys or not _has_project(old):
         return keys.get("project")
-    from jobd.files.project import requirements_file, top_of
+    from jobd.files.projects.project import requirements_file, top_of
 
     paths, sources = _local_paths(keys), [each["source"] for each in project_entries(old)]
     tops = sources[:1] if old["type"] == "command" else [top_of(Path(e)) for e in sources[::-1]]
@@ -153,10 +153,10 @@ def _has_project(spec: dict[str, Any]) -> bool:
 
 
 def project_entries(spec: dict[str, Any]) -> list[dict[str, Any]]:
-    """Return the entries of `files` for which `project` stood (`jobd/files/project.py`)."""
+    """Return the entries of `files` for which `project` stood (`files/projects/project.py`)."""
     if not _has_project(spec):
         return []
-    from jobd.files.project import LOCK_LABEL
+    from jobd.files.projects.project import LOCK_LABEL
 
     variables = spec["environment"]
     files = [each for each in spec.get("files", ()) if isinstance(each, dict) and "set" in each]
@@ -172,8 +172,8 @@ def project_entries(spec: dict[str, Any]) -> list[dict[str, Any]]:
 
 def _without_project(spec: dict[str, Any], project: StrPath) -> dict[str, Any]:
     """Remove the pins and the code for which `project` stood."""
-    from jobd.files.project import packages_of
-    from jobd.files.project_marks import own_values
+    from jobd.files.projects.project import packages_of
+    from jobd.files.projects.project_marks import own_values
 
     if not _has_project(spec):
         return dict(spec)

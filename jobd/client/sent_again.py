@@ -31,7 +31,7 @@ def is_sent_by(file: StrPath, path: StrPath) -> bool:
         return True
     if not (inner.is_relative_to(outer) and os.path.exists(inner)):  # noqa: PTH110 - never raises
         return False
-    from jobd.files.ignore import IgnoreRules
+    from jobd.files.choosing.ignore import IgnoreRules
 
     return not IgnoreRules(outer).leaves_out(inner.relative_to(outer))
 

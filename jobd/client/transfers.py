@@ -18,8 +18,8 @@ from jobd.client.ignored_lock import warn_of_ignored_lock
 from jobd.client.operation import body_of
 from jobd.client.sent_scripts import warn_of_scripts
 from jobd.client.workspace_runs import Sender, with_all_sets
+from jobd.files.choosing.ignore import CREDENTIALS
 from jobd.files.env_files import with_env_files
-from jobd.files.ignore import CREDENTIALS
 from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Pushed
 from jobd.files.outputs import EarlierJobs
@@ -93,7 +93,7 @@ def pull_dataset(
     call: Call, name: str, digest: str, folder: Path, progress: Progress | None
 ) -> None:
     """Download the contents of a dataset into a new folder."""
-    from jobd.files.dataset_download import download_dataset
+    from jobd.files.downloads.dataset_download import download_dataset
 
     def read(digests: Sequence[str]) -> Any:
         wanted = {"set": digest, "digests": digests}

@@ -18,9 +18,9 @@ from actors.errors import JobdError
 from actors.model.workspace_files import AskedFile, HeldFile
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call
-from jobd.files.chosen_downloads import choose
-from jobd.files.download import Download
-from jobd.files.local_workspace import LocalWorkspace
+from jobd.files.downloads.download import Download
+from jobd.files.workspaces.chosen_downloads import choose
+from jobd.files.workspaces.local_workspace import LocalWorkspace
 
 _ASKING_S: Final = 5.0
 _FILES_IN_REQUEST: Final = 5000

@@ -25,16 +25,16 @@ from actors.model.notice import Notice
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
 from jobd.client.workspace_questions import ask_workspace, has_artifacts
-from jobd.files.ignored_paths import IgnoredPaths
+from jobd.files.choosing.selection import check_not_home
 from jobd.files.local_paths import has_project, names_workspace
-from jobd.files.local_workspace import LocalWorkspace, Mark
 from jobd.files.outputs import EarlierJobs
-from jobd.files.selection import check_not_home
 from jobd.files.sendings import record
 from jobd.files.sizes import some_of
 from jobd.files.sources import Source, with_sets
-from jobd.files.workspace_review import Cluster
-from jobd.files.workspace_sending import with_workspace_sets
+from jobd.files.workspaces.ignored_paths import IgnoredPaths
+from jobd.files.workspaces.local_workspace import LocalWorkspace, Mark
+from jobd.files.workspaces.workspace_review import Cluster
+from jobd.files.workspaces.workspace_sending import with_workspace_sets
 from jobd.notices import mention, report
 
 

@@ -72,7 +72,7 @@ def _plain_function(settings: str) -> Any:
 
 
 def _leave_out_uploads(root: Path) -> None:
-    from jobd.files.ignore import data_folders
+    from jobd.files.choosing.ignore import data_folders
 
     for folder in (Path(each).resolve() for each in storage_locations()):
         if not (root.resolve().is_relative_to(folder) or (folder / "__init__.py").exists()):

@@ -10,9 +10,9 @@ from pathlib import Path
 from actors.core.files.listing import FileEntry
 from actors.folders.packing import Found, pack
 from jobd.files.digest_cache import DigestFile
-from jobd.files.local_workspace import LocalWorkspace
-from jobd.files.received import Received
+from jobd.files.downloads.received import Received
 from jobd.files.sources import Source, select
+from jobd.files.workspaces.local_workspace import LocalWorkspace
 
 
 def differences(stored: Iterable[FileEntry], local: Iterable[FileEntry]) -> dict[str, str]:

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from jobd.files.local_paths import has_project
-from jobd.files.project import code_folder
+from jobd.files.projects.project import code_folder
 from jobd.files.sources import located
 
 

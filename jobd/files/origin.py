@@ -12,9 +12,9 @@ from typing import Any, Final
 
 from actors.errors import InvalidInput
 from actors.model.origin import Origin
-from jobd.files.ignore import IgnoreRules
+from jobd.files.choosing.ignore import IgnoreRules
+from jobd.files.choosing.repository import is_repository, run_git
 from jobd.files.local_paths import local_build, map_files, map_jobs
-from jobd.files.repository import is_repository, run_git
 
 _TIMEOUT_S: Final = 5  # work is sent without its commit rather than late
 _STATUS: Final = (

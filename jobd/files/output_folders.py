@@ -13,10 +13,10 @@ from typing import Any, Final, NamedTuple
 
 from actors.core.files.patterns import Patterns
 from actors.model.notice import Notice
-from jobd.files.earlier_downloads import named_folders
-from jobd.files.ignore import private_part
+from jobd.files.choosing.ignore import private_part
+from jobd.files.downloads.earlier_downloads import named_folders
+from jobd.files.downloads.received import Received
 from jobd.files.local_paths import artifact_paths, entries_with
-from jobd.files.received import Received
 from jobd.files.sizes import some_of
 
 _SCRIPT: Final = re.compile(r"[\w./-]+\.(?:py|sh)\b")

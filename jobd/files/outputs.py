@@ -11,12 +11,12 @@ from typing import Any, Final, NamedTuple
 
 from actors.errors import InvalidInput
 from actors.folders.packing import Found, is_folder, walk
-from jobd.files.earlier_downloads import earlier_downloads, named_results
-from jobd.files.ignore import IGNORED
+from jobd.files.choosing.ignore import IGNORED
+from jobd.files.choosing.selection import Selection
+from jobd.files.downloads.earlier_downloads import earlier_downloads, named_results
+from jobd.files.downloads.received import with_jobs
 from jobd.files.local_paths import artifact_paths, entries_with, jobs_in
 from jobd.files.output_folders import OutputFolders, output_folders
-from jobd.files.received import with_jobs
-from jobd.files.selection import Selection
 from jobd.notices import mention
 
 _SUPERSEDED: Final = "earlier downloads, in place of which the job gets artifacts"

@@ -18,10 +18,10 @@ import msgspec
 from actors.core.files.listing import digest_of
 from actors.model.spec_kind import kind_of_spec
 from jobd.files.cache_files import cache_of, save
+from jobd.files.downloads.sent_sets import listing_sent_from
 from jobd.files.local_paths import has_project, jobs_in
-from jobd.files.project import code_folder
-from jobd.files.project_marks import marks_of
-from jobd.files.sent_sets import listing_sent_from
+from jobd.files.projects.project import code_folder
+from jobd.files.projects.project_marks import marks_of
 from jobd.files.sources import Source
 from jobd.files.stored_copies import Copy, code_copy, copies_in
 

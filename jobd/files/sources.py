@@ -25,10 +25,12 @@ from actors.folders.packing import Found, Packed, link_of, pack, walk
 from actors.folders.script_modules import read_modules
 from actors.model.build import DOCKERFILE, DOCKERIGNORE, dockerfile_in_set
 from actors.model.notice import Notice
-from jobd.files.build_context import BuildChoices, select_context
 from jobd.files.cache_files import is_news
+from jobd.files.choosing.build_context import BuildChoices, select_context
+from jobd.files.choosing.ignore import JOBDIGNORE, is_never_needed
+from jobd.files.choosing.selection import Selection, select_folder, select_modules
 from jobd.files.digest_cache import DigestFile
-from jobd.files.ignore import JOBDIGNORE, is_never_needed
+from jobd.files.downloads.sent_sets import remember
 from jobd.files.large_script import with_modules_sent
 from jobd.files.local_paths import (
     artifact_paths,
@@ -42,10 +44,8 @@ from jobd.files.local_paths import (
 )
 from jobd.files.output_folders import OutputFolders, output_folders
 from jobd.files.outputs import EarlierJobs, Outputs, outputs_in, with_outputs
-from jobd.files.project import with_project
-from jobd.files.project_links import with_linked_files
-from jobd.files.selection import Selection, select_folder, select_modules
-from jobd.files.sent_sets import remember
+from jobd.files.projects.project import with_project
+from jobd.files.projects.project_links import with_linked_files
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting
 from jobd.notices import ignored_by

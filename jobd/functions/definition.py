@@ -21,7 +21,7 @@ from jobd.client.repeated_spec import RepeatedSpec
 from jobd.client.sent_files import sent_values
 from jobd.client.spec_warnings import log_spec_warnings, mention_place
 from jobd.files.large_module import with_large_code, without_large_code
-from jobd.files.project import with_defaults, with_script_lock
+from jobd.files.projects.project import with_defaults, with_script_lock
 from jobd.files.sources import with_absolute_paths
 from jobd.functions.arguments import Arguments, with_argument_files
 from jobd.functions.awaited import claim, own_job_label

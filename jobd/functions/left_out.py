@@ -14,10 +14,10 @@ from actors.core.python.variables import OWN_PACKAGE
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import is_folder
 from jobd.client.sent_again import absolute
+from jobd.files.choosing.ignore import IGNORED, JOBDIGNORE, IgnoreRules, data_folders
+from jobd.files.choosing.selection import select_folder
 from jobd.files.env_files import read_env_file
-from jobd.files.ignore import IGNORED, JOBDIGNORE, IgnoreRules, data_folders
-from jobd.files.project import code_folder
-from jobd.files.selection import select_folder
+from jobd.files.projects.project import code_folder
 from jobd.files.sizes import some_of
 from jobd.functions.definition import Definition
 from jobd.functions.env_file import has_env_file

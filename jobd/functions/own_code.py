@@ -18,8 +18,8 @@ from actors.core.python.variables import (
 )
 from actors.errors import Forbidden, InvalidInput
 from actors.model.notice import Notice
-from jobd.files.project import code_folder, nearest_project, take_choices, with_defaults
-from jobd.files.selection import select_modules
+from jobd.files.choosing.selection import select_modules
+from jobd.files.projects.project import code_folder, nearest_project, take_choices, with_defaults
 from jobd.functions.clients import blocking_client
 from jobd.functions.source import MAIN_GUARDS, Source
 from jobd.notices import report_once

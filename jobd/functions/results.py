@@ -56,7 +56,7 @@ def _download(job_id: str, task: int, digest: str, folder: Path, call: Call) -> 
     from actors.core.files.listing import select
     from actors.folders.resuming import Present
     from actors.folders.unpacking import unpack
-    from jobd.files.download import fetch_chunks, fetch_listing, next_chunk
+    from jobd.files.downloads.download import fetch_chunks, fetch_listing, next_chunk
 
     def read(digests: object) -> Any:
         request = Ops.read_job_chunks(job_id, task=task, body={"digests": digests})

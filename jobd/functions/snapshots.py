@@ -21,8 +21,8 @@ from actors.model.notice import Notice
 from jobd.client import Client
 from jobd.client.endpoints import Ops
 from jobd.client.sent_files import sent_values
-from jobd.files.project import code_folder, with_defaults
-from jobd.files.selection import select_folder
+from jobd.files.choosing.selection import select_folder
+from jobd.files.projects.project import code_folder, with_defaults
 from jobd.files.sizes import some_of
 from jobd.functions.loaded import LoadedModule, imports
 from jobd.functions.unsent_modules import warn_of_unsent

@@ -9,7 +9,7 @@ from typing import Final
 
 from actors.errors import InvalidInput, TooLarge
 from actors.model.notice import Notice
-from jobd.files.selection import select_folder, select_modules
+from jobd.files.choosing.selection import select_folder, select_modules
 from jobd.files.sizes import some_of
 from jobd.notices import report_once
 

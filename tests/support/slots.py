@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from actors.core.cluster.peers import Peers
-from actors.core.job.abandonment import Awaited
-from actors.core.job.local_stops import LocalStops
+from actors.core.job.attempt.abandonment import Awaited
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.store.view import View
 from actors.execution.attempt.finish_route import FinishRoute
 from actors.execution.slot import ExecutorSlot

@@ -12,8 +12,8 @@ from typing import Literal
 import msgspec
 
 from actors import addresses, limits
+from actors.core.job.attempt.launch import output_to_file
 from actors.core.job.finish import Ending
-from actors.core.job.launch import output_to_file
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.execution.results.run_log import Archive, Archived
 from actors.model.spec import JobSpec

@@ -15,9 +15,14 @@ import msgspec
 
 from actors.core import job
 from actors.core.consumer.commit import finish_batch
-from actors.core.job.abandonment import Awaited, abandons_calls, cancel_awaited, naming_calls
+from actors.core.job.attempt.abandonment import (
+    Awaited,
+    abandons_calls,
+    cancel_awaited,
+    naming_calls,
+)
+from actors.core.job.attempt.launch import late_ending
 from actors.core.job.kept_files.artifacts import release_gpus
-from actors.core.job.launch import late_ending
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord

@@ -13,7 +13,7 @@ import msgspec
 from actors import addresses
 from actors.core import job
 from actors.core.consumer.input import BatchInput
-from actors.core.job.launch import ending
+from actors.core.job.attempt.launch import ending
 from actors.core.store.view import View
 from actors.execution.attempt.attempt_archive import AttemptArchive
 from actors.execution.attempt.attempt_end import AttemptEnd

@@ -22,7 +22,7 @@ from jobd.cli.specs.documents import id_of
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 from jobd.client.operation import body_of
-from jobd.files.repository import is_repository
+from jobd.files.choosing.repository import is_repository
 from jobd.files.sizes import some_of
 
 _MISSING: Final = "applied-missing"  # the namespace of those records, whose keys are the ids

@@ -83,7 +83,9 @@ def _below(top: Path) -> Iterator[Path]:
         visible = sorted(name for name in names if name[0] != "." and name != "node_modules")
         names.clear()
         for name in visible:
-            from jobd.files.ignore import IgnoreRules  # a flat folder needn't load Git's rules
+            from jobd.files.choosing.ignore import (
+                IgnoreRules,  # a flat folder needn't load Git's rules
+            )
 
             rules = rules or IgnoreRules(top.resolve())
             folder = Path(parent, name)

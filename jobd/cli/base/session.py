@@ -28,7 +28,7 @@ from jobd.client.short_ids import id_with_end, id_with_part
 from jobd.discovery.choice import Given, discover
 
 if TYPE_CHECKING:
-    from jobd.files.merge import Before
+    from jobd.files.downloads.merge import Before
     from jobd.files.sources import Prepared
 
 LISTED: Final = 10  # of those that a name may mean

@@ -27,7 +27,7 @@ from jobd.notices import collecting_facts
 
 if TYPE_CHECKING:
     from jobd.cli.jobs.live_files import LiveFiles
-    from jobd.files.merge import Before
+    from jobd.files.downloads.merge import Before
     from jobd.files.outcomes import Downloaded
 
 
@@ -76,7 +76,7 @@ def before_get(paths: Sequence[str]) -> Before | None:
     """Note the local files that `--get` may replace. Call this before any file is sent."""
     if not paths:
         return None
-    from jobd.files.merge import Before
+    from jobd.files.downloads.merge import Before
 
     return Before(Path(), all_as_collected(paths))
 
@@ -95,7 +95,7 @@ def fetch(
     from jobd.cli.base.transfers import transferring
     from jobd.cli.jobs.outdated_download import edits_since_sending, warn_of_edits
     from jobd.client.job_download import JobDownload
-    from jobd.files.merge import FilesDiffer
+    from jobd.files.downloads.merge import FilesDiffer
 
     edited = edits_since_sending(client, job_id, folder)
     with transferring("files") as meter, ExitStack() as stack:

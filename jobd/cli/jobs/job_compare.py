@@ -116,7 +116,7 @@ def _offer_other_runs(client: Client, name: str, job_id: str) -> None:
 def _name_changed_files(client: Client, rows: list[dict[str, Any]]) -> None:
     """Replace the digests in the column `files` with the paths that differ from the oldest job."""
     from jobd.client.job_download import read_listing_chunk
-    from jobd.files.sent_sets import Sent, Tree
+    from jobd.files.downloads.sent_sets import Sent, Tree
 
     trees: dict[str | None, Tree] = {}  # by the column's value, oldest first
     try:

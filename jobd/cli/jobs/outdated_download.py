@@ -15,7 +15,7 @@ from actors.errors import JobdError
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.client.endpoints import Ops
-from jobd.files.selection import select_folder
+from jobd.files.choosing.selection import select_folder
 from jobd.notices import ignoring, report
 
 _MAKEFILES: Final = ("GNUmakefile", "Makefile", "makefile", "Snakefile")

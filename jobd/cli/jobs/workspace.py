@@ -24,7 +24,7 @@ from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
 if TYPE_CHECKING:
-    from jobd.files.local_workspace import LocalWorkspace
+    from jobd.files.workspaces.local_workspace import LocalWorkspace
 
 _DRY_RUN: Final = {"dry_run": True}
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -84,7 +84,7 @@ def delete_workspace(
 
     At a terminal, the command names the size and asks first.
     """
-    from jobd.files.local_workspace import LocalWorkspace
+    from jobd.files.workspaces.local_workspace import LocalWorkspace
 
     if checkpoint and not paths:
         raise Failure("--checkpoint needs a PATH", exit_code=USAGE)

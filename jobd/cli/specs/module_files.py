@@ -109,7 +109,7 @@ def _with_module(spec: dict[str, Any], file: Path, shared: Any) -> dict[str, Any
 def _place_in_git(spec: dict[str, Any], file: Path, shared: Any) -> str:
     """Return where a job gets its module from Git, if it does, and tell the user either way."""
     from jobd.cli.specs.bundle import first_package
-    from jobd.files.clones import git_entries, place_in_commit
+    from jobd.files.choosing.clones import git_entries, place_in_commit
 
     if not (entries := git_entries(shared) + git_entries(spec.get("files"))):
         return ""
@@ -165,7 +165,7 @@ def python_spec(
     place_code: Callable[[dict[str, Any], Path], dict[str, Any]] = without_large_code,
 ) -> dict[str, Any]:
     """Return the spec to send for the `code` of a Python file. Raises Failure."""
-    from jobd.files.project import with_script_lock
+    from jobd.files.projects.project import with_script_lock
 
     if not isinstance(spec.get("code"), str):  # `--set` has changed it
         return spec

@@ -22,7 +22,7 @@ from jobd.cli.specs.program import local_program
 from jobd.cli.specs.settings import with_settings
 from jobd.client.resuming import inherited_spec, resent_project, with_changes
 from jobd.client.sent_again import is_sent_by, sent_paths
-from jobd.files.project import code_folder
+from jobd.files.projects.project import code_folder
 
 
 def resumed_spec(

@@ -17,7 +17,7 @@ from actors.errors import InvalidInput, InvalidSpec, TooLarge
 from jobd.client.resuming import project_entries, with_project_key, without_script_needs
 from jobd.files.local_paths import jobs_in, map_jobs
 from jobd.files.module_name import name_in_job
-from jobd.files.project import LOCK_LABEL, top_of
+from jobd.files.projects.project import LOCK_LABEL, top_of
 from jobd.files.sendings import Sending, Sendings
 from jobd.files.sizes import some_of
 from jobd.files.spec_values import read_spec_values

@@ -16,7 +16,7 @@ from actors.folders.uv_program import find_uv
 from jobd import Call
 from jobd.cli.specs.module_files import with_module_files
 from jobd.client import Client
-from jobd.files.locked_packages import locked_packages
+from jobd.files.projects.locked_packages import locked_packages
 from tests.integration.python.conftest import write_wheel
 from tests.integration.python.lock_shapes import SHAPES, Shape, write_indexes
 from tests.support.crossing import sampled

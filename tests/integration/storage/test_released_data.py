@@ -14,7 +14,7 @@ import pytest
 
 from actors.core.security.invite_text import parse_person_invite
 from jobd.dev.free_port import free_port
-from jobd.files.local_workspace import LocalWorkspace
+from jobd.files.workspaces.local_workspace import LocalWorkspace
 from tests.environments.upgrade.releases import COMMITS, unpack
 from tests.integration.access.conftest import public_url
 from tests.integration.access.https import fetch

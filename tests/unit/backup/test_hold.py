@@ -1,4 +1,4 @@
-"""A restore's hold (`cluster/hold.py`), and a worker that is ahead (`job/outages/newer_state.py`)."""
+"""A restore's hold (`cluster/hold.py`), and a worker that is ahead (`outages/newer_state.py`)."""
 
 from contextlib import closing
 

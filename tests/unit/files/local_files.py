@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from jobd.files.selection import select_folder
+from jobd.files.choosing.selection import select_folder
 from jobd.files.sources import prepare, with_sets
 
 

@@ -7,7 +7,7 @@ import re
 import pytest
 
 from actors.errors import InvalidInput
-from jobd.files.received import Received
+from jobd.files.downloads.received import Received
 from jobd.files.sources import prepare, with_sets
 
 PRIVATE = {".env", "a/b.pem", ".git/HEAD", ".git/config", ".ssh/id_rsa", ".jobd-replaced/a"}

@@ -12,8 +12,8 @@ from actors import limits
 from actors.core.files.bundle import bundle, unbundle
 from actors.errors import ActorUnavailable, Conflict, JobdError
 from actors.folders.packing import pack, walk
-from jobd.files.dataset_download import download_dataset
 from jobd.files.dataset_push import push
+from jobd.files.downloads.dataset_download import download_dataset
 from tests.support.tables import table
 
 MIB = limits.FILE_CHUNK_BYTES

@@ -13,7 +13,7 @@ from actors.core.files.bundle import bundle
 from actors.core.files.listing import digest_of
 from actors.errors import Conflict, Corrupt, InvalidInput, ReadOnly
 from actors.folders.packing import pack, walk
-from jobd.files.download import Download, fetch_chunks, write_replanning
+from jobd.files.downloads.download import Download, fetch_chunks, write_replanning
 from tests.support.tables import table
 from tests.unit.files.local_files import fail_links
 

@@ -10,11 +10,11 @@ import pytest
 
 from actors.folders.resuming import version_of
 from jobd.files.cache_files import cache_of, name_for, save
-from jobd.files.earlier_downloads import earlier_downloads
+from jobd.files.choosing.selection import Selection
+from jobd.files.downloads.earlier_downloads import earlier_downloads
+from jobd.files.downloads.received import Received
 from jobd.files.output_folders import OutputFolders
 from jobd.files.outputs import EarlierJobs, Outputs, with_outputs
-from jobd.files.received import Received
-from jobd.files.selection import Selection
 from jobd.files.sources import prepare, with_sets
 from jobd.notices import collecting_facts
 from tests.unit.files.local_files import write

@@ -18,10 +18,10 @@ from actors.errors import Conflict
 from actors.folders.collecting import artifacts_in
 from actors.folders.packing import pack, walk
 from actors.folders.unpacking import unpack
-from jobd.files.download import Download, write_replanning
-from jobd.files.merge import Before
-from jobd.files.received import Received
-from jobd.files.sent_sets import Sent
+from jobd.files.downloads.download import Download, write_replanning
+from jobd.files.downloads.merge import Before
+from jobd.files.downloads.received import Received
+from jobd.files.downloads.sent_sets import Sent
 from jobd.files.sources import prepare, with_sets
 from jobd.notices import collecting_facts
 

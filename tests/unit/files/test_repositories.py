@@ -10,8 +10,8 @@ import pytest
 
 from actors.errors import InvalidInput
 from actors.model.origin import Origin
+from jobd.files.choosing.selection import select_folder
 from jobd.files.origin import origin_of
-from jobd.files.selection import select_folder
 from tests.unit.files.local_files import landed, sent, write
 from tests.unit.files.repositories import commit, git, needs_git, repository
 

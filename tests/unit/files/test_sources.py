@@ -11,8 +11,8 @@ import pytest
 from actors import limits
 from actors.errors import InvalidInput, TooLarge
 from actors.folders import packing
+from jobd.files.choosing.selection import select_folder
 from jobd.files.local_paths import has_local_paths
-from jobd.files.selection import select_folder
 from jobd.files.sources import Source, prepare, with_sets
 from tests.unit.files.local_files import landed, sent, write
 

@@ -17,12 +17,12 @@ from actors.core.files.bundle import bundle
 from actors.errors import Conflict
 from actors.folders.packing import pack, walk
 from actors.folders.resuming import version_of
-from jobd.files.download import Download, write_replanning
-from jobd.files.earlier_downloads import earlier_downloads
-from jobd.files.merge import Before, FilesDiffer
-from jobd.files.received import Received
-from jobd.files.sent_sets import Sent, remember
-from jobd.files.set_aside import set_aside_deleted, setting_aside
+from jobd.files.downloads.download import Download, write_replanning
+from jobd.files.downloads.earlier_downloads import earlier_downloads
+from jobd.files.downloads.merge import Before, FilesDiffer
+from jobd.files.downloads.received import Received
+from jobd.files.downloads.sent_sets import Sent, remember
+from jobd.files.downloads.set_aside import set_aside_deleted, setting_aside
 from jobd.notices import collecting_facts
 from tests.support.tables import table
 from tests.unit.files.local_files import fail_links, write

@@ -11,9 +11,9 @@ import pytest
 
 from actors.backends.job_files import sent_files
 from actors.errors import InvalidInput
-from jobd.files import local_workspace
-from jobd.files.ignored_paths import IgnoredPaths
-from jobd.files.local_workspace import LocalWorkspace, Mark
+from jobd.files.workspaces import local_workspace
+from jobd.files.workspaces.ignored_paths import IgnoredPaths
+from jobd.files.workspaces.local_workspace import LocalWorkspace, Mark
 from jobd.system import machine
 from tests.support.tables import table
 from tests.unit.files.workspace_pair import ID, Pair, files_of, go_on, set_aside_in

@@ -29,16 +29,16 @@ from actors.core.files.workspace_update import Visit, take_changes
 from actors.folders.packing import pack, walk
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
-from jobd.files.chosen_downloads import choose
-from jobd.files.download import Download, write_replanning
-from jobd.files.local_workspace import LocalWorkspace
+from jobd.files.downloads.download import Download, write_replanning
+from jobd.files.downloads.received import Received
+from jobd.files.downloads.sent_sets import Sent
 from jobd.files.outputs import EarlierJobs
-from jobd.files.received import Received
-from jobd.files.sent_sets import Sent
 from jobd.files.sources import prepare
-from jobd.files.workspace_downloads import WorkspaceDownload
-from jobd.files.workspace_review import Cluster
-from jobd.files.workspace_sending import with_workspace_sets
+from jobd.files.workspaces.chosen_downloads import choose
+from jobd.files.workspaces.local_workspace import LocalWorkspace
+from jobd.files.workspaces.workspace_downloads import WorkspaceDownload
+from jobd.files.workspaces.workspace_review import Cluster
+from jobd.files.workspaces.workspace_sending import with_workspace_sets
 from jobd.notices import collecting_facts, reporting_to
 
 ID = "0" * 26

@@ -15,9 +15,9 @@ from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidInput, InvalidSpec
 from actors.folders.uv_program import find_uv
 from jobd.cli.specs.module_files import with_module_files
-from jobd.files import project
-from jobd.files.declared_packages import listed_packages
-from jobd.files.listed_packages import Packages
+from jobd.files.projects import project
+from jobd.files.projects.declared_packages import listed_packages
+from jobd.files.projects.listed_packages import Packages
 from jobd.files.sources import Source, prepare
 from tests.docs.pages import ROOT
 from tests.integration.python.conftest import write_wheel

@@ -8,10 +8,10 @@ import pytest
 
 from actors.core.python.install_settings import toml_text
 from actors.errors import InvalidInput
-from jobd.files.listed_packages import Packages
-from jobd.files.project import with_project
-from jobd.files.project_python import python_of
-from jobd.files.project_warnings import warn_of_own_index
+from jobd.files.projects.listed_packages import Packages
+from jobd.files.projects.project import with_project
+from jobd.files.projects.project_python import python_of
+from jobd.files.projects.project_warnings import warn_of_own_index
 
 _ABOUT = "[project]\nname = 'app'\nversion = '1'\ndependencies = ['lib']\n"
 _WORKSPACE = {"../pyproject.toml": "[tool.uv.workspace]\nmembers = ['*']"}

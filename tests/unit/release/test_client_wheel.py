@@ -20,8 +20,9 @@ pytestmark = pytest.mark.slow
 _IMPORT_ALL = """
 import importlib, pkgutil, actors, jobd
 for name in "client", "files", "functions", "testing", "transport":
-    for each in pkgutil.iter_modules(importlib.import_module(f"jobd.{name}").__path__):
-        importlib.import_module(f"jobd.{name}.{each.name}")
+    package = importlib.import_module(f"jobd.{name}")
+    for each in pkgutil.walk_packages(package.__path__, f"jobd.{name}."):
+        importlib.import_module(each.name)
 print(jobd.__version__)
 """
 
@@ -52,7 +53,9 @@ def test_the_client_needs_only_what_it_declares(site):
 
 
 def test_a_missing_extra_is_named(site):
-    code = "from jobd.files.ignore_files import *; read_ignore_file(Path('jobd/py.typed'), 0)"
+    code = (
+        "from jobd.files.choosing.ignore_files import *; read_ignore_file(Path('jobd/py.typed'), 0)"
+    )
     assert "ConfigError: sending a project or a folder needs dulwich" in run(site, code).stderr
 
 

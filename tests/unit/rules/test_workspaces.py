@@ -34,7 +34,7 @@ from actors.model.gpu import GpuRequest
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from actors.model.spec import JobSpec, Placement, Retry, Trigger
-from jobd.files.local_workspace import LocalWorkspace
+from jobd.files.workspaces.local_workspace import LocalWorkspace
 from tests.sim.jobs.workspace import ID, IN_WORKSPACE
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.resuming import resume, try_resume

@@ -24,7 +24,7 @@ from actors.core.spec.job_types import JOB_TYPES
 from actors.limits import SPEC_BYTES
 from actors.model.codec import SCHEMA
 from jobd.client import Client
-from jobd.files.received import Received
+from jobd.files.downloads.received import Received
 from tests.support.crossing import covering, pairs_of
 from tests.unit.memory.topics import topics_of
 from tests.unit.rules.project import COMMAND, FILES, NEW, OLD, write_project

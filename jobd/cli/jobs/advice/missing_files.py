@@ -115,7 +115,7 @@ def _starting_with(
 
 
 def _flags_for(paths: list[str], spec: dict[str, Any]) -> list[str]:
-    from jobd.files.project import requirements_file
+    from jobd.files.projects.project import requirements_file
 
     is_python = spec.get("type") == "command" and any(path.endswith(".py") for path in paths)
     if is_python and requirements_file(Path()):

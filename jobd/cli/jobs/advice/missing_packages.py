@@ -30,7 +30,7 @@ def missing_packages_advice(
     client: Client, job: dict[str, Any], typed: TypedLine | None
 ) -> Advice | None:
     """Return a remedy if there is one. Only a `typed` job belongs to the current folder."""
-    from jobd.files.project import requirements_file
+    from jobd.files.projects.project import requirements_file
 
     if job["type"] not in ("command", "python"):
         return None

@@ -14,9 +14,9 @@ from jobd.cli.base.ending import Advice, shown_id
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.jobs.advice.missing_packages import end_of_log
 from jobd.cli.jobs.advice.typed_line import TypedLine
-from jobd.files.ignore import IgnoreRules
+from jobd.files.choosing.ignore import IgnoreRules
+from jobd.files.downloads.received import Received
 from jobd.files.local_paths import artifact_paths
-from jobd.files.received import Received
 
 
 def unsent_download_advice(client: Client, job: dict[str, Any], typed: TypedLine) -> Advice | None:

@@ -15,12 +15,12 @@ from actors.core.files.listing import FileEntry
 from actors.core.files.unreceived import Entry, Unreceived, by_job, fate_of_choice
 from actors.core.files.workspace_update import Download
 from actors.model.workspace_files import AskedFile, HeldFile, There
-from jobd.files.chosen_downloads import Ask, add_choice, update_choice
-from jobd.files.ignored_paths import Changes, IgnoredPaths
-from jobd.files.local_workspace import LocalWorkspace, contents_of
-from jobd.files.outside_paths import outside_changes
-from jobd.files.received import Received
-from jobd.files.selection import innermost
+from jobd.files.choosing.selection import innermost
+from jobd.files.downloads.received import Received
+from jobd.files.workspaces.chosen_downloads import Ask, add_choice, update_choice
+from jobd.files.workspaces.ignored_paths import Changes, IgnoredPaths
+from jobd.files.workspaces.local_workspace import LocalWorkspace, contents_of
+from jobd.files.workspaces.outside_paths import outside_changes
 
 _SENT_BY_NAME: Final = 5  # beyond that, a line names the folders of edited downloads
 

@@ -12,10 +12,10 @@ from typing import Any
 from actors.core.python.distributions import OWN_DISTRIBUTIONS, name_of
 from actors.core.python.install_settings import InstallSettings
 from actors.model.notice import Notice
-from jobd.files.listed_packages import Packages, extras_of, packages_in
-from jobd.files.package_sources import Sources
-from jobd.files.project_files import project_name, read_text, table_of, tables_of
-from jobd.files.uv_settings import listed_settings
+from jobd.files.projects.listed_packages import Packages, extras_of, packages_in
+from jobd.files.projects.package_sources import Sources
+from jobd.files.projects.project_files import project_name, read_text, table_of, tables_of
+from jobd.files.projects.uv_settings import listed_settings
 from jobd.notices import report_once
 
 _Extras = Mapping[Path, Sequence[str]]  # of each local project

@@ -17,7 +17,7 @@ from actors.core.storage.ports import DiskUsage
 from actors.errors import Conflict
 from actors.folders.resuming import Version, status_of, version_of
 from actors.model.notice import Notice
-from jobd.files.received import Received, with_jobs
+from jobd.files.downloads.received import Received, with_jobs
 from jobd.files.sizes import some_of
 from jobd.notices import mention
 

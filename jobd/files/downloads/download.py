@@ -17,15 +17,15 @@ from actors.errors import Corrupt
 from actors.folders.resuming import Present
 from actors.folders.unpacking import ChangedMeanwhile, check_windows_names, unpack
 from actors.model.notice import Notice
-from jobd.files.merge import Before, Merge
-from jobd.files.mixed_downloads import Mixture
+from jobd.files.downloads.merge import Before, Merge
+from jobd.files.downloads.mixed_downloads import Mixture
+from jobd.files.downloads.received import Received
+from jobd.files.downloads.sent_sets import Sent
+from jobd.files.downloads.set_aside import setting_aside
 from jobd.files.outcomes import Downloaded
-from jobd.files.received import Received
-from jobd.files.sent_sets import Sent
-from jobd.files.set_aside import setting_aside
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting, overlapped
-from jobd.files.workspace_downloads import WorkspaceDownload
+from jobd.files.workspaces.workspace_downloads import WorkspaceDownload
 from jobd.notices import mention
 
 ReadChunks = Callable[[Sequence[str]], bytes]  # returns a bundle; safe to call from any thread

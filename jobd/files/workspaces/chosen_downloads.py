@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from actors.core.files.listing import FileEntry
 from actors.model.workspace_files import AskedFile, HeldFile
-from jobd.files.local_workspace import Choice, LocalWorkspace
+from jobd.files.workspaces.local_workspace import Choice, LocalWorkspace
 
 Ask = Callable[[Sequence[AskedFile]], Mapping[str, HeldFile]]  # may leave out any answer
 

@@ -23,11 +23,17 @@ from actors.errors import InvalidInput
 from actors.folders.packing import Found, is_folder, link_of, reading, walk
 from actors.model.build import DOCKERIGNORE, OUTER_DOCKERFILE, dockerfile_in_set
 from actors.model.notice import Notice
-from jobd.files.dockerignore import DockerIgnore, matches, with_folders
-from jobd.files.earlier_downloads import earlier_downloads
-from jobd.files.ignore import CREDENTIALS, ENVIRONMENT, IGNORED, IgnoreRules, holds_credentials
-from jobd.files.received import Received
-from jobd.files.selection import Selection, check_not_home, check_sendable
+from jobd.files.choosing.dockerignore import DockerIgnore, matches, with_folders
+from jobd.files.choosing.ignore import (
+    CREDENTIALS,
+    ENVIRONMENT,
+    IGNORED,
+    IgnoreRules,
+    holds_credentials,
+)
+from jobd.files.choosing.selection import Selection, check_not_home, check_sendable
+from jobd.files.downloads.earlier_downloads import earlier_downloads
+from jobd.files.downloads.received import Received
 from jobd.files.sizes import some_of
 
 _ANY_NAME: Final = ".\1"  # only wildcards match it

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors.errors import InvalidInput
-from jobd.files.repository import is_repository, read_repository, remotes_of
+from jobd.files.choosing.repository import is_repository, read_repository, remotes_of
 
 _HOST_AND_PATH: Final = re.compile(
     r"(?:\w+://)?(?:[^/@]*@)?([^/:]*)(?::\d+)?[:/]+(.*?)(?:\.git)?/*"

@@ -10,10 +10,10 @@ from typing import NamedTuple
 
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import is_folder, pack, walk
+from jobd.files.choosing.ignore import IgnoreRules
+from jobd.files.choosing.selection import innermost, select_folder
 from jobd.files.digest_cache import DigestFile
-from jobd.files.ignore import IgnoreRules
-from jobd.files.local_workspace import UNKNOWN, LocalWorkspace, contents_of
-from jobd.files.selection import innermost, select_folder
+from jobd.files.workspaces.local_workspace import UNKNOWN, LocalWorkspace, contents_of
 
 
 class Changes(NamedTuple):

@@ -27,8 +27,8 @@ from typing import Final, Literal, NamedTuple
 
 from actors.core.files.workspace_update import LOCAL_STATE, REPLACED
 from actors.model.notice import Notice
-from jobd.files.ignore_files import IgnoreFile, excludes, read_ignore_file
-from jobd.files.repository import Repository, is_repository, read_repository
+from jobd.files.choosing.ignore_files import IgnoreFile, excludes, read_ignore_file
+from jobd.files.choosing.repository import Repository, is_repository, read_repository
 
 JOBDIGNORE: Final = ".jobdignore"
 GITIGNORE: Final = ".gitignore"

@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from actors.core.files.patterns import Patterns
-from jobd.files.received import Received
+from jobd.files.downloads.received import Received
 
 
 def earlier_downloads(

@@ -13,9 +13,9 @@ from pathlib import Path
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import pack
 from jobd.files.digest_cache import DigestFile
-from jobd.files.ignored_paths import Changes
-from jobd.files.local_workspace import OutsidePath
 from jobd.files.sources import Source, select
+from jobd.files.workspaces.ignored_paths import Changes
+from jobd.files.workspaces.local_workspace import OutsidePath
 
 
 def as_sent(paths: Mapping[str, Path]) -> dict[str, OutsidePath]:

@@ -23,17 +23,17 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.unreceived import Entry, Unreceived
 from actors.core.files.workspace_update import CHANGES_FILE, LOCAL_STATE, LocalChanges
 from actors.model.notice import Notice
-from jobd.files.earlier_downloads import earlier_downloads
-from jobd.files.ignored_paths import IgnoredPaths
+from jobd.files.choosing.selection import innermost
+from jobd.files.downloads.earlier_downloads import earlier_downloads
+from jobd.files.downloads.sent_sets import Sent
 from jobd.files.local_paths import entries_with
-from jobd.files.local_workspace import LocalWorkspace, contents_of
 from jobd.files.outputs import EarlierJobs, incoming_artifacts
-from jobd.files.outside_paths import as_sent
-from jobd.files.selection import innermost
-from jobd.files.sent_sets import Sent
 from jobd.files.sizes import some_of
 from jobd.files.sources import Source, located, with_sets
-from jobd.files.workspace_review import Cluster, Review, Run
+from jobd.files.workspaces.ignored_paths import IgnoredPaths
+from jobd.files.workspaces.local_workspace import LocalWorkspace, contents_of
+from jobd.files.workspaces.outside_paths import as_sent
+from jobd.files.workspaces.workspace_review import Cluster, Review, Run
 from jobd.notices import mention, report
 
 

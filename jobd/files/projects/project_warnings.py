@@ -7,8 +7,8 @@ from typing import Any
 
 from actors.core.python.variables import HASHES
 from actors.model.notice import Notice
-from jobd.files.listed_packages import Packages
-from jobd.files.project_files import table_of, tables_in
+from jobd.files.projects.listed_packages import Packages
+from jobd.files.projects.project_files import table_of, tables_in
 from jobd.notices import report_once
 
 

@@ -16,7 +16,7 @@ from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import Found, is_folder, walk
 from actors.model.notice import Notice
-from jobd.files.ignore import (
+from jobd.files.choosing.ignore import (
     ENVIRONMENT,
     GITIGNORE,
     IGNORED,

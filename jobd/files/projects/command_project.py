@@ -11,9 +11,9 @@ from typing import Any, Final
 from actors.core.python.distributions import name_of
 from actors.core.python.local_projects import BUILD_FILES, LocalProject, projects_text
 from actors.core.python.variables import LOCAL_PROJECTS, OUTER_PROJECTS, WITH_CLIENT
-from jobd.files.declared_packages import file_to_build
-from jobd.files.listed_packages import Packages
-from jobd.files.project_files import tables_of
+from jobd.files.projects.declared_packages import file_to_build
+from jobd.files.projects.listed_packages import Packages
+from jobd.files.projects.project_files import tables_of
 
 _LISTS: Final = ("*requirements*.txt", "requirements/*.txt")  # a build may compute their names
 _NAMED_LIST: Final = re.compile(rb"[\w.-]+\.(?:txt|in)\b")

@@ -16,8 +16,8 @@ from actors.core.python.distributions import OWN_DISTRIBUTIONS, name_of
 from actors.core.python.install_settings import InstallSettings
 from actors.errors import InvalidInput
 from actors.model.notice import Notice
-from jobd.files.package_indexes import Indexes
-from jobd.files.project_files import project_name, read_text
+from jobd.files.projects.package_indexes import Indexes
+from jobd.files.projects.project_files import project_name, read_text
 from jobd.notices import report_once
 
 _CONSTRAINT: Final = ("-c", "--constraint")

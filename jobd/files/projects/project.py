@@ -31,13 +31,13 @@ from actors.core.python.variables import (
 from actors.errors import InvalidInput
 from actors.model.notice import Notice
 from jobd.files.cache_files import cache_of, save
-from jobd.files.command_project import command_keys, without_copy
-from jobd.files.declared_packages import file_to_build, listed_packages, with_own_packages
-from jobd.files.listed_packages import Packages
-from jobd.files.project_files import tables_of, workspace_root
-from jobd.files.project_marks import marks_of
-from jobd.files.project_python import python_of
-from jobd.files.project_warnings import warn_of_foreign_indexes, warn_of_own_index
+from jobd.files.projects.command_project import command_keys, without_copy
+from jobd.files.projects.declared_packages import file_to_build, listed_packages, with_own_packages
+from jobd.files.projects.listed_packages import Packages
+from jobd.files.projects.project_files import tables_of, workspace_root
+from jobd.files.projects.project_marks import marks_of
+from jobd.files.projects.project_python import python_of
+from jobd.files.projects.project_warnings import warn_of_foreign_indexes, warn_of_own_index
 from jobd.notices import report_once
 
 _PYPROJECT: Final = "pyproject.toml"
@@ -206,7 +206,7 @@ def with_script_lock(job: dict[str, Any], script: Path) -> dict[str, Any]:
         cause = f"the job has other dependencies, which may conflict with {lock}"
         _warn_of_unlocked(cause, "Declare them in the script, and run `uv lock --script`")
         return job
-    from jobd.files.locked_packages import locked_packages
+    from jobd.files.projects.locked_packages import locked_packages
 
     try:
         packages = locked_packages(lock, script)
@@ -270,7 +270,7 @@ def packages_of(folder: Path, choices: tuple[str, ...], *, is_command: bool) -> 
             *(() if is_listed else [workspace_root(folder)]),
         ):  # a workspace has one lock
             if (lock := root / "uv.lock").is_file():
-                from jobd.files.locked_packages import locked_packages
+                from jobd.files.projects.locked_packages import locked_packages
 
                 return locked_packages(lock, owner, choices, has_default_groups=is_command)
     extras = [each.removeprefix("--extra=") for each in choices if each.startswith("--extra=")]

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from actors.model.notice import Notice
-from jobd.files.project_files import read_text, table_of, workspace_root
-from jobd.files.repository import is_repository
+from jobd.files.choosing.repository import is_repository
+from jobd.files.projects.project_files import read_text, table_of, workspace_root
 from jobd.notices import report_once
 
 _PIN: Final = re.compile(r"(?:c?python[-@]?|==)?(3\.\d+(?:\.\d+)?)(.*)")

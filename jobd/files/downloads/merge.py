@@ -40,9 +40,9 @@ from actors.folders.packing import is_folder
 from actors.folders.resuming import Present, Version, has_contents, status_of, version_of
 from actors.folders.unpacking import in_the_way
 from actors.model.notice import Notice
-from jobd.files.ignore import private_part
-from jobd.files.received import Received
-from jobd.files.sent_sets import Sent, Tree
+from jobd.files.choosing.ignore import private_part
+from jobd.files.downloads.received import Received
+from jobd.files.downloads.sent_sets import Sent, Tree
 from jobd.files.sizes import some_of
 
 _NAME_BYTES: Final = 200  # that the other name of a file keeps; file systems allow 255

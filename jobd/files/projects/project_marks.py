@@ -22,7 +22,7 @@ from actors.core.python.variables import (
     WITH_CLIENT,
 )
 from actors.model.notice import Notice
-from jobd.files.listed_packages import Packages
+from jobd.files.projects.listed_packages import Packages
 from jobd.notices import report_once
 
 _INTERNAL: Final = {LOCAL_PROJECTS, PROJECT, PROJECT_CHOICES, WITH_CLIENT, *INSTALLER_FILES}

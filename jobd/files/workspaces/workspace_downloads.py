@@ -10,11 +10,11 @@ from typing import Any
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.folders.resuming import status_of, version_of
+from jobd.files.downloads.received import Received
+from jobd.files.downloads.sent_sets import Sent
+from jobd.files.downloads.set_aside import set_aside_deleted
 from jobd.files.local_paths import artifact_paths
-from jobd.files.local_workspace import LocalWorkspace, Receipt, contents_of
-from jobd.files.received import Received
-from jobd.files.sent_sets import Sent
-from jobd.files.set_aside import set_aside_deleted
+from jobd.files.workspaces.local_workspace import LocalWorkspace, Receipt, contents_of
 
 
 class WorkspaceDownload:

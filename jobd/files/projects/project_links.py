@@ -10,9 +10,9 @@ from pathlib import Path
 
 from actors import limits
 from actors.folders.packing import Found, walk
-from jobd.files.ignore import IgnoreRules
-from jobd.files.project import top_of
-from jobd.files.selection import Selection, select_folder
+from jobd.files.choosing.ignore import IgnoreRules
+from jobd.files.choosing.selection import Selection, select_folder
+from jobd.files.projects.project import top_of
 
 
 def with_linked_files(folder: Path, selection: Selection) -> Selection:

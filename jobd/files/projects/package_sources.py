@@ -9,14 +9,14 @@ from typing import Any
 from actors.core.python.distributions import name_of
 from actors.errors import InvalidInput
 from actors.model.notice import Notice
-from jobd.files.project_files import (
+from jobd.files.projects.project_files import (
     project_name,
     table_of,
     tables_in,
     workspace_members,
     workspace_root,
 )
-from jobd.files.uv_settings import check_sendable, without_credentials
+from jobd.files.projects.uv_settings import check_sendable, without_credentials
 from jobd.notices import report_once
 
 _Table = dict[str, Any]

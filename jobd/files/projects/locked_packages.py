@@ -22,10 +22,10 @@ from actors.core.python.pylock import without_hashes
 from actors.errors import InvalidInput
 from actors.folders.uv_program import find_uv
 from actors.model.notice import Notice
-from jobd.files.listed_packages import Packages, packages_in
-from jobd.files.package_indexes import locked_indexes
-from jobd.files.project_files import read_text, read_toml
-from jobd.files.uv_settings import locked_settings
+from jobd.files.projects.listed_packages import Packages, packages_in
+from jobd.files.projects.package_indexes import locked_indexes
+from jobd.files.projects.project_files import read_text, read_toml
+from jobd.files.projects.uv_settings import locked_settings
 from jobd.notices import report_once
 
 _EXPORT: Final = (

@@ -18,7 +18,7 @@ from typing import Final
 
 from actors.core.files.workspace_update import REPLACED
 from actors.model.notice import Notice
-from jobd.files.received import Received, with_jobs
+from jobd.files.downloads.received import Received, with_jobs
 
 _NUMBER: Final = re.compile(r"[0-9]+")
 _Folders = dict[PurePosixPath, set[str]]  # the jobs whose files are replaced in each

@@ -16,7 +16,7 @@ from actors.core.python.install_settings import INDEX_SETTINGS
 from actors.core.supervisor.build_variables import is_credential
 from actors.errors import InvalidInput
 from actors.model.notice import Notice
-from jobd.files.project_files import read_toml, table_of, workspace_root
+from jobd.files.projects.project_files import read_toml, table_of, workspace_root
 from jobd.notices import report_once
 
 _BUILDING: Final = frozenset(

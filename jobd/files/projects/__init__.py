@@ -1,0 +1,1 @@
+"""Read a Python project: its packages, their indexes, and its version of Python."""

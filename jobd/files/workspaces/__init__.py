@@ -1,0 +1,1 @@
+"""Keep a local folder and its workspace in step."""
