@@ -423,9 +423,9 @@ class ExecutorSlot(LoopActor):
     def _report_lost(self, attempt: SlotAttempt) -> Iterator[Effect]:
         """End an attempt of a dead supervisor. One that was still fetching files starts again."""
         files = attempt.files
-        if files is not None and files.may_have_run is None:
+        if files is not None and files.has_run == "unknown":
             yield from files.look()
-        elif files is not None and not files.may_have_run:
+        elif files is not None and files.has_run == "no":
             yield from self._end(attempt, INTERRUPTED)
         elif not attempt.end.is_submitted:
             yield from attempt.end.lose(self.clock.now_ms(), self.rng.random())

@@ -98,24 +98,25 @@ class AttemptFiles:
         self._attempt = attempt
         self._spec = without_worker_files(spec)
         self._of_worker = replace(spec, files=worker_files(spec))
-        self._for_worker: WorkerFiles | None = None
         self._asked: _Step | None = None
-        self._problem: str | None = None  # of preparing: None until that is over, then "" for none
-        self._collected: Collected | None = None
-        self._checkpoint: str | None = None  # its directory, or "" if that of a resume is gone
+        self._done: set[_Step] = set()  # a step's result counts only once the step is done
+        self._move_problem = ""
+        self._checkpoint = ""  # its directory; empty after `enter` if that of a resume is gone
+        self._prepare_problem = ""
         self._notes: tuple[str, ...] = ()
-        self._is_kept = False
-        self._is_copying: bool | None = None
-        self._left: Leftovers | None = None
-        self._changed: str | None = None  # like `_problem`, for the check of the datasets
-        self.may_have_run: bool | None = None  # None until `look` has been answered
-        self._unmoved: str | None = None  # like `_problem`, for fetching the saved state
+        self._for_worker: WorkerFiles | None = None  # only for a call that needs a new worker
+        self._dataset_problem = ""
+        self._collected = Collected()
+        self._left: Leftovers | None = None  # what `keep` has left on the node, if anything
+        self._is_copying: bool | None = None  # unknown, since an earlier slot may have started it
+        self.has_run: Literal["unknown", "no", "maybe"] = "unknown"  # `look` finds out
         self._in_slot: InSlot | None = None
         if spec.checkpoint is not None:
             self._in_slot = InSlot(directories.folders.job_folder_of(attempt))
             directories.folders.kept.in_slots[attempt] = self._in_slot
         if spec.checkpoint is not None and not needs_directory(spec):
-            self._problem, self.may_have_run = "", True
+            self._done.add("prepare")
+            self.has_run = "maybe"
 
     @property
     def phase(self) -> SlotPhase | None:
@@ -134,22 +135,23 @@ class AttemptFiles:
         if tag.step != self._asked:
             return
         self._asked = None
+        self._done.add(tag.step)
         if tag.step == "move":
-            self._unmoved = value
+            self._move_problem = value
         elif tag.step == "enter":
             self._checkpoint = value
         elif tag.step == "prepare":
-            self._problem, self._notes = value
+            self._prepare_problem, self._notes = value
         elif tag.step == "worker":
             self._for_worker = value
         elif tag.step == "look":
-            self.may_have_run = value
+            self.has_run = "maybe" if value else "no"
         elif tag.step == "check":
-            self._changed = value
+            self._dataset_problem = value
         elif tag.step == "collect":
             self._collected = value
         elif tag.step == "keep":
-            self._is_kept, self._left = True, value
+            self._left = value
 
     def failed(self, tag: FilesStep) -> None:
         """Let a step be asked for again."""
@@ -161,21 +163,21 @@ class AttemptFiles:
     @property
     def is_prepared(self) -> bool:
         """Whether the attempt can be started, or has a reason to fail."""
-        return bool(self._unmoved) or (self._problem is not None and not self._must_enter)
+        return bool(self._move_problem) or ("prepare" in self._done and not self._must_enter)
 
     @property
     def _must_enter(self) -> bool:
-        return self._spec.checkpoint is not None and self._checkpoint is None
+        return self._spec.checkpoint is not None and "enter" not in self._done
 
     @property
     def lacks_checkpoint(self) -> bool:
         """Whether the attempt is that of a resume, and would start from scratch."""
-        return self._checkpoint == ""
+        return "enter" in self._done and not self._checkpoint
 
     def prepare(self, *, adopts: bool, is_held: bool) -> Iterator[Effect]:
         """Enter the job folder, then fetch the files and lay them out."""
         attempt, spec, folders = self._attempt, self._spec, self._directories.folders
-        if self._unmoved is None and not adopts and awaited_by(self._view, attempt):
+        if "move" not in self._done and not adopts and awaited_by(self._view, attempt):
             return self._ask("move", lambda _: folders.moves.bring(attempt))
         if self._asked == "move":  # it has arrived, and the replaced state is being deleted
             return iter(())
@@ -199,7 +201,7 @@ class AttemptFiles:
             work = partial(self._directories.prepare_worker, self._attempt, self._of_worker)
             yield from self._ask("worker", work)
         else:
-            self.may_have_run = True
+            self.has_run = "maybe"
             yield Tell(supervisor, self._for_worker)
 
     def look(self) -> Iterator[Effect]:
@@ -208,7 +210,7 @@ class AttemptFiles:
 
     def given_to(self, launch: Launch) -> Launch:
         """Return the launch with the attempt's files, or a refusal if they are missing."""
-        if refusal := self._unmoved or self._problem:
+        if refusal := self._move_problem or self._prepare_problem:
             return Launch(argv=("",), refusal=refusal)
         if needs_directory(self._spec):
             launch = self._directories.given_to(launch, self._attempt, self._spec)
@@ -232,24 +234,26 @@ class AttemptFiles:
 
     def must_collect(self, exit_: ExitRecord) -> bool:
         """Return whether the finish has to wait for `collect`."""
-        if self._changed is None:
+        if "check" not in self._done:
             if self._spec.datasets and exit_.started_ms and exit_.reason != "spawn":
                 return True
-            self._changed = ""
-        record = self._collected.artifacts if self._collected is not None else None
+            self._done.add("check")
+        record = self._collected.artifacts
         if record is not None and self._view.get(keys.file_set(record.set)) is None:
-            self._collected = None  # the set has expired while the finish could not be committed
+            # The set has expired while the finish could not be committed.
+            self._done.remove("collect")
+            self._collected = Collected()
         may_have_files = has_artifacts(self._spec, exit_) or may_have_result_files(
             self._spec, exit_
         )
-        return self._collected is None and may_have_files
+        return "collect" not in self._done and may_have_files
 
     def collect(self, ending: Ending) -> Iterator[Effect]:
         """Check the datasets, then store the artifacts, and upload them after a success."""
-        if self._changed is None:
+        if "check" not in self._done:
             check = partial(self._directories.check_datasets, self._attempt, self._spec)
             return self._ask("check", check)
-        has_succeeded = ending.outcome == "succeeded" and not self._changed
+        has_succeeded = ending.outcome == "succeeded" and not self._dataset_problem
         asked = (self._attempt, self._with_upload_folders(), has_succeeded)
         work = partial(self._directories.artifacts.collect, *asked, is_stopping=self._is_stopping)
         return self._ask("collect", work)
@@ -272,20 +276,20 @@ class AttemptFiles:
             return unmoved(self._spec, move, ending.detail)
         if self._left is not None:
             ending = replace(ending, left=self._left)
-        if self._problem and exit_.reason == "spawn":
+        if self._prepare_problem and exit_.reason == "spawn":
             return replace(ending, reason="files")
-        if self._changed and ending.outcome in ("succeeded", "failed"):
-            detail = "; ".join(filter(None, (self._changed, ending.detail)))
+        if self._dataset_problem and ending.outcome in ("succeeded", "failed"):
+            detail = "; ".join(filter(None, (self._dataset_problem, ending.detail)))
             ending = replace(ending, outcome="failed", reason="files", detail=detail, output=None)
         if exit_.artifacts_error:
             is_here = works_in_node_folder(self._spec)
             remedy = f"; {how_to_fetch(self._attempt)}" if is_here else ""
             return with_artifacts(ending, Collected(problem=exit_.artifacts_error + remedy))
-        return ending if self._collected is None else with_artifacts(ending, self._collected)
+        return with_artifacts(ending, self._collected) if "collect" in self._done else ending
 
     def must_keep(self, exit_: ExitRecord, ending: Ending) -> bool:
         """Return whether the finish has to wait for `keep`."""
-        if self._is_kept:
+        if "keep" in self._done:
             return False
         if self._spec.checkpoint is not None or may_forget_artifacts(self._spec, exit_, ending):
             return True
@@ -296,7 +300,7 @@ class AttemptFiles:
     def keep(self, exit_: ExitRecord, ending: Ending) -> Iterator[Effect]:
         """Mark the folders, so that a client that sees the finish also finds them."""
         leave = partial(self._directories.folders.leave, self._attempt, self._spec, exit_, ending)
-        self.may_have_run = True
+        self.has_run = "maybe"
         return self._ask("keep", lambda _: leave())
 
     def unkept_loss(self, exit_: ExitRecord | None) -> ExitRecord | None:
@@ -308,7 +312,7 @@ class AttemptFiles:
 
     def discard(self, exit_: ExitRecord | None) -> Iterator[Effect]:
         """Delete the directory, unless it is marked or has artifacts that no record has."""
-        may_have_run = self.may_have_run is not False and not self._spec.is_resumable
+        may_have_run = self.has_run != "no" and not self._spec.is_resumable
         stays = may_have_run and is_uncollected(self._view, self._attempt, self._spec, exit_)
 
         async def discard(files: NodeFiles) -> None:
