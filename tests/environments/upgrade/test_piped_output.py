@@ -24,7 +24,14 @@ FORMS = ("", " -o wide", " -o json", " -o yaml", " -o name")
 RELEASED = [line for line in (*SCREENS, "top") if line != "definitions"]
 NEW_COLUMNS = {"pipeline list": "STATE"}
 NEW_FIELDS = ("runs", "started_by", "paused", "next_at")  # of a definition
-NEW_OF_JOBS = ("has_saved", "notices ", "output_deleted ", "output_kept ", "result_limits ")
+NEW_OF_JOBS = (
+    "has_saved",
+    "notices ",
+    "output_deleted ",
+    "output_kept ",
+    "result_limits ",
+    "skipped_caches ",
+)
 # One process runs all commands, each with a file as its stdout, at a time that stands still.
 DRIVER = """
 import contextlib, json, shlex, sys, tempfile, time
