@@ -1,57 +1,94 @@
-"""A node's scheduler, which decides which pending work to claim for the node's free slots.
+"""A node's scheduler, which claims pending work and hands it to the node's executor slots.
 
-Every scheduler sees all pending work in the change feed, computes a placement across all nodes, and
-claims the work placed on its own node. It claims work placed on another node only if that node
-doesn't. If two nodes claim the same work, the store gives one of them a conflict (see
-`docs/internals/job-lifecycle.md`). `claimer.py` submits the claims.
+Each node has one, at `/scheduler`, and none of them leads. Every scheduler sees all pending work in
+the change feed, computes a placement across all nodes, and claims the work placed on its own node.
+It claims work placed on another node only if that node doesn't. A claim is a transaction, so if two
+nodes claim the same work, the store gives one of them a conflict. After a restart, the scheduler
+reads its queue and its attempts from the store again (see `docs/internals/job-lifecycle.md`).
+
+It takes:
+- `Nudge`, `Answered` and `Failed` from the replica: the feed has changes, or a claim has a result.
+- `ClaimsAllowed`, `ClaimsForbidden`, `Unreached`, `CutOff` and `MachineStops`: whether to claim.
+- `SlotFree` from a slot, once its attempt has been cleaned up.
+- `CardsChanged`, `DisksMeasured`, `PoolOffered` and other news of the node's capacity.
+- `AttemptsWait`, `WaitsChanged` and `StallFound`, about attempts that wait for other jobs.
+- `ExtendTxn` and `HandOver`: another actor's transaction, to which it may add a claim.
+- `Report` and `ReportAttempt`, for users who ask what it is doing.
+
+It sends:
+- `SubmitTxn` to the replica, with a claim or a reservation.
+- `Begin` to a slot for a new attempt, and `Look` when the store has news about that attempt.
+- `Serve` and `MakeRoom` to the servers' actor, and `Wake` and `Dismiss` to job supervisors' links.
+
+For example, a job is waiting while the node's only slot is in use:
+
+1. The slot's attempt ends, and the slot sends `SlotFree`.
+2. `decide` places the job on this node, reserves the slot, and submits the claim.
+3. The claim commits, which creates the attempt and makes the job `running`. After a conflict, the
+   slot would be free for the next job instead.
+4. The feed shows the attempt, and the scheduler sends `Begin` to the slot, which starts it.
+
+This file routes the messages, and `decide` lists the steps. The parts in `scheduling/` do the work.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
 import msgspec
 
 from actors import addresses
-from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.cluster.hold import is_on_hold
-from actors.core.job.waiting.permits import hash_of, in_use
-from actors.core.placement import (
-    HeldBack,
-    Placed,
-    Shape,
-    Slots,
-    fits,
-    place,
-)
-from actors.core.scheduling.lending import borrowers
-from actors.core.scheduling.pending import Pending
-from actors.core.scheduling.plan_actions import (
-    next_reservation,
-    servers_to_stop,
-    workers_to_dismiss,
-)
-from actors.core.scheduling.planner import Plan
+from actors.core.cluster.peers import Peers
+from actors.core.job.outages.local_stops import LocalStops
+from actors.core.placement import NodeCapacity, NodeRoom, Offer
 from actors.core.scheduling.room import cordoned
-from actors.core.scheduling.tenancy import Tenancy, Tenant
-from actors.core.scheduling.wait_graph import WaitGraph
-from actors.core.scheduling.waiting import work_of
+from actors.core.scheduling.slot_table import SlotTable
+from actors.core.scheduling.tenancy import ServerUse
+from actors.core.scheduling.waiting import WaitingWork
 from actors.core.storage.disk_users import Disks
-from actors.core.supervisor.supervisor_protocol import Dismiss, GpuWorkers, WorkerWaits
-from actors.execution.agent import CardsWithheld, ClaimsAllowed, ClaimsForbidden
-from actors.execution.claimer import PREEMPTION, Claimer
-from actors.execution.servers import MakeRoom, ServersLooked
-from actors.execution.slot import Look
+from actors.core.store.state import State
+from actors.core.store.txn import Committed, Result
+from actors.core.store.view import Change
+from actors.core.supervisor.supervisor_protocol import GpuWorkers
+from actors.errors import NotFound
+from actors.execution.agent import CardsWithheld, ClaimsAllowed, ClaimsForbidden, LookAtSlots
+from actors.execution.pool_link import PoolOffered, StartedInPool
+from actors.execution.scheduling.call_ordering import CallOrdering
+from actors.execution.scheduling.claimer import Claimer
+from actors.execution.scheduling.dispatcher import FOLLOWED_KINDS, Dispatcher
+from actors.execution.scheduling.explainer import Explainer
+from actors.execution.scheduling.lender import Lender
+from actors.execution.scheduling.own_room import OwnRoom
+from actors.execution.scheduling.placer import Placer
+from actors.execution.scheduling.readiness import Readiness
+from actors.execution.scheduling.room_maker import RoomMaker
+from actors.execution.scheduling.rooms import PREEMPTION, Rooms
+from actors.execution.servers import ServersLooked
+from actors.execution.slot import CutOff, MachineStops, SlotFree
 from actors.execution.supervisor_link import Unclaimed, Unreached, Wake
-from actors.model import keys
 from actors.model.devices import NodeDevices
-from actors.model.spec import Concurrency
+from actors.model.gpu import Card, GpuWorker
+from actors.model.reports import Report, ReportAttempt
+from actors.model.spec import JobSpec
 from actors.model.wait import Wait
-from actors.runtime import After, Answered, Context, Effect, Effects, Tell, handles
+from actors.runtime import (
+    After,
+    Answered,
+    Context,
+    Effect,
+    Effects,
+    Fail,
+    PassOn,
+    Reply,
+    Tell,
+    handles,
+)
+from actors.runtime.messages.address import at_node
+from actors.store.replica_messages import ExtendTxn, HandOver, SubmitTxn
+from actors.store.store_actor import StoreActor
 
-_WORKERS_LINK: Final = addresses.supervisor("python")
 _LOOK_S: Final = 1.0  # between two plans for the whole queue, while GPU workers or waits exist
 
 
@@ -91,18 +128,184 @@ class _Turn(msgspec.Struct, frozen=True):
     """A timer: other nodes' turn to claim has passed, or a reservation or a wait has ended."""
 
 
-class Scheduler(Claimer):
-    """One per node."""
+def _decide_in(delay_s: float, key: str) -> Effect:
+    return After(delay_s, _Turn(), key=key)
+
+
+class Scheduler(StoreActor):
+    """The node has `total`, and the slots that executors offer beside it.
+
+    There are `slots` slot actors, and `add_slot` starts another with the given number. The other
+    functions read what the node's other actors know (see `assembly.py`).
+    """
 
     mailbox_limit = 100_000  # more than the doors let wait: what a slot tells must not be dropped
-
     is_urgent = True
     grows = True  # an attempt writes a log and an output
+    follows = FOLLOWED_KINDS
 
-    _may_have_borrowers = False
-    _script_waits = frozenset[str]()
+    def __init__(
+        self,
+        state: State,
+        peers: Peers,
+        *,
+        total: NodeCapacity,
+        offers: Mapping[str, Offer],
+        add_slot: Callable[[int], object],
+        cards: Callable[[], Iterable[Card]],
+        free_port: Callable[[], int],
+        server_uses: Callable[[], Mapping[str, ServerUse]],
+        local_stops: Callable[[], LocalStops],
+        slots: int = 0,
+    ) -> None:
+        super().__init__(state)
+        self._node, now_ms = total.node, self._now_ms
+        self._has_new_room = False  # an attempt has freed its room since the last decision
 
-    # -- claiming
+        # These parts hold what the scheduler knows.
+        self._readiness = readiness = Readiness(local_stops)
+        self._slots = table = SlotTable(slots, total.slots_total, offers, add_slot)
+        self._waiting = waiting = WaitingWork(state, now_ms, claiming=table, lending=offers)
+        self._own = own = OwnRoom(state, total, readiness, table, cards)
+        self._rooms = rooms = Rooms(
+            state, peers, own, table, waiting, server_uses, self.undecided, now_ms
+        )
+        self._calls = calls = CallOrdering(state, peers, table, waiting, rooms, now_ms)
+
+        # These parts act on that knowledge.
+        self._claimer = claimer = Claimer(
+            state, self, readiness, table, waiting, rooms, calls, free_port, now_ms
+        )
+        self._room_maker = RoomMaker(self, table, waiting, rooms, claimer, now_ms)
+        self._lender = Lender(state, table, waiting, rooms, claimer)
+        self._placer = placer = Placer(
+            state, table, waiting, rooms, calls, claimer, self._monotonic_ms, _decide_in
+        )
+        self._dispatcher = Dispatcher(
+            state, own.node, readiness, table, waiting, rooms.others, placer.turns, placer.vacancies
+        )
+        self.explainer = Explainer(state, readiness, table, waiting, rooms, now_ms)
+
+    # -- the decision
+
+    def decide(self, *, with_queue: bool = False) -> Iterator[Effect]:
+        """Claim whatever can start now. `with_queue` makes room for ordinary waiting jobs, too."""
+        if self.next_is(Answered) and not with_queue:
+            return  # a commit answers many claims at once, and the last response decides for all
+        yield from self._update_queue()
+        if idle := self._own.idle_workers:
+            yield from self._room_maker.dismiss_unwanted(idle)
+            with_queue = with_queue or self._room_maker.has_rival_of_workers()
+        if not self._should_claim():
+            if with_queue:
+                yield from self._room_maker.spare_servers()
+            return
+        if advice := self._room_maker.consult(with_queue=with_queue):
+            yield from self._room_maker.carry_out(advice)
+        yield from self._lender.lend()
+        yield from self._placer.fill_free_slots()
+        yield from self._placer.start_awaited_servers()
+        if advice:
+            yield from self._room_maker.start_passing(advice)
+
+    def _update_queue(self) -> Iterator[Effect]:
+        """Apply the changes to the queue that no commit announces, such as the end of a wait."""
+        if (bound_ms := self._waiting.revisit()) is not None:
+            yield _decide_in(bound_ms / 1000, "bound")
+        self._calls.update()
+        if self._calls.order.deferred or self._calls.order.turns:
+            yield _decide_in(_LOOK_S, "order")
+
+    def _should_claim(self) -> bool:
+        """Return whether any work waits for room, and this node takes work."""
+        if self._readiness.obstacle:
+            return False
+        if not (len(self._waiting.backlog) or self._waiting.has_booked_room):
+            return False
+        return not (cordoned(self.view, self._node) or is_on_hold(self.view))
+
+    @handles(_Turn)
+    def turn(self, message: _Turn, context: Context) -> Effects:
+        """Decide again: this node may now claim what other nodes have not."""
+        return self.decide()
+
+    # -- the feed, and the results of claims
+
+    def rescan(self) -> Effects:
+        """Read the pending work and the attempts from the state."""
+        return self._dispatcher.rescan()
+
+    def changed(self, change: Change) -> Effects:
+        """Queue new work, and hand a new attempt to its slot."""
+        return self._dispatcher.changed(change)
+
+    def decided(self, entity: str, result: Result) -> Effects:
+        """Free the slot of a claim that did not commit."""
+        if not isinstance(result, Committed):
+            self.refused(entity)
+        return None
+
+    def landed(self, entity: str) -> None:
+        """Free the slot of a claim whose attempt was over before the feed showed it."""
+        if entity in self._slots:  # else the attempt has it
+            self.refused(entity)
+
+    def refused(self, entity: str) -> None:
+        """Free the slot of a claim, and queue its work again if that is still pending."""
+        if entity != PREEMPTION:
+            self._claimer.release(entity)
+
+    # -- the slots
+
+    @handles(SlotFree)
+    def slot_free(self, message: SlotFree, context: Context) -> Effects:
+        """Free a slot whose attempt has been cleaned up."""
+        if message.attempt in self._slots:  # else it is for an earlier instance of this actor
+            self._has_new_room |= message.attempt not in self._slots.ending
+            self._slots.free(message.attempt)
+        return self._use_new_room(SlotFree)
+
+    def _use_new_room(self, kind: type) -> Iterator[Effect]:
+        """Decide once for consecutive messages of a kind that frees room."""
+        if self._has_new_room and not self.next_is(kind):
+            self._has_new_room = False
+            yield from self.decide()
+
+    @handles(LookAtSlots)
+    def look_at_slots(self, message: LookAtSlots, context: Context) -> Effects:
+        """Ask all slots to compare again, because a drain or a cordon has changed."""
+        return self._dispatcher.look_at_all()
+
+    # -- transactions of others
+
+    @handles(ExtendTxn)
+    def extend_txn(self, message: ExtendTxn, context: Context) -> Iterator[Effect]:
+        """Add a claim of the job that a transaction creates, or claim behind the attempt it ends.
+
+        Only a single node does this. In a cluster, all nodes have to place work from the same view.
+        """
+        yield from self.read_feed()
+        has_no_peers = not self._rooms.others.others()
+        self._has_new_room |= has_no_peers and self._slots.free_early(message.frees)
+        may_claim = has_no_peers and not self._readiness.obstacle and self.has_read_feed
+        claimed = self._claimer.claim_new(message.txn) if may_claim else None
+        yield claimed or PassOn(addresses.REPLICA, SubmitTxn(message.txn, grows=message.grows))
+        yield from self._use_new_room(ExtendTxn)
+
+    @handles(HandOver)
+    def handed_over(self, message: HandOver, context: Context) -> Iterator[Effect]:
+        """Claim the job that follows a step, or pass the transaction on to the node that should."""
+        yield from self.read_feed()
+        node = self._placer.claimant_of(message, self._now_ms()) if self.has_read_feed else ""
+        if node not in ("", self._node):
+            placed = msgspec.structs.replace(message, is_placed=True, seen=self.view.revision)
+            yield PassOn(at_node(node, addresses.SCHEDULER), placed)
+            return
+        may_claim = node and not self._readiness.obstacle
+        claimed = self._claimer.claim_in_place_of(message.frees, message.txn) if may_claim else None
+        yield claimed or PassOn(addresses.REPLICA, SubmitTxn(message.txn, grows=message.grows))
+
+    # -- whether the node may claim
 
     @handles(ClaimsAllowed)
     def claims_allowed(self, message: ClaimsAllowed, context: Context) -> Iterator[Effect]:
@@ -110,283 +313,183 @@ class Scheduler(Claimer):
 
         A dormant supervisor may exit, unless an earlier claim names it.
         """
-        self._claim_as[message.executor] = message
-        self._conditions.pop(message.executor, None)
+        self._readiness.allow(message)
         if not message.supervisor:
-            is_needed = any(each.executor == message.executor for each in self._held.taken.values())
+            is_needed = any(e.executor == message.executor for e in self._slots.taken.values())
             yield Tell(addresses.supervisor(message.executor), Wake() if is_needed else Unclaimed())
         yield from self.decide()
 
     @handles(ClaimsForbidden)
     def claims_forbidden(self, message: ClaimsForbidden, context: Context) -> Effects:
         """Stop claiming until the next session, because no claim of an ended session commits."""
-        self._claim_as.clear()
+        self._readiness.forbid_all()
         return None
 
     @handles(Unreached)
     def unreached(self, message: Unreached, context: Context) -> Effects:
         """Stop claiming for an executor that can't start attempts, because they would be lost."""
-        self._claim_as.pop(message.executor, None)
-        if message.condition:
-            self._conditions[message.executor] = message.condition
+        self._readiness.forbid(message.executor, message.condition)
         return None
+
+    @handles(CutOff)
+    def cut_off(self, message: CutOff, context: Context) -> Effects:
+        """Note whether the node is cut off, and tell all slots."""
+        self._readiness.is_cut_off = message.is_cut_off
+        return [*self._dispatcher.tell_all(message), *self.decide()]
+
+    @handles(MachineStops)
+    def machine_stops(self, message: MachineStops, context: Context) -> Effects:
+        """Stop claiming for good, and tell all slots."""
+        self._readiness.is_shutting_down = True
+        return self._dispatcher.tell_all(message)
+
+    # -- capacity
 
     @handles(CardsChanged)
     def cards_changed(self, message: CardsChanged, context: Context) -> Effects:
         """Claim work that waited for a GPU, and ask the slots with GPUs whether they must yield."""
-        holders = [self._held.slot_of(key) for key, taken in self._held.taken.items() if taken.gpus]
-        return [*[Tell(addresses.slot(slot), Look()) for slot in holders], *self.decide()]
+        return [*self._dispatcher.look_at_gpu_holders(), *self.decide()]
+
+    @handles(CardsWithheld)
+    def cards_withheld(self, message: CardsWithheld, context: Context) -> Effects:
+        """Count all GPUs as booked, or stop doing so."""
+        self._own.are_cards_withheld = message.are_withheld
+        return self.decide()
 
     @handles(NodeDevices)
     def devices_found(self, message: NodeDevices, context: Context) -> Effects:
         """Claim work that waited for a device."""
-        before, self._devices = self._devices, message
+        before, self._own.devices = self._own.devices, message
         return self.decide() if message != before else None
 
     @handles(DisksMeasured)
     def disks_measured(self, message: DisksMeasured, context: Context) -> Effects:
         """Stop claiming while a disk is full, and resume when it has space again."""
-        before = self._disk_conditions
-        self._disk_conditions = disk_conditions(message.disks, self._total.name)
-        return self.decide() if before.keys() - self._disk_conditions.keys() else None
-
-    @handles(CardsWithheld)
-    def cards_withheld(self, message: CardsWithheld, context: Context) -> Effects:
-        """Count all GPUs as booked, or stop doing so."""
-        self._are_cards_withheld = message.are_withheld
-        return self.decide()
+        return self.decide() if self._own.measure_disks(message.disks) else None
 
     @handles(ServersLooked)
     def servers_looked(self, message: ServersLooked, context: Context) -> Iterator[Effect]:
         """Plan for the whole queue, which is too expensive to do after every change."""
         yield from self.read_feed()
         yield from self.decide(with_queue=True)
-        if self._workers.listed:
+        if self._own.workers.listed:
             yield After(_LOOK_S, message, key="workers")
 
     @handles(GpuWorkers)
     def workers_reported(self, message: GpuWorkers, context: Context) -> Iterator[Effect]:
         """Take the list of GPU workers. Most lists only name a worker's next call."""
-        before = {(each.key, each.is_leaving) for each in self._workers.listed}
-        self._workers.report(message.workers)
-        if before != {(each.key, each.is_leaving) for each in self._workers.listed}:
+        workers = self._own.workers
+        before = {(worker.key, worker.is_leaving) for worker in workers.listed}
+        workers.report(message.workers)
+        if before != {(worker.key, worker.is_leaving) for worker in workers.listed}:
             yield from self.servers_looked(ServersLooked(), context)
 
-    def decide(self, *, with_queue: bool = False) -> Iterator[Effect]:
-        """Carry out the planner's plans, and claim the next work for each free slot."""
-        if self.next_is(Answered) and not with_queue:
-            return  # a commit answers many claims at once, and the last response decides for all
-        if (bound_ms := self._waiting.revisit()) is not None:
-            yield After(bound_ms / 1000, _Turn(), key="bound")
-        self._order_calls()
-        if self._order.deferred or self._order.turns:
-            yield After(_LOOK_S, _Turn(), key="order")  # no commit tells when a wait ends
-        backlog = self._waiting.backlog
-        if idle := self._idle_workers:
-            yield from self._dismiss(self._workers.unwanted(idle, self._cards()))
-            with_queue = with_queue or self._has_rival_of_workers()
-        is_booked = self._waiting.has_booked_room
-        if (
-            not self._may_claim
-            or not (len(backlog) or is_booked)
-            or cordoned(self.view, self._node)
-            or is_on_hold(self.view)
-        ):
-            if with_queue:
-                yield from self._name_servers([])
-            return
-        if self._waiting.take_contest() and self._server_uses():
-            with_queue = True  # the key's first job may need the room of an idle server
-        plans: list[Plan] = []
-        if with_queue or is_booked or len(self._waiting.preemptors):
-            node, others = self._tenancy(), self._open_rooms(self._room.takers())
-            answers = self._plans(node, others, with_queue=with_queue)
-            plans = [each for each in answers if isinstance(each, Plan)]
-            yield from self._carry_out(node, plans)
-        if self._held.waiting:
-            yield from self._lend_to_scripts()
-        if self._may_have_borrowers:
-            yield from self._lend_to_awaited()
-        if free := self._held.free_for(backlog.executors):
-            yield from self._fill(free)
-        for entry in list(self._waiting.awaited.values()):
-            if self._waiting.can_start(entry, self._open_room):
-                yield from self._claim(entry.job_id, entry.task_index)
-        for each in plans:
-            if each.step == "pass" and fits(each.asker.spec, self._open_room):
-                yield from self._start(each)
+    @handles(PoolOffered)
+    def pool_offered(self, message: PoolOffered, context: Context) -> Iterator[Effect]:
+        """Note a pool's limits and state. With a new epoch, adopt the pool's attempts."""
+        self._slots.offer_pool(message.pool, message.room)
+        yield from self._dispatcher.adopt(message.pool, message.epoch)
+        yield from self.decide()
 
-    def _carry_out(self, node: Tenancy, plans: list[Plan]) -> Iterator[Effect]:
-        """Claim the work whose room is free, and make room for the rest."""
-        for each in plans:
-            if each.step == "start":
-                yield from self._start(each)
-        victims = servers_to_stop(node, plans)
-        yield from self._dismiss(workers_to_dismiss(node, plans))
-        yield from self._name_servers([each for each in victims if not each.is_worker])
-        if not self.undecided(PREEMPTION) and (
-            change := next_reservation(node, plans, self.clock.now_ms())
-        ):
-            self._about_to_reserve = change.booked
-            yield from self.submit(PREEMPTION, change.txn)
+    @handles(StartedInPool)
+    def started_in_pool(self, message: StartedInPool, context: Context) -> Effects:
+        """Hand over more attempts, since fewer wait in their pool."""
+        for attempt in message.attempts:
+            self._slots.started(attempt)
+        return None if self.next_is(StartedInPool) else self.decide()
 
-    def _start(self, planned: Plan) -> Iterator[Effect]:
-        work, spec, gpus = planned.booking
-        if work.key not in self._held and not self.undecided(work.key) and fits(spec, self.room):
-            yield from self._claim(work.job_id, work.task_index, gpus)
-
-    def _has_rival_of_workers(self) -> bool:
-        """Return whether a job waits that may get an idle worker's GPUs before the next call."""
-        room, shapes = self.room, self._waiting.backlog.shapes()
-        return any(spec.local_gpu and not room.workers_for(spec) for spec, _ in shapes)
-
-    def _dismiss(self, reasons: Mapping[str, str]) -> list[Effect]:
-        workers = self._workers.dismiss(reasons)
-        return [Tell(_WORKERS_LINK, Dismiss(worker, reasons[worker])) for worker in workers]
-
-    def _name_servers(self, victims: list[Tenant]) -> Iterator[Effect]:
-        """Tell the servers which of them make room, unless exactly those are draining already."""
-        idle = frozenset(each.key for each in victims if each.is_idle)
-        drain = frozenset(each.key for each in victims) - idle
-        draining = {key for key, use in self._server_uses().items() if use.state == "draining"}
-        if idle or drain != draining:
-            yield Tell(addresses.SERVERS, MakeRoom(idle, drain))
-
-    def _fill(self, free: int) -> Iterator[Effect]:
-        """Claim the work that is placed on this node's `free` slots."""
-        backlog = self._waiting.backlog
-        now_ms = int(self.clock.monotonic_s() * 1000)
-        others = self._turns.speaking(self._room.takers(), now_ms)
-        next_ms, waiting, keeping = None, -1, list[int]()
-        while free and len(backlog) != waiting:
-            waiting = len(backlog)
-            nodes = [self._open_room, *others]
-            looked: dict[tuple[str, int], Pending] = {}
-            full: list[Pending] = []
-            limit = free + sum(room.open_slots for room in others)
-            hopeless = set[Shape]()
-            candidates = self._waiting.candidates(nodes, looked, full, hopeless)
-            placed = place(candidates, nodes, limit, hopeless)
-            if others:
-                placed = self._vacancies.in_order(placed, self._spec, hopeless)
-            for entry in full:
-                self._waiting.set_aside(entry)
-            allowed = self._within_permits(self._order.within_caps(self.view, placed))
-            mine, next_ms = self._turns.of(allowed, now_ms)
-            gpus = {(e.job_id, e.task_index): e.gpus for e in placed if e.nodes[0] == self._node}
-            for work in mine:
-                # What was taken over may have the room that was meant for one behind it.
-                if not others or fits(self._waiting.wanted(*work), self._open_room):
-                    yield from self._claim(*work, gpus.get(work, ()))
-            keeping = list(filter(None, map(self._waiting.keeps_for_ms, looked.values())))
-            free = self._held.free_for(backlog.executors)
-        if next_ms is not None:
-            yield After((next_ms - now_ms) / 1000, _Turn(), key="turn")
-        if keeping:
-            yield After(min(keeping) / 1000, _Turn(), key="kept")
+    # -- attempts that wait for other jobs
 
     @handles(AttemptsWait)
     def attempts_wait(self, message: AttemptsWait, context: Context) -> Effects:
         """Claim for the slots that are lent now."""
-        self._script_waits = message.attempts
-        self._count_waiting_scripts()
-        return self.decide()
-
-    def _count_waiting_scripts(self) -> None:
-        """Only the API knows of a script that keeps asking for the state of its call."""
-        others = (wait.attempt for wait in self._held.reported_waits if not wait.function)
-        self._held.waiting = self._script_waits.union(others)
-
-    @handles(StallFound)
-    def stall_found(self, message: StallFound, context: Context) -> Effects:
-        """Keep the queue from walking into the same stall again."""
-        self._caps.add(self.view, message.functions, self._running_calls(), self.clock.now_ms())
+        self._lender.scripts_wait(message.attempts)
         return self.decide()
 
     @handles(WaitsChanged)
     def waits_changed(self, message: WaitsChanged, context: Context) -> Iterator[Effect]:
         """Claim for the slots that functions have lent. Most reports only follow a new poll."""
-        if message.waits != self._held.reported_waits:
-            known = {wait.attempt for wait in self._held.reported_waits}
-            self._held.reported_waits = message.waits
-            self._count_waiting_scripts()
-            workers = {worker.call: worker.key for worker in self._workers.listed}
-            for attempt in (wait.attempt for wait in message.waits if wait.function):
-                if attempt in workers or attempt not in known:
-                    yield Tell(_WORKERS_LINK, WorkerWaits(workers.get(attempt, ""), attempt))
+        if message.waits != self._slots.reported_waits:
+            yield from self._lender.requests_wait(message.waits)
             yield from self.look_at_waits(_LookAtWaits(), context)
 
     @handles(_LookAtWaits)
     def look_at_waits(self, message: _LookAtWaits, context: Context) -> Iterator[Effect]:
         """Look for borrowers, which is too expensive to do after every change."""
         yield from self.read_feed()
-        self._may_have_borrowers = bool(self._held.reported_waits)
+        self._lender.look_for_borrowers()
         yield from self.decide()
-        if self._held.reported_waits:
+        if self._slots.reported_waits:
             yield After(_LOOK_S, message, key="waits")
 
-    def _lend_to_awaited(self) -> Iterator[Effect]:
-        """Claim the jobs for which functions wait, ahead of the queue."""
-        if not self._held.free_for(["python"]):
-            return
-        room = self._open_room
-        for child in borrowers(WaitGraph(self.view, self.rooms), room, self._held):
-            work = child.job_id, child.task_index
-            asker = self._waiting.asker(child) if work in self._waiting.backlog else None
-            if asker is not None and fits(asker.spec, room._replace(held_back=HeldBack())):
-                yield from self._claim(*work)
-                room = self._open_room
-            if room.capacity.slots_free <= 0:
-                return
-        self._may_have_borrowers = False
-
-    def _lend_to_scripts(self) -> Iterator[Effect]:
-        """Claim the newest child jobs for lent slots (`actors/core/scheduling/lending.py`)."""
-        for entry in self._waiting.newest_children():
-            if not (lenders := self._held.lenders):
-                return
-            work = entry.job_id, entry.task_index
-            if work not in self._waiting.backlog:
-                continue
-            if (spec := self._waiting.wanted(*work)).type in lenders:
-                with_loan = self._open_room._replace(own_slots={spec.type: Slots(1, 1)})
-                if fits(spec, with_loan):
-                    yield from self._claim(*work)
-
-    @handles(_Turn)
-    def turn(self, message: _Turn, context: Context) -> Effects:
-        """Decide again: this node may now claim what other nodes have not."""
+    @handles(StallFound)
+    def stall_found(self, message: StallFound, context: Context) -> Effects:
+        """Keep the queue from walking into the same stall again."""
+        self._calls.cap(message.functions)
         return self.decide()
 
-    def _within_permits(self, placed: list[Placed]) -> list[Placed]:
-        """Leave out work whose permit is promised, or goes to work placed before it."""
-        if not any(self._spec(found.job_id).concurrency for found in placed):
-            return placed
-        within = []
-        taken = Counter(map(hash_of, self._promised_permits(placed)))
-        for found in placed:
-            wanted = self._spec(found.job_id).concurrency
-            if all(in_use(self.view, each) + taken[hash_of(each)] < each.max for each in wanted):
-                taken.update(set(map(hash_of, wanted)))
-                within.append(found)
-        return within
+    # -- for users, and for the node's other actors
 
-    def _promised_permits(self, placed: list[Placed]) -> Iterator[Concurrency]:
-        """Yield a limit for each permit that is free in the view, but not for the `placed` work.
+    @handles(Report)
+    def report(self, message: Report, context: Context) -> Effects:
+        """Say who holds the slots, and why nothing more is being claimed."""
+        skipped = self._placer.turns.silent(self._monotonic_ms())
+        return [Reply(context.reply, self.explainer.report(skipped, message.limit))]
 
-        It goes to a claim under way, or to work for which others are being interrupted. And a
-        finished attempt passes its permit on together with its room, which the next job may need.
-        """
-        for key, taken in self._held.taken.items():
-            if (spec := self.view.get(keys.spec(work_of(key)[0]))) is None:
-                continue  # the job is being created, or has been deleted
-            if keys.kind(key) != "attempt":
-                yield from spec.record.concurrency
-            elif (taken.gpus or taken.resources.kinds) and self.view.get(key) is None:
-                yield from (limit for limit in spec.record.concurrency if not limit.per_ms)
-        reserving = set(self._about_to_reserve if self.undecided(PREEMPTION) else ())
-        for node in (self._node, *(room.node for room in self._room.takers())):
-            reserving.update(work.key for work, _ in self._waiting.reserving(node))
-        for work in set(map(work_of, reserving)) - {(e.job_id, e.task_index) for e in placed}:
-            if work in self._waiting.backlog:
-                yield from self._spec(work[0]).concurrency
+    @handles(ReportAttempt)
+    def report_attempt(self, message: ReportAttempt, context: Context) -> Effects:
+        """Let the attempt's slot respond. Its record may name another slot."""
+        if message.attempt not in self._slots:
+            return [Fail(context.reply, NotFound("no slot holds this attempt"))]
+        return [PassOn(addresses.slot(self._slots.slot_of(message.attempt)), Report())]
+
+    @property
+    def room(self) -> NodeRoom:
+        """The node's total and free capacity."""
+        return self._own.room()
+
+    @property
+    def rooms(self) -> list[NodeRoom]:
+        """The total and free capacity of this node and of all other live nodes."""
+        return self._rooms.everywhere()
+
+    @property
+    def gpu_workers(self) -> dict[GpuWorker, str]:
+        """The node's GPU workers, each with the attempt or claim that uses it, or with ""."""
+        return self._own.worker_calls
+
+    @property
+    def conditions(self) -> tuple[str, ...]:
+        """The reasons why some jobs can't be claimed, for the node's heartbeats."""
+        return self._readiness.conditions
+
+    @property
+    def session(self) -> int:
+        """The revision of the session under which this process claims, or 0."""
+        return self._readiness.session
+
+    @property
+    def has_attempts(self) -> bool:
+        """Whether a slot is in use, and the node can tell the cluster how its attempt ends."""
+        return self._slots.is_in_use and not self._readiness.is_cut_off
+
+    @property
+    def queue_depth(self) -> int:
+        """The number of attempts that wait for a slot or a permit."""
+        return len(self._waiting)
+
+    @property
+    def queued(self) -> Iterator[tuple[JobSpec, int]]:
+        """A spec of each shape of request that waits for capacity, with its number of attempts."""
+        return self._waiting.backlog.shapes()
+
+    @property
+    def samples(self) -> Iterator[tuple[str, JobSpec]]:
+        """The id and the spec of each kind of job that waits for capacity or for files."""
+        return self._waiting.samples()
+
+    def _now_ms(self) -> int:
+        return self.clock.now_ms()
+
+    def _monotonic_ms(self) -> int:
+        return int(self.clock.monotonic_s() * 1000)

@@ -125,6 +125,11 @@ class StoreActor(LoopActor):
         yield from self._rescan()
         yield from self.decide() or ()
 
+    @property
+    def has_read_feed(self) -> bool:
+        """Whether the actor has seen every change that is in the view."""
+        return self._cursor == self.view.revision
+
     def read_feed(self) -> Iterator[Effect]:
         """Read the changes after the cursor, and decide."""
         if self._cursor == self.view.revision:

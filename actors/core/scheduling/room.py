@@ -21,13 +21,15 @@ import msgspec
 from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.admission import CardRoom, card_rooms
-from actors.core.placement import NodeCapacity, NodeRoom, Offer, Placed, PoolRoom, Slots
+from actors.core.placement import NodeCapacity, NodeRoom, Offer, Placed, PoolRoom, Slots, takes_slot
+from actors.core.python.worker_settings import gpu_worker_kind
 from actors.core.scheduling.lending import with_loans
 from actors.core.scheduling.worker_calls import idle_among
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.gpu import Card, GpuGrant, GpuWorker
 from actors.model.resources import Resources
+from actors.model.spec import JobSpec
 
 CLAIM_RANK_MS: Final = 200
 SILENT_MS: Final = 5_000
@@ -49,6 +51,14 @@ class Taken(msgspec.Struct, frozen=True):
     slots: int = 1
     worker_kind: str = ""  # of the worker that keeps its GPUs afterwards
     has_pool_gpus: bool = False
+
+
+def taken_by(spec: JobSpec, gpus: tuple[GpuGrant, ...]) -> Taken:
+    """Return the room that an attempt or a claim takes."""
+    kind = gpu_worker_kind(spec) if gpus else ""
+    pool = spec.placement.pool
+    has_pool_gpus = pool is not None and spec.gpu is not None
+    return Taken(spec.resources, gpus, spec.executor, pool, takes_slot(spec), kind, has_pool_gpus)
 
 
 def is_usable(worker: GpuWorker, cards: Iterable[Card]) -> bool:

@@ -38,7 +38,7 @@ class SlotTable:
         actors: int,
         shared: int,
         offers: Mapping[str, Offer],
-        add_actor: Callable[[int], object] = int,
+        add_actor: Callable[[int], object],
     ) -> None:
         self.holders: list[str | None] = [None] * actors
         self.ending: set[str] = set()  # attempts whose room counts as free

@@ -73,6 +73,14 @@ class WaitingWork:
         claiming: Container[str],
         lending: Container[str],
     ) -> None:
+        self._view = view
+        self._now_ms = now_ms
+        self._claiming = claiming
+        self._lending = lending
+        self.clear()
+
+    def clear(self) -> None:
+        """Forget all work, so that `fill` can find it again."""
         self.backlog = Backlog()
         self.blocked = Blocked()
         self.awaited: dict[str, Pending] = {}  # the servers that need no slot
@@ -82,15 +90,11 @@ class WaitingWork:
         self._has_contest = False
         self._displaced: dict[str, None] = {}  # including the work that is still exiting
         self._dependents = Dependents()
-        self._view = view
-        self._now_ms = now_ms
-        self._claiming = claiming
-        self._lending = lending
         self._unfetchable = Unfetchable()
         self._revisits = Revisits()
         self._staying: dict[Key[Job | Task], str] = {}  # its node, until a watched key changes
         self._watchers = Watchers()
-        self._is_alone = is_alone(view)
+        self._is_alone = is_alone(self._view)
         self._children: dict[str, Pending] = {}  # those that may take a lent slot, the newest last
 
     def __len__(self) -> int:

@@ -164,12 +164,12 @@ class NodeInspector:
 
     def explain(self, job_id: str) -> dict[str, Any]:
         """Explain a job's state."""
-        return self.scheduler.explain(job_id)
+        return self.scheduler.explainer.explain(job_id)
 
     def list_queue(self, limit: int) -> QueueListing:
         """Return the first unfinished jobs, in starting order."""
-        return self.scheduler.list_queue(limit)
+        return self.scheduler.explainer.list_queue(limit)
 
     def forecast(self, spec: JobSpec) -> dict[str, Any]:
         """Return what would happen to a job with this spec."""
-        return self.scheduler.forecast(spec)
+        return self.scheduler.explainer.forecast(spec)

@@ -31,10 +31,10 @@ from actors.core.scheduling import room
 from actors.core.scheduling.room import ClaimTurns, Room
 from actors.core.store.txn import EXISTS
 from actors.errors import JobdError
-from actors.execution import room_keeper
 from actors.execution import scheduler as scheduler_module
 from actors.execution.attempt.attempt_end import AttemptEnd
 from actors.execution.scheduler import Scheduler
+from actors.execution.scheduling import own_room
 from jobd.api.base.catch_up import CatchUp, StrangersBarrier
 from tests.sim.cluster.scenarios import SCENARIOS
 from tests.sim.violation import ViolationError
@@ -148,7 +148,7 @@ _ALL = (
     Bug("drain_forgotten", "the slots of a node that drains let run what is to end",
         ((_slot, "drain_ends"),), _never, "a_drain_ends_what_runs_and_takes_nothing"),
     Bug("cordon_ignored", "a cordoned node claims",
-        ((scheduler_module, "cordoned"), (room_keeper, "cordoned"), (room, "cordoned")), _never,
+        ((scheduler_module, "cordoned"), (own_room, "cordoned"), (room, "cordoned")), _never,
         "a_drain_ends_what_runs_and_takes_nothing"),
     Bug("isolation_ignored", "a node that is cut off lets run what asks to be ended",
         ((Scheduler, "cut_off"),), _no_effects, "a_node_that_is_cut_off_ends_what_asks_for_it"),

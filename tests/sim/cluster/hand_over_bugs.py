@@ -12,9 +12,11 @@ from msgspec.structs import replace
 from actors.controllers.pipeline_run import PipelineRun, _GiveUp
 from actors.core import hand_over, job
 from actors.core.ownership.homes import ranks
-from actors.execution import claimer, scheduler
 from actors.execution.attempt.attempt_end import AttemptEnd
 from actors.execution.scheduler import Scheduler
+from actors.execution.scheduling import claimer, lender, placer, room_maker
+from actors.execution.scheduling.claimer import Claimer
+from actors.execution.scheduling.placer import Placer
 from actors.model import keys
 from actors.store.replica_messages import HandOver
 
@@ -73,18 +75,18 @@ BUGS: Final[dict[str, tuple[Any, ...]]] = {
         mock.patch.object(PipelineRun, "_look_at_hand_over", PipelineRun._forget_hand_over),
     ),
     "run_waits_forever": (_handler(PipelineRun, _GiveUp, lambda *_: None),),
-    "ranked_as_full": (_instead(Scheduler, "_best_node", lambda real, *a: real(*a[:2], ())),),
+    "ranked_as_full": (_instead(Placer, "_best_node", lambda real, *a: real(*a[:2], ())),),
     "room_not_taken": (
-        _instead(Scheduler, "_claim_in_place_of", lambda real, own, _, txn: real(own, "", txn)),
+        _instead(Claimer, "claim_in_place_of", lambda real, own, _, txn: real(own, "", txn)),
     ),
     "usual_node_ignored": (_instead(hand_over, "as_placed", lambda _, __, work, ___: work.spec),),
     "passed_on_again": (_handler(Scheduler, HandOver, _placed_again),),
     "choice_trusted": tuple(
-        mock.patch.object(each, "fits", _always) for each in (claimer, scheduler)
+        mock.patch.object(each, "fits", _always) for each in (claimer, lender, placer, room_maker)
     ),
     "backlog_ignored": (
         mock.patch.object(hand_over, "_may_have_rival", _never),
-        mock.patch.object(Scheduler, "_has_rival", _never),
+        mock.patch.object(Claimer, "_has_rival", _never),
     ),
     "permit_ignored": (
         _instead(hand_over, "_may_have_rival", lambda _, *a: bool(len(a[2].backlog))),

@@ -301,7 +301,7 @@ class Monitor:
                     wanted.add(_work_of(key))
         queued = set(scheduler._waiting.backlog) | set(scheduler._waiting.blocked)
         queued -= {each for each in queued if (work := load(state, *each)) and work.stopping}
-        claiming = {_work_of(h) for h in scheduler._held if not h.startswith("attempt/")}
+        claiming = {_work_of(h) for h in scheduler._slots if not h.startswith("attempt/")}
         need(queued <= wanted <= queued | claiming, "C-j", f"{queued} waits, not {wanted}")
 
     def _home(self, process: Process, home: JobHome) -> None:
@@ -338,8 +338,8 @@ class Monitor:
             if process is None or not process.is_ready:
                 return f"{machine.name} is not ready"
             scheduler = process.actor(addresses.SCHEDULER)
-            if scheduler.queue_depth or scheduler._held:
-                return f"held slots of {machine.name}: {scheduler._held}"
+            if scheduler.queue_depth or scheduler._slots:
+                return f"held slots of {machine.name}: {scheduler._slots}"
             if machine.supervisor:
                 return f"{len(machine.supervisor)} attempts in the spool of {machine.name}"
         return ""

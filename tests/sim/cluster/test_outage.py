@@ -59,8 +59,8 @@ BUGS = {
     "claims_first": (
         outage.cancel_after_requeue,
         True,
-        "actors.execution.scheduler.Scheduler._may_claim",
-        property(lambda self: bool(self._claim_as) and not self._is_cut_off),
+        "actors.execution.scheduling.readiness.Readiness.obstacle",
+        property(lambda self: None if self.allowed and not self.is_cut_off else "not_ready"),
     ),
 }
 

@@ -225,7 +225,7 @@ def _never_busy(patch):
 
 
 def _no_sharing(patch):
-    patch.setattr("actors.execution.scheduler.servers_to_stop", lambda *_: [])
+    patch.setattr("actors.execution.scheduling.room_maker.servers_to_stop", lambda *_: [])
 
 
 def _all_make_room(patch):

@@ -17,6 +17,7 @@ from actors.model.node import NodeProfile, NodeRecord
 from actors.model.wait import Wait
 from tests.unit.jobs.given import NODE
 from tests.unit.jobs.gpu_node import TOTAL, GpuNode, card
+from tests.unit.jobs.scheduling import new_scheduler
 
 
 class CallingNode(GpuNode):
@@ -38,7 +39,7 @@ class CallingNode(GpuNode):
         self.given.commit(Txn((), (put(keys.node(node), record),)))
 
     def _scheduler(self) -> Scheduler:
-        self.scheduler = Scheduler(
+        self.scheduler = new_scheduler(
             self.given.state, Peers(NODE), total=self._total, cards=self.cards.values
         )
         return self.scheduler

@@ -5,7 +5,7 @@ import pytest
 from actors import limits
 from actors.core.health.delays import behind_waiters
 from actors.core.placement import HeldBack
-from actors.execution import room_keeper, scheduler
+from actors.execution.scheduling import lender, own_room
 from actors.model import keys
 from actors.model.gpu import GpuRequest
 from actors.model.resources import Resources
@@ -50,9 +50,9 @@ def test_functions_call_each_other(seed):
 @pytest.mark.parametrize(
     ("where", "name", "bug", "broken"),
     [
-        (room_keeper, "with_loans", lambda room, waits: room, "mail"),
+        (own_room, "with_loans", lambda room, waits: room, "mail"),
         (HeldBack, "covers", lambda *_: False, "bound"),
-        (scheduler, "borrowers", lambda *_: [], "end"),
+        (lender, "borrowers", lambda *_: [], "end"),
     ],
 )
 def test_a_planted_bug_is_detected(where, name, bug, broken, monkeypatch):
@@ -134,7 +134,7 @@ def test_the_newest_wait_of_a_stall_fails_and_the_queue_avoids_the_next(spec):
     ]:
         node.end(ended)
         assert node.running().keys() == following
-    assert "must leave room" in str(node.scheduler.explain(outer[3]))
+    assert "must leave room" in str(node.scheduler.explainer.explain(outer[3]))
 
 
 @pytest.mark.parametrize(("pause_s", "running"), [(1, 1), (limits.STALL_MEMORY_S + 2, 2)])

@@ -5,8 +5,8 @@ import pytest
 from actors.core.scheduling import plan_inputs, planner
 from actors.core.scheduling.tenancy import Tenancy
 from actors.core.scheduling.worker_tenants import WorkerTenants
-from actors.execution import room_keeper
-from actors.execution.room_keeper import RoomKeeper
+from actors.execution.scheduling import explainer
+from actors.execution.scheduling.own_room import OwnRoom
 from actors.model.trigger import ServeSource
 from tests.sim.jobs.shared_card import SharedCard
 from tests.sim.marks import slow_except
@@ -29,7 +29,7 @@ def test_reused_workers_share_it_too(seed):
 @pytest.mark.parametrize(
     ("where", "name", "bug", "letter"),
     [
-        (RoomKeeper, "_idle_workers", [], "S-g"),
+        (OwnRoom, "idle_workers", [], "S-g"),
         (planner, "is_ahead", lambda *_: False, "S-h"),
         (WorkerTenants, "unwanted", lambda _, idle, cards: [each.key for each in idle], "S-i"),
         (WorkerTenants, "unwanted", lambda *_: [], "S-j"),
@@ -53,7 +53,7 @@ SEARCHED_FROM = {"S-c": 1, "S-d": 2, "S-e": 1}
         (planner, "fewest", lambda tenants, _: tenants, "S-b"),
         (plan_inputs, "lends_on", lambda *_: "", "S-c"),
         (Tenancy, "loans_against", lambda node, work: node.loans * (not work.spec.preempt), "S-d"),
-        (room_keeper, "plan_reasons", lambda _: [], "S-e"),
+        (explainer, "plan_reasons", lambda _: [], "S-e"),
         (ServeSource, "warm_ms", 0, "S-f"),
     ],
 )

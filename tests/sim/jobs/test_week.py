@@ -6,7 +6,7 @@ import pytest
 
 from actors.core.scheduling import planner
 from actors.core.server.traffic import Traffic
-from actors.execution.scheduler import Scheduler
+from actors.execution.scheduling.own_room import OwnRoom
 from tests.sim.jobs.week import Week
 from tests.sim.outcome import broken_by
 
@@ -32,7 +32,7 @@ def test_requests_are_served_and_trainings_finish_in_order(seed):
     [
         (planner, "may_interrupt", lambda *_: False, "W-a"),
         (import_module("actors.core.job.finish"), "QUEUE_SCHEMA", 99, "W-b"),
-        (Scheduler, "room_without", lambda scheduler, _: scheduler.room, "W-a"),
+        (OwnRoom, "room", lambda own, without=(), real=OwnRoom.room: real(own), "W-a"),
         (planner, "keeps_room", lambda *_: True, "W-c"),
         (Traffic, "measured", lambda *_: None, "W-e"),
     ],

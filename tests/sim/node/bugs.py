@@ -26,6 +26,7 @@ from actors.core.supervisor.attempt_registry import AttemptRegistry, Register, S
 from actors.core.supervisor.supervisor_protocol import Ack, Start
 from actors.execution.agent import NodeAgent
 from actors.execution.scheduler import Scheduler
+from actors.execution.scheduling.claimer import Claimer
 from actors.execution.slot import ExecutorSlot
 from actors.runtime import Tell
 from actors.store.image_writer import ImageWriter
@@ -81,10 +82,10 @@ def _reservation_dropped(real: Any) -> Any:
 
 
 def _new_job_unreserved(real: Any) -> Any:
-    def claim_new(self: Scheduler, txn: Any) -> Any:
+    def claim_new(self: Claimer, txn: Any) -> Any:
         effect = real(self, txn)
         if effect is not None:
-            self._held.free(effect.tag.entity)
+            self._slots.free(effect.tag.entity)
         return effect
 
     return claim_new
@@ -223,8 +224,8 @@ _ALL = (
         "_discard", _log_forgotten, first=301),
     Bug("reservation_dropped", "a claim's slot is free before the feed shows it", Scheduler,
         "decided", _reservation_dropped, first=2),
-    Bug("new_job_unreserved", "a job that is claimed as it is made reserves no slot", Scheduler,
-        "_claim_new", _new_job_unreserved, first=175),
+    Bug("new_job_unreserved", "a job that is claimed as it is made reserves no slot", Claimer,
+        "claim_new", _new_job_unreserved, first=175),
     Bug("tasks_missed", "the scheduler does not follow tasks", Scheduler, "changed",
         _tasks_missed, first=4),
     Bug("timers_missed", "the home sets no timer for jobs", JobHome, "update", _timers_missed),

@@ -245,10 +245,10 @@ class Monitor:
         queued = set(scheduler._waiting.backlog) | set(scheduler._waiting.blocked)
         queued -= {each for each in queued if (work := load(node.state, *each)) and work.stopping}
         claiming = {
-            _work_of(holder) for holder in scheduler._held if not holder.startswith("attempt/")
+            _work_of(holder) for holder in scheduler._slots if not holder.startswith("attempt/")
         }
         need(queued <= wanted <= queued | claiming, "N-j", f"{queued} waits, not {wanted}")
-        held = {holder for holder in scheduler._held if holder.startswith("attempt/")}
+        held = {holder for holder in scheduler._slots if holder.startswith("attempt/")}
         there = {key for key, _ in node.state.scan("attempt/")}
         need(there <= held, "N-j", f"attempts {there - held} have no slot")
 
@@ -290,8 +290,8 @@ class Monitor:
         if stored := _leftover_in_store(node.state, node.state.revision):
             return stored
         scheduler: Any = node.actor(addresses.SCHEDULER)
-        if scheduler.queue_depth or scheduler._held:
-            return f"held slots {scheduler._held}"
+        if scheduler.queue_depth or scheduler._slots:
+            return f"held slots {scheduler._slots}"
         return f"{len(machine.supervisor)} attempts in the spool" if machine.supervisor else ""
 
 

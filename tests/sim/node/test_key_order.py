@@ -72,7 +72,7 @@ def test_priorities_and_next_decide(seed):
     priorities |= {moved: 101, lowered: 5}
     del priorities[held]
     expected = sorted(priorities, key=lambda each: -priorities[each])
-    listed = sim.node.actor(addresses.SCHEDULER).list_queue(50).jobs
+    listed = sim.node.actor(addresses.SCHEDULER).explainer.list_queue(50).jobs
     assert _as_started(sim, expected) == expected
     assert [each for each in listed if each in priorities] == expected
 

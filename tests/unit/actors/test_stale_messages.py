@@ -30,7 +30,7 @@ def test_a_message_of_before_crashes_and_allows_nothing(address: str, message: o
     sim.machine.host.tell(address, message)
     while not sim.node.actor(addresses.AGENT)._session:
         assert not sim.node.is_ready
-        assert not sim.node.actor(addresses.SCHEDULER)._claim_as
+        assert not sim.node.actor(addresses.SCHEDULER)._readiness.allowed
         assert sim.step()
     assert sim.run_until(lambda: sim.node.is_ready, 5.0)
     job_id = submit(sim).job_id

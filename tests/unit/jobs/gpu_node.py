@@ -20,6 +20,7 @@ from actors.model.spec import JobSpec
 from actors.runtime import Context, Effects, LoopActor, Reply, SimHost, handles
 from actors.store.replica import Nudge, SubmitTxn, Subscribe
 from tests.unit.jobs.given import NODE, Given
+from tests.unit.jobs.scheduling import new_scheduler
 
 GIB = 2**30
 SLOTS = 8
@@ -62,7 +63,7 @@ class GpuNode:
         self.host.spawn(self._scheduler, addresses.SCHEDULER)
 
     def _scheduler(self) -> Scheduler:
-        self.scheduler = Scheduler(
+        self.scheduler = new_scheduler(
             self.given.state, Peers(NODE), total=TOTAL, slots=2 * SLOTS, cards=self.cards.values
         )
         return self.scheduler
@@ -114,7 +115,10 @@ class GpuNode:
 
     def why(self, job_id: str) -> dict[str, str]:
         """Return the messages of a job's reasons, by their codes."""
-        return {each["code"]: each["message"] for each in self.scheduler.explain(job_id)["reasons"]}
+        return {
+            each["code"]: each["message"]
+            for each in self.scheduler.explainer.explain(job_id)["reasons"]
+        }
 
     def spec(self, job_id: str) -> JobSpec:
         entry = self.given.state.get(keys.spec(job_id))

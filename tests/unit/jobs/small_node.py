@@ -6,9 +6,9 @@ from actors import addresses
 from actors.core.cluster.peers import Peers
 from actors.core.placement import NodeCapacity, Offer
 from actors.execution.agent import ClaimsAllowed
-from actors.execution.scheduler import Scheduler
 from tests.unit.jobs.given import NODE
 from tests.unit.jobs.gpu_node import GpuNode
+from tests.unit.jobs.scheduling import new_scheduler
 
 TYPES = ("command", "container", "js")
 
@@ -19,7 +19,7 @@ class SmallNode(GpuNode):
     def _scheduler(self):
         total = NodeCapacity(NODE, 1, 1, 0, 0, 0, 0, frozenset())
         state, offers = self.given.state, {"js": Offer(1)}
-        self.scheduler = Scheduler(state, Peers(NODE), total=total, slots=3, offers=offers)
+        self.scheduler = new_scheduler(state, Peers(NODE), total=total, slots=3, offers=offers)
         return self.scheduler
 
     def _allow(self):

@@ -9,11 +9,11 @@ from actors.core.cluster.peers import Peers
 from actors.core.placement import NodeCapacity
 from actors.core.store.txn import Committed, Txn
 from actors.execution.agent import ClaimsAllowed
-from actors.execution.scheduler import Scheduler
 from actors.model import keys
 from actors.runtime import Context, Effects, LoopActor, ReplyTo, SimHost, handles
 from actors.store.replica import Nudge, SubmitTxn, Subscribe
 from tests.unit.jobs.given import NODE, Given
+from tests.unit.jobs.scheduling import new_scheduler
 
 
 class Replica(LoopActor):
@@ -40,7 +40,7 @@ def test_a_claim_whose_attempt_was_over_before_it_was_seen_keeps_no_slot(first: 
     given, host, replica = Given(), SimHost(1), Replica()
     job_id = given.accept(argv=("true",))
     total = NodeCapacity(NODE, 1, 1, 0, 0, 0, 0, frozenset({"command"}))
-    scheduler = Scheduler(given.state, Peers(NODE), total=total, slots=1)
+    scheduler = new_scheduler(given.state, Peers(NODE), total=total, slots=1)
     host.spawn(lambda: replica, addresses.REPLICA)
     host.spawn(lambda: scheduler, addresses.SCHEDULER)
     host.tell(addresses.SCHEDULER, ClaimsAllowed("command", given.session, "s1"))
@@ -64,7 +64,7 @@ def test_a_type_of_jobs_waits_for_its_own_job_supervisor() -> None:
     given, host, replica = Given(), SimHost(1), Replica()
     ids = {job_type: given.accept(type=job_type) for job_type in ("js", "command")}
     total = NodeCapacity(NODE, 2, 2, 0, 0, 0, 0, frozenset(ids))
-    scheduler = Scheduler(given.state, Peers(NODE), total=total, slots=2)
+    scheduler = new_scheduler(given.state, Peers(NODE), total=total, slots=2)
     host.spawn(lambda: replica, addresses.REPLICA)
     host.spawn(lambda: scheduler, addresses.SCHEDULER)
     for job_type, instance in (("command", "s1"), ("js", "s2")):

@@ -9,12 +9,12 @@ from actors.core.cluster.peers import Peers
 from actors.core.job import task_set
 from actors.core.placement import NodeCapacity
 from actors.execution.agent import ClaimsAllowed
-from actors.execution.scheduler import Scheduler
 from actors.execution.slot import Begin, Look
 from actors.runtime import LoopActor, SimHost, handles
 from actors.store.replica import Nudge
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.gpu_node import CommittingReplica
+from tests.unit.jobs.scheduling import new_scheduler
 
 pytestmark = pytest.mark.slow
 
@@ -33,7 +33,7 @@ class Node:
     def __init__(self):
         self.given, self.host = Given(), SimHost(1)
         total = NodeCapacity(NODE, ATTEMPTS, ATTEMPTS, 0, 0, 0, 0, frozenset({"command"}))
-        scheduler = Scheduler(self.given.state, Peers(NODE), total=total, slots=ATTEMPTS)
+        scheduler = new_scheduler(self.given.state, Peers(NODE), total=total, slots=ATTEMPTS)
         self.host.spawn(lambda: CommittingReplica(self.given), addresses.REPLICA)
         self.host.spawn(lambda: scheduler, addresses.SCHEDULER)
         for index in range(ATTEMPTS):

@@ -40,8 +40,8 @@ def test_who_would_be_before_a_new_one() -> None:
     node.submit(priority=40, gpu=shared(9))
     node.submit(resources=Resources(cpu_milli=10**6))
     asks = JobSpec(name="new", type="command", gpu=shared(1))
-    assert node.scheduler.before_new(asks) == 2
-    assert node.scheduler.before_new(JobSpec(name="new", type="command")) == 0
+    assert node.scheduler.explainer.before_new(asks) == 2
+    assert node.scheduler.explainer.before_new(JobSpec(name="new", type="command")) == 0
 
 
 def test_foreign_use_makes_wait_and_its_end_starts() -> None:

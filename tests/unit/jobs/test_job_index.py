@@ -10,18 +10,18 @@ from actors.core.placement import NodeCapacity
 from actors.core.store.job_terms import label_term
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
-from actors.execution.scheduler import Scheduler
 from actors.history.recorder import History
 from actors.model import keys
 from actors.model.codec import SCHEMA
 from actors.model.spec import Concurrency
 from actors.runtime import SimHost
 from tests.unit.jobs.given import NODE, Given
+from tests.unit.jobs.scheduling import new_scheduler
 
 _TOTAL = NodeCapacity(NODE, 1, 1, 0, 0, 0, 0, frozenset({"command"}))
 _ACTORS = {
     "controller": lambda state: JobHome(state, Peers(NODE)),
-    "scheduler": lambda state: Scheduler(state, Peers(NODE), total=_TOTAL),
+    "scheduler": lambda state: new_scheduler(state, Peers(NODE), total=_TOTAL),
     "history": lambda state: History(state, _SilentHistory(), None),
 }
 

@@ -126,7 +126,7 @@ def test_lent_room_is_kept_from_other_work_until_a_hold(node):
     assert node.pending() == {train, small}
     assert node.why(small)["lent"].startswith("job train was interrupted and continues")
     assert "starting" not in node.why(small)
-    assert list(node.scheduler.list_queue(9).jobs)[1:] == [train, small]
+    assert list(node.scheduler.explainer.list_queue(9).jobs)[1:] == [train, small]
     node.steer(train, steering.hold)
     assert small in node.running()
     node.steer(train, steering.release)
@@ -265,7 +265,7 @@ def test_the_second_job_of_a_free_key_is_not_about_to_start(node):
 def test_the_queue_lists_reservations_in_the_order_of_the_plan(node):
     node.submit(gpu=WHOLE, **SAVES)
     askers = [node.submit(gpu=_part(4), priority=each, preempt=True) for each in (70, 80)]
-    assert list(node.scheduler.list_queue(9).jobs)[1:] == askers[::-1]
+    assert list(node.scheduler.explainer.list_queue(9).jobs)[1:] == askers[::-1]
 
 
 def test_a_later_task_of_a_fan_out_has_a_place_in_the_queue(node):
@@ -286,7 +286,7 @@ def test_a_dry_run_with_preempt_counts_only_on_the_room_that_it_may_borrow(node,
     spec = JobSpec(
         name="new", type="command", resources=Resources(2000), priority=priority, preempt=True
     )
-    assert node.scheduler.forecast(spec)["reasons"][0]["code"] == code
+    assert node.scheduler.explainer.forecast(spec)["reasons"][0]["code"] == code
 
 
 def _request_after_a_crash(node, after_s):

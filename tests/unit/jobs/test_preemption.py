@@ -100,7 +100,7 @@ def test_nothing_is_interrupted_while_another_node_has_room(node):
         waiting,
         NODE,
         holders=[attempt],
-        room_without=node.scheduler.room_without,
+        room_without=node.scheduler._own.room,
         use_of=None,
     )
     askers = list(askers_on(here, waiting, with_queue=False))

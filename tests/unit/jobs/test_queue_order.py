@@ -37,7 +37,7 @@ def test_waiting_for_a_gpu_counts_a_point_an_hour(gpu):
     running, old = node.submit(gpu=WHOLE), node.submit(gpu=WHOLE, priority=0)
     node.settle(2.5 * HOUR_S)
     order = node.submit(gpu=gpu, priority=3), old, node.submit(gpu=gpu, priority=2)
-    assert [node.scheduler.ahead_of(each, 0) for each in order] == [0, 1, 2]
+    assert [node.scheduler._waiting.ahead_of(each, 0) for each in order] == [0, 1, 2]
     for next_ in order:
         node.end(running)
         assert list(node.running()) == [next_]

@@ -12,7 +12,7 @@ from actors.model.resources import Resources
 
 def _table(**holders):
     """Return a table with two shared slots and two for each of `a` and `b`."""
-    table = SlotTable(10, 2, {"a": Offer(2), "b": Offer(2)})
+    table = SlotTable(10, 2, {"a": Offer(2), "b": Offer(2)}, lambda index: None)
     for holder, executor in holders.items():
         table.take(table.next_slot, holder, Taken(Resources(), (), executor), "job")
     return table

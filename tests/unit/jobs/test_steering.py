@@ -25,7 +25,7 @@ def node():
 
 
 def _order(node):
-    return list(node.scheduler.list_queue(50).jobs)
+    return list(node.scheduler.explainer.list_queue(50).jobs)
 
 
 def test_the_latest_move_wins_and_a_priority_undoes_it(node):

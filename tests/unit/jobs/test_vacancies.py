@@ -16,6 +16,7 @@ from actors.model.spec import Checkpoint, JobSpec, Placement
 from tests.unit.jobs.capacities import capacity, two_nodes
 from tests.unit.jobs.given import NODE
 from tests.unit.jobs.gpu_node import GpuNode
+from tests.unit.jobs.scheduling import new_scheduler
 
 PLAIN = JobSpec(name="job", type="command", argv=("true",))
 
@@ -59,7 +60,7 @@ class NodeBesideB(GpuNode):
     """Has two slots, like its peer `b`."""
 
     def _scheduler(self) -> Scheduler:
-        return Scheduler(self.given.state, two_nodes()[1], total=capacity(NODE), slots=4)
+        return new_scheduler(self.given.state, two_nodes()[1], total=capacity(NODE), slots=4)
 
 
 def test_a_job_keeps_its_place_on_the_node_that_has_its_checkpoint() -> None:

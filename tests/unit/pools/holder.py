@@ -24,7 +24,6 @@ from actors.core.supervisor.supervisor_protocol import (
 from actors.errors import NotFound
 from actors.execution.agent import NodeAgent
 from actors.execution.pool_link import PoolLink
-from actors.execution.scheduler import Scheduler
 from actors.execution.supervisor_link import IdleExit, LinkLost, SupervisorLink
 from actors.model import keys
 from actors.model.codec import encode
@@ -36,6 +35,7 @@ from actors.store.replica import Nudge, SubmitTxn, Subscribe
 from actors.store.wakeups import Grown
 from tests.support.slots import new_slot
 from tests.unit.jobs.given import NODE, Given
+from tests.unit.jobs.scheduling import new_scheduler
 
 GIB = 2**30
 UPKEEP_S = 3600
@@ -154,7 +154,9 @@ class Holder:
             open_secret=self._open_secret,
         )
         total = NodeCapacity(NODE, 1, 1, 1000, 1000, GIB, GIB, frozenset(), name="first")
-        self.scheduler = Scheduler(self.state, Peers(NODE), total=total, add_slot=self._add_slot)
+        self.scheduler = new_scheduler(
+            self.state, Peers(NODE), total=total, add_slot=self._add_slot
+        )
         agent = NodeAgent(
             self.state,
             peers=Peers(NODE),
