@@ -295,7 +295,7 @@ class ExecutorSlot(LoopActor):
         held, exit_ = attempt.supervisor.held, attempt.supervisor.exit
         if attempt.files is not None:
             yield from attempt.files.copy_while(is_running=held is not None and exit_ is None)
-        if exit_ is not None:
+        if exit_ is not None and attempt.archive.step == "due":
             yield from attempt.archive.request(exit_)
         if attempt.archive.delays_finish:
             return
@@ -346,8 +346,8 @@ class ExecutorSlot(LoopActor):
         supervisor, files = attempt.supervisor, attempt.files
         if supervisor.last_sent == "start":
             return
-        yield from attempt.read_batch()
-        if attempt.lacks_records:
+        if attempt.must_read_batch():
+            yield from attempt.read_batch()
             return
         if files is not None and files.lacks_checkpoint:
             yield from self._kill(attempt, NO_CHECKPOINT)
@@ -439,7 +439,8 @@ class ExecutorSlot(LoopActor):
         """Clean up after an attempt that is gone from the store and no longer runs."""
         exit_ = attempt.supervisor.exit
         if attempt.supervisor.held is not None:  # else it has no log
-            yield from attempt.archive.request(exit_)
+            if attempt.archive.step == "due":
+                yield from attempt.archive.request(exit_)
             if attempt.archive.step != "done":
                 return
         if attempt.may_have_folder:

@@ -39,9 +39,7 @@ class AttemptArchive:
         self._has_failed = False
 
     def request(self, exit_: ExitRecord | None) -> Iterator[Effect]:
-        """Ask for the archive, unless it is under way or done, or there is nothing to keep."""
-        if self.step != "due":
-            return
+        """Ask for the archive, which is due, unless there is nothing to keep."""
         output = output_to_file(exit_, self._spec)
         log_seq = exit_.log_seq if exit_ is not None else 0
         needs_copy = self._is_worker()  # even of an empty log, or readers couldn't tell that it is

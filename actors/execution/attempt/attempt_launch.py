@@ -47,8 +47,7 @@ class LaunchBuilder:
 
     def build(self, attempt: SlotAttempt, *, adopts: bool, waited_s: float, now_ms: int) -> Launch:
         """Return the launch. Raises Unavailable while the encryption key is on its way."""
-        key, spec = attempt.key, attempt.spec
-        job_id, index, n = keys.attempt_parts(key)
+        key, job_id, spec = attempt.key, attempt.job_id, attempt.spec
         entry = self._view.get(keys.job(job_id))
         trace = run = step = nominal = date = ""
         if entry is not None:
@@ -63,8 +62,8 @@ class LaunchBuilder:
             can=attempt.supervisor.can,
             may_wait=adopts or waited_s < limits.SECRETS_WAIT_S,
             job_id=job_id,
-            task_index=index,
-            n=n,
+            task_index=attempt.task,
+            n=attempt.n,
             fence=attempt.fence,
             node=self._node_name,
             trace=job.attempt_span(job.job_span(job_id, trace), key),

@@ -32,17 +32,13 @@ class AttemptSupervisor:
         self.address = addresses.supervisor(executor)
         self.is_connected = False
         self.held: Held | None = None  # None if it isn't known to have the attempt
+        self.exit: ExitRecord | None = None  # that of `held`, which most steps read
         self.instance = ""
         self.epoch = 0  # under which it holds its pool
         self.can: frozenset[str] = frozenset()
         self.last_sent: Literal["nothing", "start", "kill"] = "nothing"
         self._sent_timeout_ms = 0
         self._link = 0
-
-    @property
-    def exit(self) -> ExitRecord | None:
-        """The exit record, if the attempt has exited."""
-        return self.held.exit if self.held is not None else None
 
     def follow(self) -> Tell:
         """Ask for a `HeldNow` now, at the attempt's exit, and on every new link."""
@@ -54,12 +50,13 @@ class AttemptSupervisor:
             self.last_sent, self._sent_timeout_ms = "nothing", 0
         self.is_connected = True
         self.held, self.instance, self._link = message.held, message.instance, message.link
+        self.exit = message.held.exit if message.held is not None else None
         self.can, self.epoch = message.can, message.epoch
 
     def start(self, launch: Launch) -> Tell:
         """Start the attempt. It counts as registered, unless a new link shows otherwise."""
         self.last_sent = "start"
-        self.held = Held(self._attempt, self._fence, "registered")
+        self.held, self.exit = Held(self._attempt, self._fence, "registered"), None
         return Tell(self.address, Start(self._attempt, self._fence, launch))
 
     def set_timeout(self, timeout_ms: int) -> Iterator[Effect]:

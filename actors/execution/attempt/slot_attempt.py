@@ -54,7 +54,7 @@ class SlotAttempt:
         self._directories = directories
         self.key = key
         self.fence = fence
-        self.job_id, self._task, self._n = keys.attempt_parts(key)
+        self.job_id, self.task, self.n = keys.attempt_parts(key)
         entry = view.get(keys.spec(self.job_id))
         assert entry is not None, "an attempt has its spec"
         self.spec = spec = entry.record
@@ -86,18 +86,15 @@ class SlotAttempt:
             return True
         return self.spec.executor == "container" and self._directories is not None
 
-    @property
-    def lacks_records(self) -> bool:
-        """Whether the start has to wait for `read_batch`."""
+    def must_read_batch(self) -> bool:
+        """Return whether the start has to wait for `read_batch`."""
+        if self.batch is None and self.spec.batch is not None:
+            self.batch = BatchInput(self._view, self.job_id, self.n, self.spec.batch)
         return self.batch is not None and not self.batch.is_complete
 
     def read_batch(self) -> Iterator[Effect]:
-        """Ask for the next records, if the attempt processes a batch."""
-        if self.spec.batch is None:
-            return
-        if self.batch is None:
-            self.batch = BatchInput(self._view, self.job_id, self._n, self.spec.batch)
-        if self.lacks_records and (fetch := self.batch.request()):
+        """Ask for the next records of the attempt's batch, unless a read is under way."""
+        if self.batch is not None and (fetch := self.batch.request()):
             yield Ask(addresses.TOPIC_ROUTER, fetch, BatchStep(self.key))
 
     def as_held(self) -> job.HeldAttempt | None:
@@ -142,7 +139,7 @@ class SlotAttempt:
             phase=self.phase,
             phase_s=round(now_s - self._phase_since_s, 3),
             job=self.job_id,
-            task=self._task,
-            attempt=self._n,
+            task=self.task,
+            attempt=self.n,
             problem=self.end.problem if self.phase == "recording" else "",
         )
