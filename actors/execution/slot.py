@@ -3,7 +3,7 @@
 The scheduler claims an attempt and gives it to a free slot. The slot has it run by the job
 supervisor, a separate process that outlives the node's, and records how it ended. Whenever the
 attempt changes in the store or at the job supervisor, the slot compares the two and takes the next
-step: start, watch, kill, finish, report as lost, or release (see `actors/core/job/attempt/slot.py`).
+step: start, watch, kill, finish, report as lost, or release. `slot_action` decides which.
 
 So a slot keeps nothing that must survive a restart. It gets `Begin` again, and finds the attempt
 still running, or its exit record. The parts of an attempt are in `actors/execution/attempt`.
