@@ -182,7 +182,7 @@ class Scheduler(StoreActor):
             state, table, waiting, rooms, calls, claimer, self._monotonic_ms, _decide_in
         )
         self._dispatcher = Dispatcher(
-            state, own.node, readiness, table, waiting, rooms.others, placer.turns, placer.vacancies
+            state, own.node, readiness, table, waiting, rooms.remote, placer.turns, placer.vacancies
         )
         self.explainer = Explainer(state, readiness, table, waiting, rooms, now_ms)
 
@@ -200,13 +200,14 @@ class Scheduler(StoreActor):
             if with_queue:
                 yield from self._room_maker.spare_servers()
             return
-        if advice := self._room_maker.consult(with_queue=with_queue):
-            yield from self._room_maker.carry_out(advice)
+        if planned := self._room_maker.consult(with_queue=with_queue):
+            yield from self._room_maker.carry_out(planned)
         yield from self._lender.lend()
         yield from self._placer.fill_free_slots()
-        yield from self._placer.start_awaited_servers()
-        if advice:
-            yield from self._room_maker.start_passing(advice)
+        if self._waiting.awaited:
+            yield from self._placer.start_awaited_servers()
+        if planned:
+            yield from self._room_maker.start_passing(planned)
 
     def _update_queue(self) -> Iterator[Effect]:
         """Apply the changes to the queue that no commit announces, such as the end of a wait."""
@@ -285,7 +286,7 @@ class Scheduler(StoreActor):
         Only a single node does this. In a cluster, all nodes have to place work from the same view.
         """
         yield from self.read_feed()
-        has_no_peers = not self._rooms.others.others()
+        has_no_peers = not self._rooms.remote.others()
         self._has_new_room |= has_no_peers and self._slots.free_early(message.frees)
         may_claim = has_no_peers and not self._readiness.obstacle and self.has_read_feed
         claimed = self._claimer.claim_new(message.txn) if may_claim else None

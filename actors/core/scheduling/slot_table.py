@@ -129,6 +129,8 @@ class SlotTable:
     @property
     def waits(self) -> list[Wait]:
         """The waits of the attempts that still use the node's room."""
+        if not self.reported_waits:
+            return []
         held = [wait for wait in self.reported_waits if wait.attempt in self._local]
         return [wait for wait in held if wait.attempt not in self.ending]
 

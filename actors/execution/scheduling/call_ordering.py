@@ -70,9 +70,9 @@ class CallOrdering:
     def _follow(self, order: CallOrder) -> None:
         self.order, own = order, self._rooms.own
         own.deferred = order.deferred.get(own.node, frozenset())
-        self._rooms.others.deferred = order.deferred
+        self._rooms.remote.deferred = order.deferred
 
     def _running_calls(self) -> Counter[str]:
-        attempts_on = self._rooms.others.attempts_on
+        attempts_on = self._rooms.remote.attempts_on
         elsewhere = (key for node in self._peers.alive() for key in attempts_on(node))
         return running_calls(self._view, (*self._slots.taken, *elsewhere))

@@ -91,6 +91,8 @@ class OwnRoom:
     @property
     def idle_workers(self) -> list[GpuWorker]:
         """The GPU workers that have no call."""
+        if not self.workers.listed:
+            return []
         return [worker for worker, call in self.worker_calls.items() if not call]
 
     def unwanted_workers(self, idle: Iterable[GpuWorker]) -> dict[str, str]:

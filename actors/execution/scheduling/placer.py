@@ -59,7 +59,7 @@ class Placer:
         if not (free := self._slots.free_for(backlog.executors)):
             return
         now_ms = self._monotonic_ms()
-        others = self.turns.speaking(self._rooms.others.takers(), now_ms)
+        others = self.turns.speaking(self._rooms.remote.takers(), now_ms)
         next_ms, length, keeping = None, -1, list[int]()
         while free and len(backlog) != length:
             length = len(backlog)
@@ -97,7 +97,7 @@ class Placer:
 
     def _best_node(self, new: Candidate, gone: Collection[str]) -> str:
         """Return the node on which a job would be placed once these attempts are gone, or ""."""
-        others = self.turns.speaking(self._rooms.others.others(gone), self._monotonic_ms())
+        others = self.turns.speaking(self._rooms.remote.others(gone), self._monotonic_ms())
         placed = place([new], [self._rooms.own.room(without=gone), *others], 1)
         return placed[0].nodes[0] if placed else ""
 

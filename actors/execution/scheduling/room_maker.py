@@ -28,7 +28,7 @@ from actors.model.gpu import GpuWorker
 from actors.runtime import Effect, Tell
 
 
-class Advice(NamedTuple):
+class NodePlans(NamedTuple):
     """The planner's plans, with the snapshot of this node for which it made them."""
 
     node: Tenancy
@@ -54,7 +54,7 @@ class RoomMaker:
         self._claimer = claimer
         self._now_ms = now_ms
 
-    def consult(self, *, with_queue: bool) -> Advice | None:
+    def consult(self, *, with_queue: bool) -> NodePlans | None:
         """Plan for the work that may get room out of turn, and `with_queue` for all waiting work.
 
         Return None if there is nothing to plan for.
@@ -64,13 +64,13 @@ class RoomMaker:
             with_queue = True  # the key's first job may need the room of an idle server
         if not (with_queue or waiting.has_booked_room or len(waiting.preemptors)):
             return None
-        node, others = rooms.tenancy(), rooms.open_parts(rooms.others.takers())
+        node, others = rooms.tenancy(), rooms.open_parts(rooms.remote.takers())
         answers = rooms.plans(node, others, with_queue=with_queue)
-        return Advice(node, [answer for answer in answers if isinstance(answer, Plan)])
+        return NodePlans(node, [answer for answer in answers if isinstance(answer, Plan)])
 
-    def carry_out(self, advice: Advice) -> Iterator[Effect]:
+    def carry_out(self, planned: NodePlans) -> Iterator[Effect]:
         """Claim the work whose room is free, and make room for the rest."""
-        node, plans = advice
+        node, plans = planned
         for plan in plans:
             if plan.step == "start":
                 yield from self._start(plan)
@@ -83,9 +83,9 @@ class RoomMaker:
             self._rooms.about_to_reserve = change.booked
             yield from self._submitter.submit(PREEMPTION, change.txn)
 
-    def start_passing(self, advice: Advice) -> Iterator[Effect]:
+    def start_passing(self, planned: NodePlans) -> Iterator[Effect]:
         """Give the room that the queue has left to the jobs that could displace work for it."""
-        for plan in advice.plans:
+        for plan in planned.plans:
             if plan.step == "pass" and fits(plan.asker.spec, self._rooms.open_here()):
                 yield from self._start(plan)
 

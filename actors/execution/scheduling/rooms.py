@@ -21,10 +21,10 @@ PREEMPTION: Final = "preemption"  # the entity of every change to a reservation
 
 
 class Rooms:
-    """`server_uses` returns the activity of this node's servers.
+    """Combines this node's `own` room with the `remote` room of the others.
 
-    `undecided` returns whether the scheduler has a pending transaction for an entity. While a
-    change to the reservations is pending, this node's room is booked as in `about_to_reserve`.
+    `server_uses` returns the activity of this node's servers. While a change to the reservations
+    is `undecided`, this node's room is booked as in `about_to_reserve`.
     """
 
     def __init__(
@@ -39,7 +39,7 @@ class Rooms:
         now_ms: Callable[[], int],
     ) -> None:
         self.own = own
-        self.others = Room(view, peers)
+        self.remote = Room(view, peers)
         self.server_uses = server_uses
         self.about_to_reserve: Mapping[str, Booking] = {}
         self._view = view
@@ -51,7 +51,7 @@ class Rooms:
 
     def everywhere(self) -> list[NodeRoom]:
         """Return the total and free capacity of this node and of all other live nodes."""
-        return [self.own.room(), *self.others.others()]
+        return [self.own.room(), *self.remote.others()]
 
     def open_here(self) -> NodeRoom:
         """Return this node's free capacity that is neither reserved nor lent."""
@@ -68,7 +68,7 @@ class Rooms:
     def reserving(self) -> set[str]:
         """Return the records of the work for which a node that could start it is making room."""
         records = set(self.about_to_reserve if self._undecided(PREEMPTION) else ())
-        for node in (self.own.node, *(room.node for room in self.others.takers())):
+        for node in (self.own.node, *(room.node for room in self.remote.takers())):
             records.update(work.key for work, _ in self._waiting.reserving(node))
         return records
 
@@ -98,10 +98,10 @@ class Rooms:
             self._view,
             self._waiting,
             other.node,
-            holders=self.others.attempts_on(other.node),
-            room_without=partial(self.others.without, other.capacity),
+            holders=self.remote.attempts_on(other.node),
+            room_without=partial(self.remote.without, other.capacity),
             use_of=partial(self._reported_use, other.node),
-            workers=own.workers.tenants(self.others.idle_workers_on(other.node), now_ms),
+            workers=own.workers.tenants(self.remote.idle_workers_on(other.node), now_ms),
             now_ms=now_ms,
         )
 
