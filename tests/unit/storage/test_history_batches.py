@@ -10,10 +10,12 @@ from hypothesis import strategies as st
 
 from actors import limits
 from actors.core.history.history import (
+    Batch,
     EndedJob,
     EndedTask,
     Filling,
     Happened,
+    Item,
     NodeSample,
     Position,
     read_items,
@@ -135,6 +137,39 @@ def test_values_of_the_environment_stay_out() -> None:
     assert b"hush-hush" not in msgspec.msgpack.encode(batch)
     (job,) = (item for item in read_items(batch) if isinstance(item, EndedJob))
     assert job.spec.environment == {"KEY": ""}
+
+
+def _call(number: int, code: bytes) -> EndedJob:
+    job = Job(state="failed", since_ms=9, name="j", type="python", submitted_ms=1)
+    spec = JobSpec(name="j", type="python", module_digest=code[:1].decode())
+    return EndedJob(str(number), number, job, spec, None, None, code=code)
+
+
+def _filled(calls: list[EndedJob], *, shares_code: bool) -> Batch:
+    filling = Filling(shares_code=shares_code)
+    all(filling.add([call]) for call in calls)
+    return Batch(Position(), Position(), filling.items)
+
+
+def test_a_batch_carries_a_module_once_but_each_job_gets_it() -> None:
+    first, second = b"a" * 1000, b"b" * 1000
+    calls = [_call(*each) for each in enumerate([first, second, b"", first, second, first])]
+    batch = _filled(calls, shares_code=True)
+    assert read_items(batch) == calls
+    assert [msgspec.msgpack.encode(batch).count(code) for code in (first, second)] == [1, 1]
+
+
+def test_the_repeated_code_of_a_batch_is_bounded() -> None:
+    code = b"a" * (limits.HISTORY_BATCH_BYTES // 2)
+    batch = _filled([_call(number, code) for number in range(100)], shares_code=True)
+    assert len(read_items(batch)) == 17
+
+
+def test_an_older_reader_never_gets_a_job_without_its_code() -> None:
+    calls, older = [_call(0, b"a"), _call(1, b"a")], msgspec.msgpack.Decoder(Item)
+    assert list(map(older.decode, _filled(calls, shares_code=False).items)) == calls
+    with pytest.raises(msgspec.ValidationError):
+        older.decode(_filled(calls, shares_code=True).items[1])
 
 
 def test_one_item_goes_however_large(monkeypatch: pytest.MonkeyPatch) -> None:
