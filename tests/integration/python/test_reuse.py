@@ -13,7 +13,7 @@ import pytest
 import jobd
 from actors.backends.job_supervisor.commands.cgroup import Cgroups
 from jobd.client import Client
-from tests.integration.node_process import Refused, running, until
+from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.integration.python import workflows
 from tests.integration.python.jobs import log_of, submit_code
 from tests.support.parts import need
@@ -92,6 +92,66 @@ def test_each_call_has_its_own_log_files_usage_and_outcome(calls):
     assert short["cpu_ms"] < long["cpu_ms"]
     assert calls.value() == pid != calls.value(reuse=False)
     assert "new process, because it uses artifacts" in calls.log("0", artifacts=["out"])
+
+
+@pytest.mark.parametrize("size", [0, 4030, 4031, 4096, 100_000])
+def test_an_output_of_any_size_is_that_of_its_own_call(calls, size):
+    pid = calls.value()
+    assert calls.value(f"'x' * {size}") == "x" * size
+    assert calls.value() == pid
+
+
+def test_only_a_large_output_needs_a_file(calls):
+    calls.value("KEPT.append(os.open(os.environ['JOBD_OUTPUT'], os.O_CREAT | os.O_RDWR))")
+    assert calls.value("os.fstat(KEPT[-1]).st_size") == 0
+    calls.value("KEPT.append(os.open(os.environ['JOBD_OUTPUT'], os.O_CREAT)) or 'x' * 5000")
+    assert calls.value("os.fstat(KEPT[-1]).st_size") == 5002
+
+
+@pytest.mark.parametrize(
+    "deed",
+    [
+        "os.system('printf \"jobd-note own\\\\n1\" >$JOBD_OUTPUT')",
+        "os.system('sleep 0.1 &')",
+        "leave(threading.Timer(60, print))",
+    ],
+)
+def test_the_result_is_the_output_whatever_else_the_call_has_done(calls, deed):
+    job = calls.job(f"[{deed}, 7][1]")
+    assert calls.node.call("GET", f"/jobs/{job['id']}/output") == 7
+    assert "own" not in (job["detail"] or "")
+
+
+@pytest.mark.parametrize("padding", [0, 5000])
+def test_an_output_with_a_secret_is_rejected(calls, client, padding):
+    client.secrets.put("returned", b"a-long-value")
+    calls.keys["environment"] = {"KEY": {"secret": "returned"}}
+    for name in ("KEY", "JOBD_TOKEN"):
+        job = calls.job(f"os.environ['{name}'] + ' ' * {padding}")
+        assert job["state"] == "failed" and "the value of a secret" in job["detail"]
+
+
+@pytest.mark.slow
+def test_the_limit_on_outputs_applies_to_a_small_output(tmp_path):
+    node = NodeProcess(tmp_path / "n").lower(OUTPUT_BYTES=100)
+    try:
+        calls = _Calls(node.start(), "")
+        assert calls.value("'x' * 98") == "x" * 98
+        assert "larger than 100 bytes" in calls.job("'x' * 99")["detail"]
+    finally:
+        node.end()
+
+
+def test_a_log_arrives_while_its_call_runs_however_earlier_workers_have_ended(calls):
+    """The pipes of a new worker get the numbers of those that were closed."""
+    for end in ("os._exit(1)", "os.close(1)", "leave_task()", "os.system('sleep 0.1 &')"):
+        pid = calls.value()
+        os.kill(pid, signal.SIGKILL)
+        until(lambda pid=pid: not Path(f"/proc/{pid}").exists())
+        for _ in range(2):  # each write is more than a pipe holds
+            log = calls.log("os.write(1, b'a\\n' * 40_000), os.write(2, b'b\\n' * 40_000)")
+            assert log.startswith("a\n")
+        calls.job(end)
 
 
 def test_native_code_finds_each_calls_variables_in_the_same_memory(calls):
