@@ -3,6 +3,9 @@
 `jobctl run --build .` is compared with `docker build` and `docker run` on the node's machine. Both
 use BuildKit and the same engine, whose cache has the step that stands for installing packages. They
 take turns. Run it as root. The parts of JobD's time come from the job's log.
+
+In the published run, JobD's excess over Docker's time was 0.55 in `jobctl` (mostly its imports),
+0.05 in scheduling, 0.15 in the build and 0.1 in the container's start.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@ unchanged. Both sync every write before they answer. Writes are puts of 200 B: e
 h2load or grpcio, to the leader alone; JobD's from actors of one node or of all, which is where its
 own writes come from, and from users through the client library, at one node or spread over all.
 Rounds alternate and medians are compared: trust the ratios of one run.
+
+The client library is compared with grpcio, which writes the same 10,000 keys to etcd's leader.
 """
 
 from __future__ import annotations

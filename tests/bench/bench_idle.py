@@ -3,6 +3,10 @@
 Run: scripts/bench idle [--minutes M]. The node runs a job of each type, answers a query, and is
 then left alone. Wake-ups and CPU time are those of the last fifth of the wait. The container gets
 its own engine (scripts/engine: Debian and root), whose processes don't count.
+
+On an idle node, the history process returns for 20 seconds once or twice an hour, and the job
+supervisor for containers once an hour for eleven minutes. A node that has used topics wakes up
+more often.
 """
 
 from __future__ import annotations

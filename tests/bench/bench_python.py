@@ -4,6 +4,12 @@ Run: scripts/bench python [PART...]. By default, all parts with a goal run. A fi
 for one call in all processes, including the client, as the median of alternating rounds. In
 `calls`, `django`, `torch` and `commands`, the node's retention is full.
 docs/reference/performance.md describes the method.
+
+Each client checks every result. The empty function has an argument, a result and a module of
+20 KiB. The Django task makes a query and sends a mail, in a project of 200 files. To fill the
+retention, the store gets copies of a job that really ran. Such a node costs about as much as a
+node that has run all of those jobs. In `embed`, each system has one worker, which keeps
+all-MiniLM-L6-v2 loaded in ONNX Runtime on one CPU thread.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@ Run: scripts/bench regressions [PART...] [--against CHECKOUT] [--pairs N] [--rou
 Both are installed from wheels, and run each round at the same time, so that the machine's noise
 affects them alike. Each pair of nodes is new, because a process's memory layout alone can change
 its speed by a percent or two. `failover` and `idle` mostly wait, so they run only if you name them.
+
+On a busy machine, rely on CPU time and memory instead of elapsed time. Python's imports dominate
+the restart with a short queue, so confirm a slower restart with `--queued 100000`.
 """
 
 from __future__ import annotations

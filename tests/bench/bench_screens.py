@@ -2,6 +2,8 @@
 
 Run: scripts/bench screens [--rounds N]. The list has a full page of jobs, half of which are steps.
 Both versions take turns, ten times in each round, and each ratio is the median of these pairs.
+
+On two idle cores, 0.7.0 took 1.00 times as long as 0.6.0, and used 0.99 times the CPU time.
 """
 
 from __future__ import annotations

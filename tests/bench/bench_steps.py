@@ -2,6 +2,9 @@
 
 Run: scripts/bench steps [--release VERSION] [--nodes N] [--steps N] [--rounds N]. Both clusters run
 at once, and take turns. The CPU time is that of the nodes, without job supervisors and jobs.
+
+On three nodes, a step of a chain of 100 takes one consensus command. It costs half the nodes' CPU
+time of a release that needed three commands.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 `scripts/bench tunnel [ROUNDS]` needs root, `tc`, `iptables` and Debian's openssh-server. The
 machines are network namespaces. SSH gets a forwarded port in the PC's router; JobD needs none.
+
+No node may be declared lost during the downloads over a slow uplink. A download that nobody reads
+holds 1.2 to 1.4 MiB in `jobctl` and in the job's node, and 2.7 MiB in the node between them, apart
+from the kernel's socket buffers. Most of that is in the fixed buffers of aiohttp and TLS.
 """
 
 from __future__ import annotations
