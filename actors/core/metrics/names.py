@@ -1,4 +1,12 @@
-"""The words that mark a number as the result of a training, and say which phase it belongs to."""
+"""The words that mark a number as the result of a training, and say which phase it belongs to.
+
+The sample behind the figures in docs/reference/curves.md has 30 logs, which were chosen before they
+were read. Twenty are the first usable files with names such as `train.log` in an index of GitHub,
+and ten are excerpts from the first search hits for ten common tools. Of the six without a curve,
+four are tables, one doesn't call its loss a loss, and one has a single epoch. The false percentage
+is that of an opening evaluation. The nine further logs have no progress bar, and gave neither a
+mixed curve nor a percentage.
+"""
 
 from __future__ import annotations
 
