@@ -1,6 +1,9 @@
 """Record the steps that an installation has skipped, so that each job there is told of them.
 
 The records are empty files, because a job supervisor must not trust the text of a user's file.
+
+If `requirements.txt` names the project, as in `-e .`, the dependencies in its `setup.py` are never
+skipped, so the job fails instead.
 """
 
 from __future__ import annotations
