@@ -3,6 +3,9 @@
 Each side pings, and gives up only after it has waited in vain for any message. A side that isn't
 reading, because its own reader is slow, waits for nothing and still pings. A stalled reader thus
 keeps its tunnel, while a machine that has fallen asleep loses it.
+
+The side that receives `done` or `failure` closes the WebSocket. If the sender closed it, a late
+ping would provoke a TCP reset, which discards the data that a slow reader hasn't fetched yet.
 """
 
 from __future__ import annotations
