@@ -1,6 +1,9 @@
 """Find the files of this machine that a job's command names, but that the job doesn't get.
 
 The specs here haven't been validated, so malformed parts are skipped for the node to refuse.
+
+`jobctl` tells how to send such a file after a failure. It does so at once if the user saves a
+definition, starts a sweep, or detaches on a terminal.
 """
 
 from __future__ import annotations
