@@ -4,9 +4,10 @@ Rules:
 - Two runs meet in a folder if both have a file of the same name there. A job also meets each job
   that it continues, because it has deleted those files of that job that it lacks.
 - The other run's files get a warning if the job lacks them.
-- Files that the job has merely carried along are only named, because it may build on them, or may
-  have written the same bytes again. They get a warning if the job has begun their numbered series
-  anew, and has stopped before them.
+- Nothing tells a file that the job has carried along from one that it has written again with the
+  same bytes, as trainers do with their settings. Such files therefore count only in a numbered
+  series of which the job has written other members. They are named, and get a warning if the job
+  has begun that series anew, and has stopped before them.
 """
 
 from __future__ import annotations
@@ -70,12 +71,17 @@ class Mixture:
         )
 
     def fact(self) -> str:
-        """Name the other carried files of each run that the job has partly replaced."""
+        """Name the other carried members of a series, if the job has partly replaced their run."""
         rewritten = _by_folder(self._written)
+        members = set(filter(None, map(_member_of, self._written)))
+        series = {_series_of(member) for member in members}
         files = {
             path: job_id
             for path, job_id in self._carried.items()
             if path not in self._outdated
+            and (member := _member_of(path))
+            and member not in members
+            and _series_of(member) in series
             and any(job_id in jobs for jobs in _around(path, rewritten))
             and not self._continues(job_id)
         }
@@ -109,6 +115,16 @@ class Mixture:
 
 def _in_series(path: str) -> tuple[str, list[int]]:
     return _NUMBER.sub("0", path), list(map(int, _NUMBER.findall(path)))
+
+
+def _member_of(path: str) -> PurePosixPath | None:
+    """Return the innermost file or folder of a path that has a number in its name."""
+    file = PurePosixPath(path)
+    return next((each for each in (file, *file.parents) if _NUMBER.search(each.name)), None)
+
+
+def _series_of(member: PurePosixPath) -> PurePosixPath:
+    return member.with_name(_NUMBER.sub("0", member.name))
 
 
 def _by_folder(jobs: Mapping[str, str]) -> _Folders:

@@ -61,7 +61,6 @@ EXTRA_LINES = {
     "your files that were left out": r"Left out \(.*",
     "rule 5: a download that a job gets": r"The job starts with an earlier download of .*",
     "rule 5: a replaced download": r"The previous download of .* is now in .*",
-    "rule 5: files of two runs": r"These files are unchanged from an earlier run: .*",
     "rule 9: the job that a name means": r"\S+ means job .*",
 }
 # These commands show what you have asked for, so the rule isn't about them.

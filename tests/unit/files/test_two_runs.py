@@ -115,11 +115,14 @@ WARNED, NAMED = "beside the new files", "unchanged from an earlier run"
         "it is another task's": ("0/w 0/old 1/old", "w", {"inside": "0"}, "0/old", ""),
         "a resume has deleted a file": ("r/old", "r/new", {"resumes": "A"}, "r/old", ""),
         "the job has made the same bytes": ("r/w r/b", "r/w r/b=A", {}, "", ""),
-        "it was sent a file and left it": ("r/w r/b", "r/w r/b=A", {"sent": "r/b=A"}, "", "r/b"),
-        "it has got that from the job": ("r/w r/b", "r/w r/b=A", {"spec": from_job}, "", "r/b"),
-        "in a subfolder": ("r/w r/d/b", "r/w r/d/b=A r/d/new", {"spec": from_job}, "", "r/d/b"),
-        "it has only added files": ("r/b", "r/b=A r/new", {"spec": from_job}, "", ""),
-        "a resume builds on its own files": ("r/w r/b", "r/w r/b=A", {"resumes": "A"}, "", ""),
+        "it may have written a sent file again": ("w b", "w b=A", {"sent": "b=A"}, "", ""),
+        "or one in a numbered folder": ("1/w 1/b", "1/w 1/b=A 2/w 2/b", {"spec": from_job}, "", ""),
+        "or one whose number is in no series": ("w gpt2", "w gpt2=A", {"spec": from_job}, "", ""),
+        "it was sent a series and went on": ("w e1", "w e1=A e2", {"sent": "e1=A"}, "", "e1"),
+        "it has got that from the job": ("w e1", "w e1=A e2", {"spec": from_job}, "", "e1"),
+        "a series of folders": ("r/w r/1/b", "r/w r/1/b=A r/2/b", {"spec": from_job}, "", "r/1/b"),
+        "it has only added files": ("r/e1", "r/e1=A r/e2", {"spec": from_job}, "", ""),
+        "a resume builds on its own files": ("w e1", "w e1=A e2", {"resumes": "A"}, "", ""),
         "it has begun a series anew": ("e-1 e-2", "e-1 e-2=A", {"spec": from_job}, "e-2", ""),
         "it has gone beyond the old file": (
             "e-1 e-2 e-3",
@@ -154,8 +157,8 @@ def test_only_an_unchanged_file_of_another_job_is_left_over(job_id, edits, folde
 
 @pytest.mark.parametrize("job_id", ["A", "B"])
 def test_a_job_has_not_started_with_its_own_files_or_those_of_a_later_job(job_id, folder):
-    folder.get("B", "r/w r/b")
-    folder.get(job_id, "r/w=new r/b=B", spec=from_job)
+    folder.get("B", "r/w r/e1")
+    folder.get(job_id, "r/w=new r/e1=B r/e2", spec=from_job)
     assert not folder.named(NAMED)
 
 
