@@ -13,7 +13,7 @@ from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.engines import running_engine
 from tests.integration.containers.jobs import IMAGE, ended, lines, submit
 from tests.integration.containers.variants import RUNS_ALL, outside_ci, variant
-from tests.integration.job_files.conftest import artifacts, kept_files, work_directories
+from tests.integration.job_files.conftest import artifacts, kept_files, succeeded, work_directories
 from tests.integration.node_process import running, until
 from tests.support.jobctl import Laptop
 
@@ -91,6 +91,20 @@ def test_secrets_volumes_and_the_checkpoint_are_not_copied(costly_node):
     job = ended(node, script, files=[{"secret": "key", "target": "/app/key"}], **keys)
     assert lines(node, job) == ["job", "1"]
     assert kept_files(node, job["id"]) == {"jobd-container/app/model": b"job\n"}
+
+
+@pytest.mark.parametrize("folders", ["/out /data /app", variant("/")])
+def test_a_download_names_the_files_whose_names_are_not_utf8(
+    costly_node, engine, tmp_path, folders
+):
+    engine.build("writer", project(tmp_path, "WORKDIR /app\nVOLUME /data", {}))
+    script = f"""x=$(printf '\\377'); mkdir -p /out /in/dir$x; echo 1 | tee good /in/dir$x/inner
+    for folder in {folders}; do echo 1 >$folder/bad$x; done"""
+    jobctl = Laptop(costly_node, tmp_path)
+    job_id = succeeded(costly_node, submit(costly_node, script, image="writer"))
+    said = jobctl("job", "download", job_id, "--folder", "--to", "got", code=0).err
+    assert said.count("bad?: ") == len(folders.split()) and "dir?/inner: " in said, said
+    assert [path.read_text() for path in (tmp_path / "got").rglob("good")] == ["1\n"]
 
 
 @outside_ci

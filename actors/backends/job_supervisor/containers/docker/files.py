@@ -73,7 +73,7 @@ def archive_at(client: APIClient, container: str, path: str) -> Iterator[Iterato
     """
     url = client._url("/containers/{0}/archive", container)
     headers = {"Accept-Encoding": "identity"}
-    with client._get(url, params={"path": path}, headers=headers, stream=True) as response:
+    with client._get(url, params=_query(path), headers=headers, stream=True) as response:
         client._raise_for_status(response)
         yield client._stream_raw_result(response, PIECE_BYTES, False)
 
@@ -99,8 +99,12 @@ def link_target(client: APIClient, container: str, path: str) -> str:
 
 def _head(client: APIClient, container: str, path: str) -> Response:
     url = client._url("/containers/{0}/archive", container)
-    answer: Response = client.head(url, params={"path": path}, timeout=_ANSWER_S)
+    answer: Response = client.head(url, params=_query(path), timeout=_ANSWER_S)
     return answer
+
+
+def _query(path: str) -> dict[str, bytes]:
+    return {"path": path.encode(errors="surrogateescape")}  # a name in an archive may be no UTF-8
 
 
 def real_path(client: APIClient, container: str, path: str) -> str:

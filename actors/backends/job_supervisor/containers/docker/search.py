@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import io
 import posixpath
+import re
 import tarfile
 from collections.abc import Collection, Generator, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
@@ -41,6 +42,9 @@ _DELETED: Final = 2  # a kind of change
 _FEW_ROOTS: Final = 32  # for more paths, one archive of their folder is faster
 _MANY_ROOTS: Final = 256  # for more, even a folder with an avoided one inside is read whole
 _GLANCE_BYTES: Final = 8 * 1024 * 1024  # of a folder's archive; for more, `changes_of` is faster
+# The engine's list of changes has this mark for each byte that isn't UTF-8. Archives have the byte.
+_MARK: Final = "\ufffd"
+_RAW_BYTE: Final = re.compile("[\udc80-\udcff]")
 
 _Members = Iterator[tuple[tarfile.TarInfo, TarReader]]  # each with the reader of its data
 
@@ -141,7 +145,7 @@ class Matches:
 
     def _written_roots(self, written: Written) -> list[str]:
         """Return a few paths that contain all written matches."""
-        paths = {*self._changed, *self._roots_in_volumes(written)}
+        paths = {*map(_requestable, self._changed), *self._roots_in_volumes(written)}
         avoided = (self._relative(e) for e in written.avoided if is_within(e, [self._base]))
         holders = {folder for path in avoided if path for folder in ("", *folders_above([path]))}
         by_top = _grouped(paths, "")
@@ -169,7 +173,7 @@ class Matches:
             return False
         if is_within(self._absolute(member.name), written.volumes):
             return member.mtime >= self._started_s
-        return member.name in self._changed
+        return member.name in self._changed or _as_listed(member.name) in self._changed
 
     def _note_if_unwritten(self, member: tarfile.TarInfo) -> None:
         written = self._search.written
@@ -293,6 +297,16 @@ class Matches:
 
     def _relative(self, path: str) -> str:
         return path.removeprefix(self._base).strip("/")
+
+
+def _as_listed(path: str) -> str:
+    return _RAW_BYTE.sub(_MARK, path)
+
+
+def _requestable(path: str) -> str:
+    """Return a path, or the folder above its first name that the engine would garble."""
+    before, mark, _ = _as_listed(path).partition(_MARK)
+    return posixpath.dirname(before) if mark else path
 
 
 def _grouped(paths: Collection[str], folder: str) -> list[list[str]]:
