@@ -73,9 +73,7 @@ CODES: Final[dict[str, str]] = {
         "The job keeps being interrupted before it saves, so it makes no progress."
     ),
     "unused_gpu": "The job held a GPU without using it, so it has probably run on the CPU.",
-    "unwritten_artifacts": (
-        "The job succeeded, but its artifacts contain only the files that you sent."
-    ),
+    "unwritten_artifacts": "The job's artifacts contain only the files that you sent.",
     "written_to_old_path": (
         "While the job ran, files were written to the [path of an earlier "
         "run](job-runtime.md#paths-of-earlier-runs). The job's folder has them too."
