@@ -4,6 +4,8 @@ Each step is one rename, and `WorkDirectories.path` finds the folder under eithe
 at any point loses nothing.
 
 A program that remembers the old path creates that directory again, and writes *stray files* there.
+
+Stray files are matched to attempts by their times, so every job that ran at that moment gets them.
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 A file is *at rest* after some seconds without a write, and otherwise *busy*. A copy is *quiet* if
 no file is busy. Otherwise it is *partial*, and has the previous version of each busy file. A
 partial copy replaces or deletes files only if no busy file may belong to the same save.
+
+In a partial copy, each log ends where it did before the missing files were written. A batch that
+skips the items in its log therefore repeats those whose results are missing. A database that never
+rests is copied between two writes, which in a Pod needs pauses of several seconds.
 """
 
 from __future__ import annotations

@@ -11,6 +11,8 @@ Rules:
   which loses little if the guess is wrong. Such a job is steady only once it is computing.
 - The level falls to the most memory that was in use during the last `_STEADY_MS`, so a past peak
   hides no game. It stays while a job with a whole GPU and a checkpoint rests.
+
+If only reused workers hold the GPU, a game is seen between their calls, in gaps of two seconds.
 """
 
 from __future__ import annotations

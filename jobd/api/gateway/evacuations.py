@@ -5,6 +5,8 @@ whether data is safe, so an interrupted evacuation can simply be repeated.
 
 Results go to the node with the most room. An original goes even if another node has a cache.
 Folders go last, because they only get what the file sets leave of a node's share for files.
+
+After a restore, the folders of jobs that the backup didn't contain are neither copied nor listed.
 """
 
 from __future__ import annotations
