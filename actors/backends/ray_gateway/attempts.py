@@ -1,4 +1,7 @@
-"""The gateway's attempts: each waits for its files, gets a Ray task, and is kept afterwards."""
+"""The gateway's attempts: each waits for its files, gets a Ray task, and is kept afterwards.
+
+Attempts that wait at the same time share one copy of their files, even if they are resumable.
+"""
 
 from __future__ import annotations
 

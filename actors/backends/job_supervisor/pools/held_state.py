@@ -5,6 +5,9 @@ It lives in the job's ordinary folders, so the rest of the node treats it as any
 Invariants
 1. A folder is replaced in one step, and only by a copy that is complete and synced.
 2. Nothing is written outside the new copy, whatever the archive says.
+
+The holder keeps the copies until the job has succeeded. A fan-out, or a resumable job with its own
+`cwd`, has only its last copy, and only its log names a problem with copying.
 """
 
 from __future__ import annotations

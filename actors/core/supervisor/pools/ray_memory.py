@@ -3,6 +3,10 @@
 Ray kills worker processes, the newest first, until their own memory adds up to what it needs. A job
 is not part of such a process, so Ray goes on until it has killed them all. A keeper therefore kills
 a greedy job just before Ray would act. This module needs only the standard library.
+
+A keeper acts at 1% of the memory, but at least 64 MiB, below Ray's threshold. It leaves the
+decision to Ray if the job has less than a tenth of the memory, if another process is larger, or if
+Ray uses resource isolation.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 A file in the spool keeps a mark for about every 64 KiB of the log, and the newest mark at its end.
 Each mark is written before its lines are reported, so the next supervisor finds its position.
+
+Kubernetes doesn't report gaps, so they are inferred from timestamps. A log with a marked gap may
+therefore be complete. A loss can stay unmarked if the kubelet rotates the log within a few seconds
+of the job's start or of the last rotation, or if the connection stalls.
 """
 
 from __future__ import annotations

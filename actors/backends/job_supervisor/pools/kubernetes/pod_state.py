@@ -1,4 +1,7 @@
-"""Carry a job's saved state between the holder and the job's Pod."""
+"""Carry a job's saved state between the holder and the job's Pod.
+
+Times are rounded down to seconds on the way.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Stop or signal the job of a Pod. All requests raise PoolError and RejectedError."""
+"""Stop or signal the job of a Pod. All requests raise PoolError and RejectedError.
+
+A job with a checkpoint gets its signal as on a node. If the holder doesn't respond within five
+seconds of an eviction or a timeout, only the first process and the programs that its shells have
+started get it.
+"""
 
 from __future__ import annotations
 
