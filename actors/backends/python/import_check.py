@@ -1,4 +1,8 @@
-"""Look up the imports inside the functions of a new version, in the job that checks the version."""
+"""Look up the imports inside the functions of a new version, in the job that checks the version.
+
+An import under `if model is None`, or in a similar branch that loads something once, counts as
+unconditional.
+"""
 
 from __future__ import annotations
 

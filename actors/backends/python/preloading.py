@@ -8,6 +8,9 @@ the state that `renew` replaces. `tests/integration/python/test_packages.py` che
 A server is replaced by one that imports nothing if it fails before its first fork, if a listed
 library imports an unlisted one, or if threads or open files are left. The hash seed can't be
 changed after a fork, so an attempt that needs its own executes a new interpreter.
+
+Nothing is preloaded for a module that travels as a file because of its size. Preloaded imports
+don't count towards a job's `timeout` and memory.
 """
 
 from __future__ import annotations

@@ -9,6 +9,9 @@ Rules:
   advance. If its function would be deferred, the call takes that function's next turn instead.
 - A script that reserves anything counts as a function here (see `caller_of`).
 - All of this comes from heartbeats, so it is only a hint. At worst, another wait fails.
+
+If no single waiting function blocks a call, but several together keep what it needs, the newest of
+their waits fails. Waits with a timeout never fail for that reason, and are reported after 30 s.
 """
 
 from __future__ import annotations
