@@ -2,6 +2,8 @@
 
 `core/job/kept_files/folder_dates.py` has the dates. The limits are counts. Only the disk limits the
 size of the folders, through `actors/core/storage/cleaning.py`.
+
+Evacuated folders, and artifacts that a node couldn't store, count toward no limit.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Copy the `artifacts` of an exited container into a tar archive, which the node then reads.
 
 A resumable job's folder is on the node, so its archive has only the files from other places.
+
+With Docker and Podman, a link whose target isn't an artifact is replaced by the target's contents
+only if it is relative and leads directly to a file. Any other such link gets a warning.
 """
 
 from __future__ import annotations
