@@ -1,4 +1,8 @@
-"""Look into an exited container of Docker or Podman."""
+"""Look into an exited container of Docker or Podman.
+
+To list the written files, Docker examines the whole image, which takes about a second for 20,000
+files. A cheap success without artifacts skips this if its directory is small and has no new file.
+"""
 
 from __future__ import annotations
 
