@@ -2,6 +2,8 @@
 
 By default, containerd copies the machine's resolv.conf. That file often names only a cache on the
 machine's loopback address, which such a container can't reach.
+
+The servers behind systemd-resolved or NetworkManager take the place of such a cache.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 The engine keeps only the work volume, so files from other places are first copied into that volume,
 or into the folder of a resumable job.
 This needs no launch, which is unknown after a restart of the machine.
+
+If the copy fails, as on a full disk, the exited container stays, and downloads read from it. That
+container has the job's secrets, so the node warns, and tries the copy again every hour.
 """
 
 from __future__ import annotations

@@ -2,6 +2,12 @@
 
 Each tag has a file with its `TagRecord`, because a job supervisor exits when it is idle. The file's
 lock makes concurrent tasks share one request to the registry. No failure here fails a job.
+
+An attempt that pulls or builds its image gets no warning. Podman and containerd may not notice a
+move to an older image. The registry gets at most two seconds to respond.
+
+If the node has removed a definition's image, and the next job builds or pulls a different image,
+that job gets the notice `replaced_image`.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 The files beside its code and its artifacts keep their usual paths in its folder. Costly work also
 keeps the rest, below `FROM_CONTAINER`. No search takes a cache or enters a mount of the node.
+
+The job's directory, the image's directory and the sent folders are searched even inside a system
+folder. In a `VOLUME` of the image, written files are recognized by their modification times. The
+artifacts of a success aren't kept a second time, and `FROM_CONTAINER` is never an artifact.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A container controls all that is below a mount, so no link there is followed, and only regular files
 are opened. They are read after the container's last process has ended.
+
+Files with an absolute `target` are mounted entry by entry, so the target itself keeps the image's
+permissions.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Build the body of the engine's `POST /containers/create` request.
 
 This module does no I/O: the paths of mounts and devices are resolved beforehand.
+
+If the request has any ulimit, Podman 4.3 raises the container's other limits to its own defaults.
+The container fails to start if Podman's service isn't allowed to do that.
 """
 
 from __future__ import annotations
