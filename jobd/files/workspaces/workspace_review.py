@@ -1,6 +1,11 @@
 """Name your files that a run won't get in its workspace, and count those that it deletes.
 
 A review changes the folder's state only in memory. `workspace_sending.py` stores that state.
+
+A change under an ignored or outside path is named until you send that path again, or delete it. A
+chosen download is named until you or a run change its file, but only once if the workspace has no
+such file. A download that the workspace has lost is named if you send its folder, and an edit of an
+ignored download is named once.
 """
 
 from __future__ import annotations
