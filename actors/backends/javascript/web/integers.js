@@ -1,5 +1,6 @@
 // Integers above 2^53, which JavaScript rounds. Their digits are remembered when JSON is read, and
 // restored when JSON is written. This file is loaded when a job first receives such an integer.
+// `JSON.stringify` with a list of keys writes the rounded value.
 (host) => {
   "use strict";
   const { parse, rawJSON, stringify } = host.json;

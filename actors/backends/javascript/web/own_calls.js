@@ -3,6 +3,8 @@
 // The rule: if the script may still call the function, it first runs until it has nothing left to
 // do. JobD then calls the function only if the script hasn't, and hasn't given up either.
 // A plain script with a direct call, such as `main()`, decides for itself.
+// A script has given up if it catches an error on its way to a call, or sets a failing exit code.
+// It then gets a warning, unless it stops with `process.exit()`.
 (host) => {
   "use strict";
   const { Promise, Proxy } = globalThis;
