@@ -1,7 +1,28 @@
 """JobD's actor system. Every stateful component of JobD is an actor.
 
-This module is the public API for writing your own actors and calling them from any process (see
-`docs/guides/actors.md`):
+Six actors do the main work. Each one's file begins with its messages and an example.
+
+    actor               file                           what it does
+    scheduler           execution/scheduler.py         claims pending jobs for its node
+    slot                execution/slot.py              sees one attempt through to its cleanup
+    GPU gate            execution/gpus.py              says which of its node's GPUs jobs may use
+    pipeline run        controllers/pipeline_run.py    starts each step once the step is ready
+    stream partition    topics/partition.py            stores and replicates a topic's records
+    replica             store/replica.py               commits transactions to the replicated store
+
+A job begins as a transaction, which the API submits for a user, a pipeline run for a step, or a
+consumer for a partition's records. The replica commits the transaction, and the job appears in the
+change feed on every node. A scheduler with enough room claims the job in another transaction,
+which creates an attempt, and grants GPUs only if the gate admits them. If two nodes claim the same
+job, the store accepts one claim. The scheduler gives the attempt to a slot, which has a separate
+process, the job supervisor, run it. The slot's last transaction ends the job or schedules a retry.
+If the job was a step, its pipeline run then starts the steps that needed it.
+
+The actors mostly pass messages. Their decisions are pure functions in `core`, and `addresses.py`
+names all other actors. `docs/internals/job-path.md` follows a job through the code in detail.
+
+This module is also the public API for writing your own actors and calling them from any process
+(see `docs/guides/actors.md`):
 
     import actors
 

@@ -1,4 +1,32 @@
-"""The entity for one pipeline run: starts and stops its steps, and finishes the run."""
+"""The pipeline run: the actor that starts and stops the steps of one run, and finishes the run.
+
+Every voter has one for each open run, at `/run/<id>`. The one on the run's owner node decides at
+once, and the others only if the run makes no progress (see `entity.py`). Each decision is a
+transaction from `actors/core/dag`, so a step starts only once, even if two nodes decide. The actor
+runs nothing itself: it creates a step's job, which a scheduler claims like any other job. It only
+caches the store, so after a restart it reads the steps again and continues.
+
+It takes:
+- `Advance` from `/runs` (`runs.py`) when the run, a step or its job changes, or a timeout is due.
+- `ExtendTxn` from a slot on a single node, or `HandOver` from a slot in a cluster. Both carry the
+  finish of a step's job, to which the actor adds its next decision. That only saves commits: a
+  finish that goes straight to the replica leads to `Advance`.
+- `Reconsider` from `/runs`, which periodically checks that no change was missed.
+- `Report` from anyone who wants to know the open steps.
+
+It sends:
+- `SubmitTxn` to the replica, with a decision.
+- `ExtendTxn` or `HandOver` to the scheduler instead, if that may add the claim of a new job.
+- `Repaired` to `/runs` if `Reconsider` found something to do.
+
+For example, a single node runs a pipeline whose step `test` needs `build`:
+
+1. The actor starts, finds that `build` is ready, and submits the transaction that creates its job.
+2. The job succeeds, and its slot sends the finish in an `ExtendTxn`.
+3. The actor adds the end of `build` and the job of `test`, and the scheduler adds that job's claim.
+   The replica commits all of this as one transaction.
+4. When the job of `test` ends in the same way, no step is open, so the actor finishes the run.
+"""
 
 from __future__ import annotations
 

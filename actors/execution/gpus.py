@@ -1,8 +1,26 @@
-"""The actor that holds the latest measurements of this node's GPUs.
+"""The GPU gate: the actor that says which of this node's GPUs jobs may use.
 
-Schedulers and heartbeats read `cards` and never wait for a measurement. When a GPU's state changes,
-the actor emits a `jobd:gpu:…` event. The owner's pause applies on top of the measurements.
-The actor also records in a job that it doesn't use its GPU.
+Each node has one, at `/gpus`. A separate process, the probe, measures the GPUs. The gate turns each
+measurement into a `Card` for each GPU (`actors/core/gpu/cards.py`), and applies the owner's pause
+on top. A card is `ok`, `yielding` to other programs, `cordoned` or `lost`, and only an `ok` card
+gets new work. The gate grants nothing itself: the scheduler chooses among the cards, and its claim
+records the grant. Schedulers and heartbeats read `cards` directly, and never wait for the probe.
+
+It takes:
+- `Measured` from the probe, or `Unmeasured` if the GPUs couldn't be read.
+- `Report` from anyone who wants to know each card's state and holders.
+
+It sends:
+- `CardsChanged` to the scheduler, and `RecordChanged` to the node's agent, when a card changes.
+- `SubmitTxn` to the replica, to emit a `jobd:gpu:…` event when a card's state changes, or to record
+  in a job that it doesn't use its GPU.
+
+For example, the machine's owner starts a game while GPU jobs are queued:
+
+1. `Measured` shows that another program keeps the GPU busy, so the card becomes `yielding`.
+2. The gate sends `CardsChanged` and emits `jobd:gpu:yielding`. The queued jobs wait.
+3. Some time after the game has ended, a measurement makes the card `ok` again.
+4. The gate sends `CardsChanged` and emits `jobd:gpu:ready`. The scheduler claims the next job.
 """
 
 from __future__ import annotations

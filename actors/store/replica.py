@@ -1,9 +1,31 @@
-"""The replica: submits transactions to consensus, applies them in order and notifies subscribers.
+"""The replica: the actor that commits a node's transactions, and keeps its copy of the store.
 
-All of a node's transactions pass through this actor. It stamps each with the node's session and a
-sequence number, so that a repeat is applied only once, and responds when the record is durable and
-applied. Changed rows are written to the on-disk state in the background. The replica exchanges
-consensus packets with other nodes, and a worker sends its transactions to a voter (`Forward`).
+Each node has one, at `/replica`, and all of the node's transactions pass through it. Consensus
+(`actors/core/consensus`) puts the transactions of all nodes in one order, and every replica applies
+them in that order. A transaction commits only if the keys that it checks are still as its author
+saw them. The replica stamps each with the node's session and a sequence number, so that a repeat is
+applied only once. Other actors read the applied state directly, without a message.
+
+It takes:
+- `SubmitTxn` from the API and other actors. It responds once the transaction is durable and
+  applied, with `Committed`, `Conflict`, or `Stale` if the node's session has ended.
+- `Subscribe` from an actor that follows the change feed, and `Barrier` before a linearizable read.
+- `Packet` from other replicas, and `Forward` from a worker, which has no vote.
+- `Synced` or `NotSynced` from the log's writer, and `DiskRoom` from the actor that watches disks.
+- `ChangeEpoch` to change the membership, `Settle` before a clean stop, and `Report`.
+
+It sends:
+- `Append` to the log's writer, `Packet` to other replicas and, on a worker, `Forward` to a voter.
+- `Nudge` to the subscribers of the changed kinds of keys, and `Published` to the event bus.
+- The changed rows to the writer of the on-disk state, in the background.
+
+For example, the schedulers of two nodes claim the same job:
+
+1. Each sends `SubmitTxn` to its own replica. Both claims check the same revision of the job.
+2. The replicas exchange packets and append to their logs, until both claims are ordered and durable
+   on a majority of the voters.
+3. Every replica applies the first claim, which changes the job, so the second one's check fails.
+4. One scheduler gets `Committed` and the other `Conflict`. Subscribers on all nodes get a `Nudge`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,28 @@
-"""The actor for one replica (`copy`) of a partition. One of the replicas is the partition's owner.
+"""The stream partition: the actor that keeps one replica (`copy`) of a partition of a topic.
+
+A partition is an ordered log of records. Each node with a copy has this actor, at
+`/partition/<id>`. One of them is the owner, which serves requests, and the others follow its log.
+The records bypass the store, which holds only the grant: the owner, its epoch and the nodes with
+copies. If the owner's node fails, another copy takes over by committing a grant with a new epoch.
+The actor starts no jobs. A consumer (`actors/controllers/consumers.py`) fetches records for that.
+
+It takes:
+- `Produce`, `Fetch`, `Describe` and `OffsetAt` from a topic router, which finds the owner.
+- `Seal` and `AppendBatches` from the owner: reject earlier epochs, and append these batches.
+- `Look` from `/partitions` when the grant or the nodes may have changed.
+- `Report` from anyone who wants to know how far the copies have got.
+
+It sends:
+- `Persist` to the topic journal, reads to the topic reader, and `Compact` to the topics' upkeep.
+- `Seal` and `AppendBatches` to the followers, which respond with their `CopyState`.
+- `SubmitTxn` to the store's replica, to change the grant.
+
+For example, a client appends a batch to a partition with three copies:
+
+1. The owner takes `Produce`, and gives the records their offsets.
+2. It sends `Persist` to its journal, and `AppendBatches` to both followers.
+3. Once the batch is durable on two of the three nodes, the owner responds with `Produced`.
+4. Only now are the records visible, so a `Fetch` that was waiting for them gets its response.
 
 Rules of this file:
 - The actor does nothing until the node's session is in the view, and accepts only epochs that are
