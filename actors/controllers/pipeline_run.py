@@ -7,7 +7,7 @@ runs nothing itself: it creates a step's job, which a scheduler claims like any 
 caches the store, so after a restart it reads the steps again and continues.
 
 It takes:
-- `Advance` from `/runs` (`runs.py`) when the run, a step or its job changes, or a timeout is due.
+- `Advance` from `/runs` (`runs.py`) when the run or a step changes, a job ends or a timer is due.
 - `ExtendTxn` from a slot on a single node, or `HandOver` from a slot in a cluster. Both carry the
   finish of a step's job, to which the actor adds its next decision. That only saves commits: a
   finish that goes straight to the replica leads to `Advance`.

@@ -22,7 +22,7 @@ from actors.core.files.listing import Summary
 from actors.core.files.originals import is_cache
 from actors.core.files.port import ChunkStore, ChunkUsage
 from actors.core.retention.future_work import backup_worker, is_backed_up_by
-from actors.core.retention.room import Room
+from actors.core.retention.room import DeletionRules
 from actors.core.store.level import too_new
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
@@ -444,8 +444,8 @@ class Holdings:
     def _idle_sets(self) -> AsyncIterator[str]:
         return (digest async for digest, used_ms in self._sets() if not self._is_recent(used_ms))
 
-    def _room(self, now_ms: int) -> Room:
-        return Room(self._view, self._peers.node, now_ms)
+    def _room(self, now_ms: int) -> DeletionRules:
+        return DeletionRules(self._view, self._peers.node, now_ms)
 
     async def results(self) -> list[Result]:
         """Return the artifacts on this disk that may go, apart from caches."""

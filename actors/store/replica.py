@@ -86,9 +86,9 @@ from actors.store.replica_messages import (
     EVENTS,
     Barrier,
     ChangeEpoch,
+    DiskRoom,
     Nudge,
     Published,
-    Room,
     Settle,
     SubmitTxn,
     Subscribe,
@@ -258,8 +258,8 @@ class ConsensusReplica(LoopActor):
         assert context.reply is not None, "Barrier is an ask"
         yield from self._step(Read(self._wait(context.reply)))
 
-    @handles(Room)
-    def room(self, message: Room, context: Context) -> Effects:
+    @handles(DiskRoom)
+    def room(self, message: DiskRoom, context: Context) -> Effects:
         """Note whether the disk has space for new work."""
         self._has_room = message.there
         return None

@@ -68,7 +68,7 @@ class Barrier(msgspec.Struct, frozen=True):
     """Answered once everything that was acknowledged anywhere before is applied here."""
 
 
-class Room(msgspec.Struct, frozen=True):
+class DiskRoom(msgspec.Struct, frozen=True):
     """Whether the disk has room for something new."""
 
     system_lane: ClassVar[bool] = True

@@ -123,7 +123,7 @@ class Partition(LoopActor):
         self._key = keys.partition(partition)
         self._revision = -1  # of the grant
         self._grant: Grant | None = None  # None also when this node is not one of its nodes
-        self._plan: grants.Plan | None = None
+        self._plan: grants.GrantPlan | None = None
         self._copy: Copy | None = None
         self._afresh = False  # the files are to be removed
         self._mending: Mending | None = None

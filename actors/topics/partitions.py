@@ -20,7 +20,7 @@ from actors.topics.router import Moved
 _VOTERS_S: Final = 1.0  # the voters are not in the store, so no nudge tells of a change
 
 
-class HandOver(msgspec.Struct, frozen=True):
+class ReleasePartitions(msgspec.Struct, frozen=True):
     """The node stops. Answered when it owns no partition that another node could own."""
 
 
@@ -89,8 +89,8 @@ class Partitions(StoreActor):
             self._changed |= self._here
             yield from self.decide()
 
-    @handles(HandOver)
-    def hand_over(self, message: HandOver, context: Context) -> Effects:
+    @handles(ReleasePartitions)
+    def hand_over(self, message: ReleasePartitions, context: Context) -> Effects:
         """Have the owners among them hand over."""
         self._local.is_stopping = True
         self._stopping.append(context.reply)

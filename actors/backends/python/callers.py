@@ -83,7 +83,7 @@ def _encoded(outcome: bytes | CallProblem) -> tuple[int, bytes]:
     return outcome.status, msgspec.json.encode(outcome)
 
 
-class Call(NamedTuple):
+class MethodCall(NamedTuple):
     """A call whose `arguments` are still JSON."""
 
     caller: Caller
@@ -101,7 +101,7 @@ class Listener(socketserver.ThreadingTCPServer):
     def __init__(self, port: int, greeting: Greeting) -> None:
         super().__init__(("127.0.0.1", port), _Handler)
         self.greeting = greeting
-        self.waiting: SimpleQueue[Call] = SimpleQueue()
+        self.waiting: SimpleQueue[MethodCall] = SimpleQueue()
         self._callers: set[Caller] = set()
         self.is_draining = False
         self._address = own = self.socket.getsockname()
@@ -118,7 +118,7 @@ class Listener(socketserver.ThreadingTCPServer):
         """Keep out the machine's other users. A node runs as the job's user, or as root."""
         return self._user_of(client_address, self._address) in (0, os.geteuid())
 
-    def admit(self, call: Call) -> None:
+    def admit(self, call: MethodCall) -> None:
         """Let a call wait for its turn, or reject it."""
         if self.waiting.qsize() < (most := limits.METHOD_CALLS_WAITING):
             self.waiting.put(call)
@@ -188,7 +188,7 @@ class _Handler(BaseHTTPRequestHandler):
                 time.sleep(_PAUSE_S)
             if line != b"\n" and not caller.is_dismissed:
                 number, method, arguments = line.split(b" ", 2)
-                self.server.admit(Call(caller, int(number), method.decode(), arguments))
+                self.server.admit(MethodCall(caller, int(number), method.decode(), arguments))
 
     def _write_lines(self, caller: Caller) -> None:
         lines = bytearray()
@@ -207,7 +207,7 @@ class _Handler(BaseHTTPRequestHandler):
             self._send(*_encoded(arguments))
             return
         with self.server.caller(is_narrow=NARROW_HEADER in self.headers) as caller:
-            self.server.admit(Call(caller, 1, unquote(self.path[1:]), arguments))
+            self.server.admit(MethodCall(caller, 1, unquote(self.path[1:]), arguments))
             for number, status, body in iter(caller.outbox.get, None):
                 if number != FAREWELL:
                     self._send(status, body)

@@ -17,7 +17,7 @@ from typing import Final, NoReturn
 import msgspec
 
 from actors.backends.fork_server.failure import report_failure
-from actors.backends.python.callers import Call, Listener
+from actors.backends.python.callers import Listener, MethodCall
 from actors.backends.python.instance import Instance
 from actors.core.python.call_lines import CallProblem, Greeting, Methods
 
@@ -49,7 +49,7 @@ class _Workers:
         self._instance = instance
         self._listener = listener
         self._timeout_s = timeout_s
-        self._running: dict[int, tuple[Call, float]] = {}  # with its deadline, by thread
+        self._running: dict[int, tuple[MethodCall, float]] = {}  # with its deadline, by thread
         self._stops: SimpleQueue[bool] = SimpleQueue()  # unlike an event, safe in a signal handler
 
     def work(self) -> NoReturn:
@@ -83,7 +83,7 @@ class _Workers:
             return self._stops.get(timeout=_LOOK_S)
         return False
 
-    def _time_out(self, thread: int, call: Call) -> NoReturn:
+    def _time_out(self, thread: int, call: MethodCall) -> NoReturn:
         detail = f"{call.method} took longer than its call_timeout of {self._timeout_s:g} s"
         try:
             self._listener.dismiss_all()

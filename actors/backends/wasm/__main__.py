@@ -12,13 +12,13 @@ from typing import Any, NoReturn
 
 from actors.backends.fork_server.failure import report_failure
 from actors.backends.fork_server.server import serve
-from actors.backends.wasm.call import Call, GuestFailed
+from actors.backends.wasm.call import GuestCall, GuestFailed
 from actors.backends.wasm.guest import run_guest
 
 
 def _run(fields: list[Any]) -> NoReturn:
     try:
-        code = run_guest(Call(*fields))
+        code = run_guest(GuestCall(*fields))
         if code:
             report_failure("")  # replaces the guest's output, which may look like such a report
     except GuestFailed as failure:

@@ -14,7 +14,7 @@ _ABORTED: Final = 134  # as a native program that aborts
 _BEGAN: Final = "began"  # a link in the spool whose target is a time, so it is written atomically
 
 
-class Call(NamedTuple):
+class GuestCall(NamedTuple):
     """The job supervisor's request to a forked child, which starts in the job's directory."""
 
     module: str  # a relative path

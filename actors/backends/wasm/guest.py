@@ -22,7 +22,7 @@ from wasmtime import (
     component,
 )
 
-from actors.backends.wasm.call import Call, GuestFailed, cause_of, note_beginning
+from actors.backends.wasm.call import GuestCall, GuestFailed, cause_of, note_beginning
 from actors.backends.wasm.compiled import load
 from actors.backends.wasm.memory import GuestMemory, limit_growth
 from actors.backends.wasm.system import system_of, take_output
@@ -39,7 +39,7 @@ class _Exit(Exception):
         self.code = status % 256 or int(status != 0)  # 256 must not become a success
 
 
-def run_guest(call: Call) -> int:
+def run_guest(call: GuestCall) -> int:
     """Run a guest to its end, and return its exit code. Raises GuestFailed, OSError."""
     config = Config()
     memory = GuestMemory(config, call.memory_bytes)
@@ -113,7 +113,7 @@ def _failure(name: str, error: Exception) -> GuestFailed:
     return GuestFailed("trap", f"{name} trapped: {cause}")
 
 
-def _out_of_memory(call: Call, memory: GuestMemory) -> GuestFailed | None:
+def _out_of_memory(call: GuestCall, memory: GuestMemory) -> GuestFailed | None:
     if not memory.refused_bytes:
         return None
     return GuestFailed(

@@ -16,14 +16,14 @@ from typing import Final
 
 from wasmtime import WasiConfig
 
-from actors.backends.wasm.call import Call
+from actors.backends.wasm.call import GuestCall
 
 _MOUNT: Final = "/jobd"
 _DIRECTORY: Final = "guest"
 _FILES: Final = {"JOBD_INPUT": "input.json", "JOBD_OUTPUT": "output"}
 
 
-def system_of(call: Call) -> WasiConfig:
+def system_of(call: GuestCall) -> WasiConfig:
     """Return everything that a guest can reach. Raises OSError."""
     wasi, environment = WasiConfig(), dict(call.environment)
     wasi.argv = [call.module, *call.args]
@@ -44,7 +44,7 @@ def system_of(call: Call) -> WasiConfig:
     return wasi
 
 
-def take_output(call: Call) -> None:
+def take_output(call: GuestCall) -> None:
     """Move a successful guest's output to the spool, in case the guest has replaced the file.
 
     The new file may be a symbolic link, so nothing may open it afterwards but the job supervisor,

@@ -66,7 +66,7 @@ class Known(NamedTuple):
     damage: Damaged | None = None
 
 
-class Plan(NamedTuple):
+class ConsumerPlan(NamedTuple):
     """What to do: submit `txn`; else read on at the end of `window`, copy a dead letter, wait."""
 
     txn: Txn | None
@@ -78,7 +78,7 @@ class Plan(NamedTuple):
 
 def advance(
     view: View, consumer: Consumer, known: Known, *, new_id: Callable[[], str], now_ms: int
-) -> Plan:
+) -> ConsumerPlan:
     """Return the next step of a consumer."""
     draft = _Draft(view, consumer, known, now_ms)
     if known.obstacle:
@@ -87,9 +87,9 @@ def advance(
         draft.settle(span)
     source = consumer.source
     if source is None or draft.is_paused:
-        return Plan(draft.txn(), Window())
+        return ConsumerPlan(draft.txn(), Window())
     draft.take_next(source, new_id)
-    return Plan(draft.txn(), draft.window, draft.reads, draft.letter, draft.due_ms)
+    return ConsumerPlan(draft.txn(), draft.window, draft.reads, draft.letter, draft.due_ms)
 
 
 class _Draft:

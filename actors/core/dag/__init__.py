@@ -8,7 +8,7 @@
 
 from actors.core.dag.advance import advance
 from actors.core.dag.carried import whole as whole_run
-from actors.core.dag.definition import Plan, collect, define, plan_of, refer, unreferred
+from actors.core.dag.definition import PipelinePlan, collect, define, plan_of, refer, unreferred
 from actors.core.dag.due import run_due_at, step_due_at
 from actors.core.dag.evict import evict_runs
 from actors.core.dag.gate import answer_gate
@@ -29,7 +29,7 @@ __all__ = [
     "Graph",
     "Node",
     "NotBegun",
-    "Plan",
+    "PipelinePlan",
     "Standing",
     "advance",
     "answer_gate",

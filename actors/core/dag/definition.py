@@ -39,7 +39,7 @@ _ENCODER: Final = msgspec.msgpack.Encoder()
 _DECODER: Final = msgspec.msgpack.Decoder(PipelineSpec)
 
 
-class Plan(NamedTuple):
+class PipelinePlan(NamedTuple):
     """A pipeline's definition together with its graph."""
 
     spec: PipelineSpec
@@ -51,7 +51,7 @@ class Plan(NamedTuple):
 
 
 # A digest says what is under it, so that this is a cache and no state.
-_plans: OrderedDict[str, Plan] = OrderedDict()
+_plans: OrderedDict[str, PipelinePlan] = OrderedDict()
 
 
 def define(spec: PipelineSpec, origin: Origin | None = None) -> tuple[str, tuple[Op, ...]]:
@@ -91,7 +91,7 @@ def refer(view: View, digest: str) -> tuple[Check, Op] | None:
     return content.refer(view, keys.definition(digest))
 
 
-def plan_of(view: View, digest: str) -> Plan | None:
+def plan_of(view: View, digest: str) -> PipelinePlan | None:
     """Return a definition with its graph, None when it is not in the view."""
     known = _plans.get(digest)
     if known is not None:
@@ -103,13 +103,13 @@ def plan_of(view: View, digest: str) -> Plan | None:
         return None
     data = content.joined(view, key)
     spec = _DECODER.decode(zlib.decompress(data) if head.record.is_packed else data)
-    plan = _plans[digest] = Plan(spec, graph_of(spec))
+    plan = _plans[digest] = PipelinePlan(spec, graph_of(spec))
     if len(_plans) > _CACHED:
         _plans.popitem(last=False)
     return plan
 
 
-def current_plan(view: View, name: str) -> Plan | None:
+def current_plan(view: View, name: str) -> PipelinePlan | None:
     """Return the current definition of a pipeline, or None if there is no such pipeline."""
     entry = view.get(keys.pipeline(name))
     return None if entry is None else plan_of(view, entry.record.definition)

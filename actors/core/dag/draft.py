@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from typing import Any, Final
 
 from actors import limits
-from actors.core.dag.definition import Plan
+from actors.core.dag.definition import PipelinePlan
 from actors.core.dag.spans import run_span
 from actors.core.dag.standing import Census, Standing
 from actors.core.dag.values import Values
@@ -39,7 +39,7 @@ class Draft:
         self,
         view: View,
         run_id: str,
-        plan: Plan,
+        plan: PipelinePlan,
         standing: Standing,
         *,
         now_ms: int,

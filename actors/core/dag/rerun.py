@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.dag.carried import whole
-from actors.core.dag.definition import Plan, current_plan, plan_of
+from actors.core.dag.definition import PipelinePlan, current_plan, plan_of
 from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.dag.states import first_run
 from actors.core.dag.step_files import sets_of
@@ -115,7 +115,7 @@ def repeat_of(
     )
 
 
-def _has_lost_files(view: View, definition: str, plan: Plan) -> bool:
+def _has_lost_files(view: View, definition: str, plan: PipelinePlan) -> bool:
     owner = keys.definition(definition)
     for digest in sets_of(plan.spec):
         was_dropped = view.get(keys.file_reference(digest, owner)) is None

@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from actors.core.dag.definition import Plan, current_plan
+from actors.core.dag.definition import PipelinePlan, current_plan
 from actors.core.dag.step_files import entries_of
 from actors.core.dag.template import Ref, TemplateError, fill, refs_in
 from actors.core.dag.values import Values
@@ -24,7 +24,7 @@ from actors.model.run import Run
 _MOST_PIPELINES: Final = 32  # reading more definitions for one run could stall the loop
 
 
-def keep_datasets(view: View, run_id: str, run: Run, plan: Plan) -> tuple[Run, Change]:
+def keep_datasets(view: View, run_id: str, run: Run, plan: PipelinePlan) -> tuple[Run, Change]:
     """Return a new run with the contents of its datasets, and the references to them.
 
     Sub-runs and plain reruns take the contents from their origin, unless those are lost.
@@ -40,7 +40,7 @@ def keep_datasets(view: View, run_id: str, run: Run, plan: Plan) -> tuple[Run, C
     return replace(run, datasets=found), Change((*seen, *checks), ops)
 
 
-def _known_names(view: View, run_id: str, run: Run, plan: Plan) -> Iterator[str]:
+def _known_names(view: View, run_id: str, run: Run, plan: PipelinePlan) -> Iterator[str]:
     """Yield the names that are known before any step has run."""
     yield from (written := _written_names(plan.spec))
     with suppress(TemplateError):  # the step reports it

@@ -16,7 +16,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.dag.carried import whole
-from actors.core.dag.definition import Plan, plan_of
+from actors.core.dag.definition import PipelinePlan, plan_of
 from actors.core.dag.path import Path, text_of_path
 from actors.core.dag.template import Ref, TemplateError, fill
 from actors.core.job.origin.run_date import date_of
@@ -47,7 +47,13 @@ class Values:
     """Resolves names for one run in one view, and caches the outputs that it reads."""
 
     def __init__(
-        self, view: View, run_id: str, run: Run, plan: Plan, steps: dict[str, Step], state: str = ""
+        self,
+        view: View,
+        run_id: str,
+        run: Run,
+        plan: PipelinePlan,
+        steps: dict[str, Step],
+        state: str = "",
     ) -> None:
         """`steps` may include uncommitted decisions. `state` is the run's outcome so far."""
         self._view = view

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from actors.core.dag.definition import Plan
+from actors.core.dag.definition import PipelinePlan
 from actors.core.dag.draft import Draft
 from actors.core.dag.stop import TIMEOUT
 from actors.core.spec.quantity import duration_text
@@ -43,7 +43,7 @@ def verdict(draft: Draft, names: Iterable[str]) -> tuple[RunState, str, str]:
     return "succeeded", "", "; ".join(notes)
 
 
-def fatal_step(plan: Plan, steps: Mapping[str, Step], names: Iterable[str]) -> str:
+def fatal_step(plan: PipelinePlan, steps: Mapping[str, Step], names: Iterable[str]) -> str:
     """Return the first of these steps that fails its run, or ""."""
     broken = (name for name in names if name in steps and steps[name].state in _BROKEN)
     nodes = plan.graph.nodes

@@ -24,7 +24,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.dag.definition import Plan
+from actors.core.dag.definition import PipelinePlan
 from actors.core.dag.draft import Draft, run_event
 from actors.core.dag.missing_values import bounded
 from actors.core.dag.reused_steps import earlier_wait
@@ -47,7 +47,7 @@ from actors.model.spec import Trigger
 from actors.model.trigger import WEBHOOK_EVENT, EventSource, TriggerRecord
 
 
-def with_start(run: Run, plan: Plan, revision: int) -> Run:
+def with_start(run: Run, plan: PipelinePlan, revision: int) -> Run:
     """Return a pending run with the position at which its steps begin to search."""
     if run.after is not None or not any(step.trigger for step in plan.spec.steps):
         return run

@@ -37,7 +37,7 @@ class Import(NamedTuple):
     need: Need
 
 
-class Call(NamedTuple):
+class CallSite(NamedTuple):
     """A call of a name, as it is written."""
 
     name: str
@@ -49,7 +49,7 @@ class Scope:
     """The body of a function, or the top level of a module."""
 
     imports: list[Import] = field(default_factory=list)
-    calls: list[Call] = field(default_factory=list)
+    calls: list[CallSite] = field(default_factory=list)
     bindings: dict[str, str] = field(default_factory=dict)  # the full name of each local name
 
 
@@ -148,7 +148,7 @@ class _Reader(ast.NodeVisitor):
     def visit_Call(self, node: ast.Call) -> None:
         written = _dotted(node.func)
         if written:
-            self._scope.calls.append(Call(written, self._need_here))
+            self._scope.calls.append(CallSite(written, self._need_here))
         called = self._outline.full_name(self._name, written)
         command = ast.unparse(node) if _RUNS_PROGRAM.fullmatch(called) else called
         if called.startswith(_IMPORT_SETTINGS) or _INSTALLS.search(command):

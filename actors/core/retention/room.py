@@ -35,7 +35,7 @@ from actors.model.keys import Key
 _MOST_OWNERS: Final = 1_000  # reading more of them would stall the loop
 
 
-class Room:
+class DeletionRules:
     """Decides from one revision of a view. At a later revision, its answers are estimates."""
 
     def __init__(self, view: View, node: str, now_ms: int) -> None:

@@ -17,7 +17,7 @@ from actors.model import keys
 from actors.model.gpu import GpuGrant, GpuWorker
 
 
-class Call(Protocol):
+class WorkerHolder(Protocol):
     """The room of an attempt or a claim."""
 
     @property
@@ -29,7 +29,9 @@ class Call(Protocol):
         """Its grants."""
 
 
-def calls_of(workers: Sequence[GpuWorker], holders: Mapping[str, Call]) -> dict[GpuWorker, str]:
+def calls_of(
+    workers: Sequence[GpuWorker], holders: Mapping[str, WorkerHolder]
+) -> dict[GpuWorker, str]:
     """Return the holder that uses each worker, or "" if the worker is idle.
 
     The most recently used of the `workers` is the last.
@@ -49,7 +51,9 @@ def calls_of(workers: Sequence[GpuWorker], holders: Mapping[str, Call]) -> dict[
     return calls
 
 
-def idle_among(workers: Sequence[GpuWorker], holders: Mapping[str, Call]) -> list[GpuWorker]:
+def idle_among(
+    workers: Sequence[GpuWorker], holders: Mapping[str, WorkerHolder]
+) -> list[GpuWorker]:
     """Return the workers that no holder uses."""
     return [each for each, call in calls_of(workers, holders).items() if not call]
 

@@ -27,7 +27,7 @@ from actors.model import keys
 from actors.model.topic import Grant, partition_number
 
 
-class Plan(NamedTuple):
+class GrantPlan(NamedTuple):
     """What the store says about the nodes of one partition, at a revision.
 
     `sessions` are those of its nodes that are up, `order` those that may own, the preferred first.
@@ -47,7 +47,7 @@ def first_grant(view: View, voters: Sequence[str], topic: str, partition: str) -
     return Grant(topic, 1, view.revision, copies[0], session, (), copies, is_switching=True)
 
 
-def plan_of(view: View, voters: Sequence[str], partition: str, grant: Grant) -> Plan:
+def plan_of(view: View, voters: Sequence[str], partition: str, grant: Grant) -> GrantPlan:
     """Return the plan of a partition."""
     sessions = {node: session for node in grant.nodes if (session := _session(view, node))}
     may_own = [n for n in ranked(grant.copies or grant.next_copies, partition) if n in sessions]
@@ -59,17 +59,17 @@ def plan_of(view: View, voters: Sequence[str], partition: str, grant: Grant) -> 
         wanted = (grant.owner, *others)[: limits.TOPIC_COPIES]
     else:
         wanted = grant.next_copies
-    return Plan(view.revision, sessions, tuple(order), wanted)
+    return GrantPlan(view.revision, sessions, tuple(order), wanted)
 
 
-def claimed(grant: Grant, plan: Plan, node: str) -> Grant | None:
+def claimed(grant: Grant, plan: GrantPlan, node: str) -> Grant | None:
     """Return the grant with which a node succeeds an owner whose session ended, or None."""
     if plan.sessions.get(grant.owner) == grant.session or plan.order[:1] != (node,):
         return None
     return _next_epoch(grant, plan, node)
 
 
-def heir_of(owner: Owner, plan: Plan, *, is_unfit: bool) -> str:
+def heir_of(owner: Owner, plan: GrantPlan, *, is_unfit: bool) -> str:
     """Return the node to which a serving owner is to hand over, "" when it stays."""
     for node in plan.order:
         if node == owner.grant.owner:
@@ -80,7 +80,7 @@ def heir_of(owner: Owner, plan: Plan, *, is_unfit: bool) -> str:
     return ""
 
 
-def owners_change(owner: Owner, plan: Plan, heir: str) -> Grant | None:
+def owners_change(owner: Owner, plan: GrantPlan, heir: str) -> Grant | None:
     """Return the grant that an owner is to put now, None when nothing is to change."""
     grant = owner.grant
     if owner.is_deposed:  # an epoch is owned only once, so it needs a new epoch to go on
@@ -117,7 +117,7 @@ def check_removal(view: View, node: str) -> None:
             )
 
 
-def _next_epoch(grant: Grant, plan: Plan, node: str, **changes: Any) -> Grant:
+def _next_epoch(grant: Grant, plan: GrantPlan, node: str, **changes: Any) -> Grant:
     """Begin an epoch. A switch that was under way is given up, unless it makes the first copies."""
     changes.setdefault("is_switching", not grant.copies)
     session = plan.sessions[node]

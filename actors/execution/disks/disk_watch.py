@@ -16,7 +16,7 @@ from actors import addresses
 from actors.core.storage.disk_users import Disks
 from actors.execution.scheduler import DisksMeasured
 from actors.runtime import After, Context, Effect, Effects, Tell, ThreadActor, handles
-from actors.store.replica_messages import Room
+from actors.store.replica_messages import DiskRoom
 
 _LOOK_EVERY_S: Final = 2.0
 
@@ -59,5 +59,5 @@ class DiskWatch(ThreadActor):
             return
         self._on_measured(disks)
         yield After(_LOOK_EVERY_S, _Look(), key="look")
-        yield Tell(addresses.REPLICA, Room(not disks.data.is_full))
+        yield Tell(addresses.REPLICA, DiskRoom(not disks.data.is_full))
         yield Tell(addresses.SCHEDULER, DisksMeasured(disks))

@@ -38,7 +38,7 @@ from actors.core.job.files.moves import (
 )
 from actors.core.job.files.workspace import workspace_of
 from actors.core.job.work import load_job
-from actors.core.retention.room import Room
+from actors.core.retention.room import DeletionRules
 from actors.core.retention.sole_copies import (
     SoleCopy,
     by_room,
@@ -272,7 +272,7 @@ class Evacuations:
     async def _offer(self, node: str, digest: str, taker: str) -> str:
         if self._is_upgraded(taker):
             return await self._folders.offer([taker], TakeSet(digest), addresses.FILES)
-        unpromised = Room(self._view, node, self._host.clock.now_ms()).result(digest)
+        unpromised = DeletionRules(self._view, node, self._host.clock.now_ms()).result(digest)
         if unpromised is not None and unpromised.is_costly:
             name = name_of(self._view, taker)
             return f"node {name} has to be upgraded first, or it may delete these overdue files"

@@ -26,7 +26,7 @@ _SENDING_S: Final = 0.5  # of a call's time, kept for its response
 MAY_HOLD: Final = "A request to start or cancel may have taken effect; check before you repeat it."
 
 
-class Call(Session):
+class ToolCall(Session):
     """One call. It looks up the node and the token afresh, since either may have changed."""
 
     def __init__(self, given: Given, step_s: float) -> None:
@@ -65,7 +65,7 @@ class Call(Session):
 class _CallClient(Client):
     """Sends nothing after its call was cancelled or has timed out."""
 
-    def __init__(self, call: Call) -> None:
+    def __init__(self, call: ToolCall) -> None:
         super().__init__(lambda: discover(call.given, os.environ), timeout_s=call.step_s)
         self._call = call
 
@@ -88,14 +88,14 @@ class Calls:
         self._given = given
         self._places = threading.Semaphore(limits.MCP_CALLS)
 
-    async def run(self, work: Callable[[Call], _T], step_s: float = limits.MCP_CALL_S) -> _T:
+    async def run(self, work: Callable[[ToolCall], _T], step_s: float = limits.MCP_CALL_S) -> _T:
         """Return the result of the work. `step_s` bounds each step of a request. Raises Failure."""
         if not self._places.acquire(blocking=False):
             raise Failure(
                 f"{limits.MCP_CALLS} calls are already in progress",
                 remedy="Try again when one has finished.",
             )
-        call = Call(self._given, step_s)
+        call = ToolCall(self._given, step_s)
         result = in_thread(work, call)
         result.add_done_callback(lambda _: self._places.release())
         try:

@@ -12,7 +12,7 @@ import msgspec
 from actors.model.token import granted
 from jobd.cli.base.failure import Failure
 from jobd.cli.mcp.arguments import repaired_arguments
-from jobd.cli.mcp.call import Call
+from jobd.cli.mcp.call import ToolCall
 from jobd.cli.mcp.responses import ROOM_BYTES, compact, size_of
 from jobd.cli.mcp.tools import READING, TOOLS, RunPipeline, Tool
 from jobd.client.endpoints import Ops
@@ -41,7 +41,7 @@ class Offer(NamedTuple):
         return cls(list(TOOLS if may_run else READING), {})
 
     @classmethod
-    def of(cls, call: Call, *, may_run: bool) -> Offer:
+    def of(cls, call: ToolCall, *, may_run: bool) -> Offer:
         """Return the offer for a call's token. Raises Failure."""
         if not call.is_narrow:
             return cls.widest(may_run=may_run and bool({"run", "admin"} & {*call.token["scopes"]}))
@@ -72,7 +72,7 @@ class Offer(NamedTuple):
         except msgspec.ValidationError as error:
             raise Failure(str(error), remedy="Follow the tool's input schema.") from None
 
-    def schemas(self, call: Call) -> dict[str, dict[str, Any]]:
+    def schemas(self, call: ToolCall) -> dict[str, dict[str, Any]]:
         """Fetch the input schemas of the granted pipelines that exist. Raises Failure."""
         found = {name: input_schema(call, name) for name in self.pipelines.values()}
         return {name: schema for name, schema in found.items() if schema is not None}
@@ -88,7 +88,7 @@ class Offer(NamedTuple):
         return [*built_in, *tools.values()]
 
 
-def input_schema(call: Call, pipeline: str) -> dict[str, Any] | None:
+def input_schema(call: ToolCall, pipeline: str) -> dict[str, Any] | None:
     """Fetch a pipeline's input schema, or None if there is no such pipeline. Raises Failure."""
     found = call.client.find(Ops.get_pipeline(pipeline))
     return (found["spec"].get("inputs") or {}) if found else None

@@ -15,7 +15,7 @@ from mcp.server.subscriptions import InMemorySubscriptionBus, ListenHandler, Too
 from actors.errors import JobdError
 from jobd import __version__
 from jobd.cli.base.output import note
-from jobd.cli.mcp.call import Call, Calls
+from jobd.cli.mcp.call import Calls, ToolCall
 from jobd.cli.mcp.offer import Definition, Offer, input_schema
 from jobd.cli.mcp.responses import error_text
 from jobd.discovery.choice import Given
@@ -63,7 +63,7 @@ class Handlers:
     async def _call(
         self, context: _Context, params: types.CallToolRequestParams
     ) -> types.CallToolResult:
-        def work(call: Call) -> str:
+        def work(call: ToolCall) -> str:
             offer = Offer.of(call, may_run=self._may_run)
             tool = offer.tool(params.name, params.arguments or {}, partial(input_schema, call))
             return tool.respond(call)
@@ -84,7 +84,7 @@ class Handlers:
             await context.session.send_tool_list_changed()  # for protocols before 2026-07-28
 
     async def _refresh(self) -> None:
-        def work(call: Call) -> list[Definition]:
+        def work(call: ToolCall) -> list[Definition]:
             offer = Offer.of(call, may_run=self._may_run)
             return offer.definitions(offer.schemas(call))
 

@@ -12,7 +12,7 @@ from actors.errors import Forbidden, JobdError
 from actors.model.ids import is_id
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.job_lookup import look_up
-from jobd.cli.mcp.call import Call
+from jobd.cli.mcp.call import ToolCall
 from jobd.cli.mcp.responses import brief
 from jobd.client.endpoints import Ops
 from jobd.client.short_ids import id_with_end
@@ -31,7 +31,7 @@ class Target(NamedTuple):
         return self.view["state"] not in ("scheduled", "waiting", "pending", "running")
 
 
-def full_id(call: Call, text: str, *kinds: str) -> str:
+def full_id(call: ToolCall, text: str, *kinds: str) -> str:
     """Return the id for an id or a short id of one of these kinds. Raises Failure for a name."""
     if is_id(text):
         return text
@@ -45,7 +45,7 @@ def full_id(call: Call, text: str, *kinds: str) -> str:
     )
 
 
-def find(call: Call, reference: str) -> Target:
+def find(call: ToolCall, reference: str) -> Target:
     """Resolve an id, RUN/STEP or RUN/STEP/INDEX. Raises Failure."""
     id_, _, name = reference.removeprefix("job/").removeprefix("run/").partition("/")
     id_ = full_id(call, id_, "run") if name else full_id(call, id_, "job", "run")
@@ -63,7 +63,7 @@ def find(call: Call, reference: str) -> Target:
     return find(call, step["run"]) if step["run"] else Target("step", id_, step)
 
 
-def job_with_log(call: Call, target: Target) -> dict[str, Any]:
+def job_with_log(call: ToolCall, target: Target) -> dict[str, Any]:
     """Return the job itself. For a run or a map step, return a failed job, or else the newest."""
     if target.kind == "job":
         return target.view
@@ -81,7 +81,7 @@ def job_with_log(call: Call, target: Target) -> dict[str, Any]:
     )
 
 
-def described(call: Call, target: Target, task: int = 0) -> dict[str, Any]:
+def described(call: ToolCall, target: Target, task: int = 0) -> dict[str, Any]:
     """Return the state, followed by the fields that may be large. A job's spec is left out."""
     large = {"graph": list(map(brief, target.view.get("graph", ())))}
     large |= {field: target.view.get(field, []) for field in ("outputs", "inputs")}
@@ -94,7 +94,7 @@ def described(call: Call, target: Target, task: int = 0) -> dict[str, Any]:
     return shown
 
 
-def spec_of(call: Call, target: Target) -> dict[str, Any]:
+def spec_of(call: ToolCall, target: Target) -> dict[str, Any]:
     """Return a job's spec in the form that run_job takes, if the token may see it."""
     if not target.view.get("spec"):
         return {}
@@ -105,7 +105,7 @@ def spec_of(call: Call, target: Target) -> dict[str, Any]:
         return {"normalized_spec": target.view["spec"]}
 
 
-def _output(call: Call, job: Target, task: int) -> dict[str, Any]:
+def _output(call: ToolCall, job: Target, task: int) -> dict[str, Any]:
     try:
         for file in call.client.call(Ops.list_artifacts(job.id))["items"]:
             if file["task"] == task and file["size_bytes"] > limits.MCP_OUTPUT_BYTES:

@@ -14,7 +14,7 @@ from actors.model.ids import NAME_RE
 from actors.model.job import JobState
 from jobd.api.base.failure import may_be_done
 from jobd.cli.base.failure import Failure
-from jobd.cli.mcp.call import MAY_HOLD, Call
+from jobd.cli.mcp.call import MAY_HOLD, ToolCall
 from jobd.cli.mcp.responses import bounded, brief, compact, log_line, log_text, page_of
 from jobd.cli.mcp.targets import described, find, full_id, job_with_log, spec_of
 from jobd.client.endpoints import Ops
@@ -38,7 +38,7 @@ _SCHEDULE_ROW: Final = ("name", "state", "next_at", "last")
 class Tool(msgspec.Struct, forbid_unknown_fields=True):
     """The arguments of a call."""
 
-    def respond(self, call: Call) -> str:
+    def respond(self, call: ToolCall) -> str:
         """Perform the call, and return a text that fits into a response. Raises Failure."""
         raise NotImplementedError
 
@@ -52,7 +52,7 @@ class Status(Tool):
     pipeline: _Name | UnsetType = UNSET
     offset: _Number = 0
 
-    def respond(self, call: Call) -> str:
+    def respond(self, call: ToolCall) -> str:
         shown = _cluster(call) if self.pipeline is UNSET else _pipeline(call, self.pipeline)
         return page_of(compact(shown), self.offset)
 
@@ -68,7 +68,7 @@ class ListJobs(Tool):
     run: str = ""
     cursor: str = ""
 
-    def respond(self, call: Call) -> str:
+    def respond(self, call: ToolCall) -> str:
         run = self.run and full_id(call, self.run, "run")
         query = {"state": self.state, "q": self.search, "run": run, "cursor": self.cursor}
         page = call.client.call(Ops.list_jobs(limit=_ROWS, **{k: v for k, v in query.items() if v}))
@@ -86,7 +86,7 @@ class GetJob(Tool):
     task: _Number = 0
     offset: _Number = 0
 
-    def respond(self, call: Call) -> str:
+    def respond(self, call: ToolCall) -> str:
         target = find(call, self.id)
         shown = described(call, target, self.task) | spec_of(call, target)
         return page_of(compact(shown), self.offset)
@@ -108,7 +108,7 @@ class ReadLog(Tool):
     line: Annotated[int, Meta(ge=0, description="Read only this line, from 0")] | UnsetType = UNSET
     offset: _Number = 0
 
-    def respond(self, call: Call) -> str:
+    def respond(self, call: ToolCall) -> str:
         job = job_with_log(call, find(call, self.id))
         if job["reason"] == "cached":
             return f"[job {job['id']} has no log, because it {job['detail']}]"
@@ -132,7 +132,7 @@ class Why(Tool):
     id: _Id
     offset: _Number = 0
 
-    def respond(self, call: Call) -> str:
+    def respond(self, call: ToolCall) -> str:
         target = find(call, self.id)
         is_job = target.kind == "job"
         now = call.client.call(Ops.explain_job(target.id)) if is_job else target.view
@@ -153,7 +153,7 @@ class Wait(Tool):
     id: _Id
     seconds: Annotated[int, Meta(ge=1, le=_WAIT_S)] = _WAIT_S
 
-    def respond(self, call: Call) -> str:
+    def respond(self, call: ToolCall) -> str:
         while not (target := find(call, self.id)).is_finished:
             left_ms = int((call.began_s + self.seconds - time.monotonic()) * 1_000)
             if left_ms <= 0:
@@ -179,7 +179,7 @@ class RunJob(Tool):
 
     spec: dict[str, Any]
 
-    def respond(self, call: Call) -> str:
+    def respond(self, call: ToolCall) -> str:
         if self.spec.get("trigger") is not None:  # it could create or replace a schedule
             raise Failure(
                 "run_job starts one job now, so its spec can't have a trigger",
@@ -201,7 +201,7 @@ class RunPipeline(Tool):
     name: _Name
     inputs: dict[str, Any] = {}
 
-    def respond(self, call: Call) -> str:
+    def respond(self, call: ToolCall) -> str:
         made = _submit(call, Ops.trigger_pipeline(self.name, body={"inputs": self.inputs}))
         return compact({"id": made["run_id"]})
 
@@ -211,7 +211,7 @@ class Cancel(Tool):
 
     id: _Id
 
-    def respond(self, call: Call) -> str:
+    def respond(self, call: ToolCall) -> str:
         target = find(call, self.id)
         if target.kind == "step" or (target.kind == "job" and call.is_narrow):
             run = target.view["run"] or target.id
@@ -234,7 +234,7 @@ READING: Final[dict[str, type[Tool]]] = {
 TOOLS: Final = READING | {"run_job": RunJob, "run_pipeline": RunPipeline, "cancel": Cancel}
 
 
-def _cluster(call: Call) -> dict[str, Any]:
+def _cluster(call: ToolCall) -> dict[str, Any]:
     token = brief(call.token, "name", "scopes", "only", "expires_at")
     shown: dict[str, Any] = {"url": call.client.url, "token": token}
     if not call.is_narrow:
@@ -247,7 +247,7 @@ def _cluster(call: Call) -> dict[str, Any]:
     return shown
 
 
-def _pipeline(call: Call, name: str) -> dict[str, Any]:
+def _pipeline(call: ToolCall, name: str) -> dict[str, Any]:
     shown = {"inputs": call.client.call(Ops.get_pipeline(name))["spec"].get("inputs")}
     if not call.is_narrow:
         runs = call.client.call(Ops.list_runs(pipeline=name, limit=_ROWS))["items"]
@@ -255,7 +255,7 @@ def _pipeline(call: Call, name: str) -> dict[str, Any]:
     return shown
 
 
-def _submit(call: Call, submission: Operation[Any]) -> Any:
+def _submit(call: ToolCall, submission: Operation[Any]) -> Any:
     try:
         with outlasting(deadline_s=time.monotonic() + _RETRY_S):
             return call.client.call(submission)

@@ -46,7 +46,7 @@ from actors.runtime.link.link import Link
 from actors.store.replica import Settle
 from actors.store.wakeups import Wakeups
 from actors.topics.local import LocalNode
-from actors.topics.partitions import HandOver
+from actors.topics.partitions import ReleasePartitions
 from jobd.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.invite_note import Contacts
@@ -303,7 +303,10 @@ class Node(NodeParts):
 
     async def leave(self) -> None:
         """Hand over partitions, and have the others know unless jobs go on without this node."""
-        for address, message in ((addresses.PARTITIONS, HandOver()), (addresses.AGENT, Leave())):
+        for address, message in (
+            (addresses.PARTITIONS, ReleasePartitions()),
+            (addresses.AGENT, Leave()),
+        ):
             try:
                 await self.host.ask(address, message, timeout_s=_LEAVE_S)
             except JobdError as error:

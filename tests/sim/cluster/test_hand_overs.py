@@ -12,7 +12,7 @@ from actors import addresses
 from actors.core.ownership.homes import RANK_MS
 from actors.model import keys
 from actors.model.spec import Concurrency, Placement
-from actors.store.replica_messages import Room
+from actors.store.replica_messages import DiskRoom
 from tests.sim.cluster.hand_over_bugs import BUGS, planted
 from tests.sim.cluster.hand_overs import STEP, Steps, chain, on
 from tests.sim.cluster.host import at
@@ -138,7 +138,7 @@ def test_a_finish_commits_although_the_next_node_has_a_full_disk() -> None:
     sim = Steps()
     sim.begin(chain(on("b"), on("c")))
     sim.until_spawned("s0")
-    sim.host.tell(at("c", addresses.REPLICA), Room(there=False))
+    sim.host.tell(at("c", addresses.REPLICA), DiskRoom(there=False))
     assert sim.until_ended(sim.job_of("s0"), _RANK_S).state == "succeeded"
     assert sim.hand_overs_from(addresses.SCHEDULER) == 1
 

@@ -11,7 +11,7 @@ from unittest.mock import patch
 import msgspec
 
 from actors.core.dag import step_end, step_start, sub_run_retry
-from actors.core.dag.definition import Plan
+from actors.core.dag.definition import PipelinePlan
 from actors.core.dag.end import end_run
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import ABSENT, Check, Txn
@@ -124,7 +124,7 @@ BUGS: dict[str, Bug] = {
     ),
     "sub_runs_never_end": Bug(_as_it_is, advancing, "end_of_step", _blind_to_ends),
     "step_timeout_ignored": Bug(
-        _as_it_is, Plan, "timeout_ms", lambda plan, _: plan.spec.timeout_ms
+        _as_it_is, PipelinePlan, "timeout_ms", lambda plan, _: plan.spec.timeout_ms
     ),
     "retried_for_ever": Bug(_as_it_is, step_start, "retry_delay_ms", lambda *_: DELAY_MS),
     "retried_at_once": Bug(_as_it_is, sub_run_retry, "delay_ms", lambda *_: 0),

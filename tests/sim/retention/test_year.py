@@ -12,7 +12,7 @@ from actors.core.files.kept import KeptFolder
 from actors.core.files.port import ChunkUsage
 from actors.core.records.retention_policy import default_policy
 from actors.core.retention import artifacts, folder_limits, sole_copies
-from actors.core.retention.room import Room
+from actors.core.retention.room import DeletionRules
 from actors.core.storage import cleaning
 from actors.core.worth import beyond, in_order
 from actors.execution.folder_service import attempts
@@ -52,7 +52,7 @@ BUGS = {
     "a copied original is spare": (holders, "makers_of", lambda *_: set()),
     "copies fill the share": (ChunkUsage, "cache_room_bytes", ChunkUsage.room_bytes),
     "folders get a fixed size": (folder_limits, "beyond", partial(beyond, size_bytes=50 * 2**30)),
-    "old inputs stay": (Room, "is_old_input", lambda *_: False),
+    "old inputs stay": (DeletionRules, "is_old_input", lambda *_: False),
     "a short disk takes anything": (cleaning, "for_room", take_anything),
     "no run gives way": (folder_limits, "_supersedes", lambda *_: False),
     "holidays count": (KeptFolder, "resumed", lambda folder, _: folder),

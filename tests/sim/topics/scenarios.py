@@ -17,7 +17,7 @@ from actors.model.codec import encode
 from actors.model.node import NodeRecord
 from actors.model.topic import Cursor, Grant, Span
 from actors.runtime import Faults
-from actors.topics.partitions import HandOver
+from actors.topics.partitions import ReleasePartitions
 from tests.sim.cluster.host import at
 from tests.sim.topics.cluster import FAILURE_TIMEOUT_S
 from tests.sim.topics.simulation import Simulation
@@ -316,7 +316,7 @@ def a_node_stops_and_another_drains() -> None:
     s = _Scene()
     for _ in range(5):
         s.keep_producing(s.partition)
-    stopped = s.host.ask(at(s.a, addresses.PARTITIONS), HandOver())
+    stopped = s.host.ask(at(s.a, addresses.PARTITIONS), ReleasePartitions())
     assert s.run_until(lambda: stopped.done, 1)
     assert s.grant.owner == s.b
     s.cluster.commit(Txn((), ((keys.node(s.b), encode(NodeRecord("b", drain="finish"))),)))

@@ -18,7 +18,7 @@ from actors.errors import Conflict, JobdError
 from actors.model.topic import Topic
 from actors.runtime import Faults
 from actors.topics.partition import Look
-from actors.topics.partitions import HandOver
+from actors.topics.partitions import ReleasePartitions
 from tests.sim.cluster.host import at
 from tests.sim.outcome import Outcome, broken_by
 from tests.sim.topics.cluster import Cluster
@@ -142,7 +142,7 @@ class Simulation:
                         self.cluster.disks[node].remove(partition)
 
     def _stop(self, node: str) -> None:
-        self.host.ask(at(node, addresses.PARTITIONS), HandOver())
+        self.host.ask(at(node, addresses.PARTITIONS), ReleasePartitions())
         self.host.call_later(0.5, self._restart, node)
 
     def _end_actor(self, node: str) -> None:

@@ -15,7 +15,7 @@ import pytest
 from actors import limits
 from jobd.cli.base.failure import Failure
 from jobd.cli.mcp.arguments import repaired_arguments
-from jobd.cli.mcp.call import Call, Calls
+from jobd.cli.mcp.call import Calls, ToolCall
 from jobd.cli.mcp.offer import Offer, _of_pipeline, tool_name
 from jobd.cli.mcp.responses import ROOM_BYTES, compact, page_of, size_of
 from jobd.cli.mcp.tools import TOOLS, ReadLog, RunJob, RunPipeline, Wait
@@ -166,7 +166,7 @@ def test_an_expired_log_says_so(served, jobctl, arguments):
     served.do(served.node.run, job_id, out=b"a\n")
     served.node.clock.time_ms += 2 * 3_600_000
     served.node.logs.delete(job_id)
-    call = Call(Given(served.url, served.token), 60)
+    call = ToolCall(Given(served.url, served.token), 60)
     assert "retention period" in ReadLog(job_id, **arguments).respond(call)
 
 

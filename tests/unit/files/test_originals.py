@@ -13,7 +13,7 @@ from actors.core.job.keeping import why_deleted
 from actors.core.job.work import put
 from actors.core.retention.artifacts import expire, trimming
 from actors.core.retention.backed_up import lacked_by
-from actors.core.retention.room import Room
+from actors.core.retention.room import DeletionRules
 from actors.core.retention.sole_copies import by_room, hand_over, of_set, to_evacuate
 from actors.core.retention.uptime import HOUR_MS, add_hours
 from actors.core.store.txn import Txn
@@ -42,7 +42,7 @@ class Copied(Given):
         store(self, A, holders=(VOTER, NODE), copies="one")
 
     def release(self, node):
-        return Room(self.state, node, self.now).release(A, [VOTER])
+        return DeletionRules(self.state, node, self.now).release(A, [VOTER])
 
     def set_spec(self, **fields):
         spec = JobSpec(name="work", type="command", **fields)
@@ -76,7 +76,7 @@ def test_any_other_copy_is_protected(case):
     given = Copied()
     PROTECTIONS[case](given)
     assert given.release(VOTER) is None
-    assert Room(given.state, VOTER, given.now).free(A, "disk") is None
+    assert DeletionRules(given.state, VOTER, given.now).free(A, "disk") is None
 
 
 @pytest.mark.parametrize(("first", "second"), [(NODE, VOTER), (VOTER, NODE)])
@@ -87,7 +87,7 @@ def test_two_nodes_never_rely_on_each_other(first, second):
     given.commit(txns[0])
     assert given.conflicts(txns[1])
     assert given.release(second) is None
-    last = Room(given.state, second, given.now).free(A, "disk")
+    last = DeletionRules(given.state, second, given.now).free(A, "disk")
     assert given.commit(last) == ["jobd:job:result_deleted"]
 
 
@@ -96,7 +96,7 @@ def test_a_voter_deletes_only_its_own_overdue_copy(case):
     given = Copied()
     PROTECTIONS[case](given)
     given.outlast_promise()
-    room = Room(given.state, VOTER, given.now)
+    room = DeletionRules(given.state, VOTER, given.now)
     assert room.result(A).is_second_copy and room.free(A, "disk") is None
     given.commit(given.release(VOTER))
     assert holders.record_of(given.state, A).holders == (NODE,)
@@ -106,7 +106,7 @@ def test_a_record_stays_if_another_node_has_just_got_a_copy():
     given = Copied()
     store(given, A, holders=(VOTER,))
     given.outlast_promise()
-    txn = Room(given.state, VOTER, given.now).free(A, "disk")
+    txn = DeletionRules(given.state, VOTER, given.now).free(A, "disk")
     store(given, A, holders=(VOTER, NODE))
     assert given.conflicts(txn)
 
@@ -129,7 +129,7 @@ def test_an_evacuation_neither_uses_up_a_promise_nor_renews_it(was_away):
     given.commit(add_hours(given.state, VOTER, 8 * 24, given.now))
     given.commit(add_hours(given.state, NODE, 1 if was_away else 8 * 24, given.now))
     given.commit(hand_over(given.state, A, VOTER, [NODE], given.now))
-    assert (Room(given.state, VOTER, given.now).result(A) is None) == was_away
+    assert (DeletionRules(given.state, VOTER, given.now).result(A) is None) == was_away
 
 
 def lose_with_its_node(given):

@@ -15,7 +15,7 @@ from actors.core.store.txn import Committed, Conflict, exists, with_checks
 from actors.model import keys
 from actors.model.resources import Resources
 from actors.model.spec import Concurrency, Trigger
-from actors.store.replica_messages import ExtendTxn, HandOver, Room
+from actors.store.replica_messages import DiskRoom, ExtendTxn, HandOver
 from jobd.api.gateway import RequestKey
 from tests.sim.node.driving import ask, events, started, state_of, submit
 from tests.sim.node.simulation import Simulation
@@ -140,8 +140,8 @@ def test_a_step_ends_by_itself_when_what_follows_it_is_refused() -> None:
     sim = started()
     run, state = _begin_chain(sim), sim.node.state
     assert sim.run_until(lambda: state.count("attempt") == 1, 10.0)
-    sim.machine.host.tell(addresses.REPLICA, Room(there=False))
+    sim.machine.host.tell(addresses.REPLICA, DiskRoom(there=False))
     assert sim.run_until(lambda: state.count("attempt") == 0, 0.9)
     assert [entry.record.state for _, entry in state.scan("job/")] == ["succeeded"]
-    sim.machine.host.tell(addresses.REPLICA, Room(there=True))
+    sim.machine.host.tell(addresses.REPLICA, DiskRoom(there=True))
     assert sim.run_until(lambda: state_of(sim, run) == "succeeded", 10.0)

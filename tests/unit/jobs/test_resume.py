@@ -10,7 +10,7 @@ from actors.core.job.files.checkpoint_wait import bound_to
 from actors.core.job.task_set import advance
 from actors.core.records.retention_policy import default_policy
 from actors.core.retention.kept import Kept
-from actors.core.retention.room import Room
+from actors.core.retention.room import DeletionRules
 from actors.core.retention.unit import Unit, measure_job
 from actors.core.scheduling.explain import explain
 from actors.core.store.level import not_yet
@@ -122,7 +122,7 @@ def test_a_job_with_a_checkpoint_is_evicted_last(given):
 def test_no_checkpoint_is_lost_to_free_the_files_of_its_job(given, checkpoint):
     store(given, A)
     failed(given, checkpoint=checkpoint, files=(FileSource(set=A),))
-    room = Room(given.state, NODE, given.now + 15 * 86_400_000)
+    room = DeletionRules(given.state, NODE, given.now + 15 * 86_400_000)
     assert room.is_old_input(A) == (checkpoint is None)
 
 

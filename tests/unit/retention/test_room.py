@@ -2,7 +2,7 @@
 
 import pytest
 
-from actors.core.retention.room import Room
+from actors.core.retention.room import DeletionRules
 from actors.core.retention.sole_copies import (
     SoleCopy,
     hand_over,
@@ -113,10 +113,10 @@ NEVER = None
 )
 def test_when_work_can_do_without_its_sent_files(records, owner, age_ms):
     state = store(records | file_set(PC, VOTER, copies="majority") | used_by(owner))
-    early = Room(state, PC, END + (age_ms or 99 * WEEK) - 1)
+    early = DeletionRules(state, PC, END + (age_ms or 99 * WEEK) - 1)
     assert not early.is_old_input(SET) and early.free(SET, "disk") is None
     if age_ms:
-        room = Room(state, PC, END + age_ms)
+        room = DeletionRules(state, PC, END + age_ms)
         assert room.is_old_input(SET) and room.result(SET) is None
         commit(state, room.free(SET, "disk"))
         assert not state.count("fileref") and all(read(state, key) for key in records)
@@ -124,7 +124,7 @@ def test_when_work_can_do_without_its_sent_files(records, owner, age_ms):
 
 def test_sent_files_stay_while_any_job_needs_them():
     both = job() | job("failed", OTHER) | used_by(SPEC) | used_by(keys.spec(OTHER))
-    room = Room(store(both | file_set(PC)), PC, END + WEEK)
+    room = DeletionRules(store(both | file_set(PC)), PC, END + WEEK)
     assert not room.is_old_input(SET) and room.free(SET, "disk") is None
 
 
@@ -134,7 +134,7 @@ def test_a_set_with_too_many_users_is_spared(jobs, is_freed, monkeypatch):
     state = store(file_set(PC))
     for id_ in (JOB, OTHER, THIRD)[:jobs]:
         write(state, job(id_=id_) | used_by(keys.spec(id_)))
-    room = Room(state, PC, END + WEEK)
+    room = DeletionRules(state, PC, END + WEEK)
     assert room.is_old_input(SET) is is_freed and bool(room.free(SET, "disk")) is is_freed
 
 
@@ -172,14 +172,14 @@ STEP = IN_RUN | artifacts()
 )
 def test_when_the_last_copy_of_artifacts_may_make_room(records, age_ms):
     state = store(records | uptime(15 * 24))
-    early = Room(state, PC, END + (age_ms or 99 * WEEK) - 1)
+    early = DeletionRules(state, PC, END + (age_ms or 99 * WEEK) - 1)
     assert early.result(SET) is None and early.free(SET, "disk") is None
     assert early.release(SET, [VOTER]) is None
     if age_ms:
-        assert Room(state, PC, END + age_ms).result(SET).size_bytes == 9
-        while txn := Room(state, PC, END + age_ms).free(SET, "disk"):
+        assert DeletionRules(state, PC, END + age_ms).result(SET).size_bytes == 9
+        while txn := DeletionRules(state, PC, END + age_ms).free(SET, "disk"):
             commit(state, txn)
-        commit(state, Room(state, PC, END + age_ms).release(SET, [VOTER]))
+        commit(state, DeletionRules(state, PC, END + age_ms).release(SET, [VOTER]))
         assert not any(state.count(kind) for kind in ("result", "cache", "fileset"))
 
 
@@ -191,7 +191,7 @@ def test_when_the_last_copy_of_artifacts_may_make_room(records, age_ms):
     }
 )
 def test_which_copy_goes_first(records, on, is_second_copy):
-    room = Room(store(CHEAP | records), on, END + DAY)
+    room = DeletionRules(store(CHEAP | records), on, END + DAY)
     assert room.result(SET).is_second_copy is is_second_copy
 
 
@@ -203,7 +203,7 @@ def test_which_copy_goes_first(records, on, is_second_copy):
     }
 )
 def test_which_sets_are_no_results(records, on):
-    room = Room(store(records), on, END + DAY)
+    room = DeletionRules(store(records), on, END + DAY)
     assert room.result(SET) is None and not room.is_old_input(SET)
 
 
@@ -212,7 +212,7 @@ def test_a_set_has_the_worth_of_its_newest_costly_job():
     for name, age_ms in (("old", 0), ("new", 1), ("", 10 * DAY)):
         key = keys.artifacts(f"job{age_ms}", 0)
         records |= artifacts(key, created_ms=END + age_ms, is_costly=bool(name), name=name)
-    result = Room(store(records), PC, END + 2 * WEEK).result(SET)
+    result = DeletionRules(store(records), PC, END + 2 * WEEK).result(SET)
     assert (result.name, worth_of(result, END + 2 * WEEK)) == ("new", Worth.OVERDUE)
 
 
@@ -220,7 +220,7 @@ def test_a_set_has_the_worth_of_its_newest_costly_job():
     "records", [job() | file_set(PC) | used_by(SPEC), IN_CACHE, CHEAP | file_set(PC, VOTER)]
 )
 def test_making_room_loses_against_a_keep(records):
-    room = Room(state := store(records), PC, END + DAY)
+    room = DeletionRules(state := store(records), PC, END + DAY)
     txn = room.free(SET, "disk") or room.release(SET, [VOTER])
     write(state, policy())
     assert conflicts(state, txn)

@@ -252,7 +252,7 @@ SERVING = owner(SEAL, {B: at(5), C: at(5)})
     }
 )
 def test_to_whom_an_owner_hands_over(made, order, is_unfit, heir):
-    assert grants.heir_of(made, grants.Plan(9, {}, order, ()), is_unfit=is_unfit) == heir
+    assert grants.heir_of(made, grants.GrantPlan(9, {}, order, ()), is_unfit=is_unfit) == heir
 
 
 FILLING = replace(GRANT, next_copies=(A, B, D))
@@ -296,7 +296,7 @@ NEXT = {"epoch": 3, "granted": 9}
     }
 )
 def test_what_an_owner_changes(made, wanted, heir, changes):
-    plan = grants.Plan(9, dict.fromkeys(NODES, 1), (A, B, C), wanted)
+    plan = grants.GrantPlan(9, dict.fromkeys(NODES, 1), (A, B, C), wanted)
     assert grants.owners_change(made, plan, heir) == (changes and replace(made.grant, **changes))
 
 
@@ -346,5 +346,5 @@ def test_the_plan_of_a_partition(plan, order, next_copies):
     }
 )
 def test_who_claims_a_partition(sessions, node, expected):
-    grant = grants.claimed(GRANT, grants.Plan(9, sessions, tuple(sessions), ()), node)
+    grant = grants.claimed(GRANT, grants.GrantPlan(9, sessions, tuple(sessions), ()), node)
     assert (grant and grant.owner) == expected

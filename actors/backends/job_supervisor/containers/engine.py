@@ -136,7 +136,7 @@ class Contents(Protocol):
         """Return `$HOME`, and the homes of the image's users."""
 
 
-Plan = Callable[[Contents], Iterable[Search]]
+PlanSearches = Callable[[Contents], Iterable[Search]]
 
 
 class ImageFolder(Unlocker, Protocol):
@@ -263,7 +263,7 @@ class Engine(Protocol):
     def clear(self, attempt: str) -> None:
         """Kill an attempt's container, and remove it with all that belongs to it alone."""
 
-    def copy_to_folder(self, attempt: str, directory: Path, plan: Plan) -> bool:
+    def copy_to_folder(self, attempt: str, directory: Path, plan: PlanSearches) -> bool:
         """Add files of an attempt's container to its folder. Raises `COPY_ERRORS`.
 
         Returns False if there was nothing to copy.

@@ -18,7 +18,7 @@ from actors.backends.job_supervisor.commands.spawn import Plan
 from actors.backends.job_supervisor.commands.waiting import Waiting
 from actors.backends.job_supervisor.forked.runner import Forked, Program
 from actors.backends.job_supervisor.process_tree import ATTEMPT_VARIABLE
-from actors.backends.wasm.call import Call, Reason, beginning_in
+from actors.backends.wasm.call import GuestCall, Reason, beginning_in
 from actors.core.supervisor.supervisor_protocol import ExitReason
 from actors.limits import WASM_COMPILE_S, WASM_COMPILER_BYTES
 
@@ -41,7 +41,7 @@ class Guests(Forked):
         launch, directory = waiting.attempt.launch, waiting.attempt.directory
         wasm = launch.wasm
         assert wasm is not None, "only WebAssembly jobs come here"
-        call = Call(
+        call = GuestCall(
             module=wasm.module,
             args=wasm.args,
             environment=launch.secrets.by_variable | launch.environment,

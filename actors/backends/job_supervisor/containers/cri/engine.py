@@ -33,7 +33,7 @@ from actors.backends.job_supervisor.containers.engine import (
     Log,
     NoDigestError,
     OnPause,
-    Plan,
+    PlanSearches,
     is_same_directory,
 )
 from actors.backends.job_supervisor.containers.images import image_of, time_ms
@@ -90,7 +90,7 @@ class CriEngine:
                 self._client.remove_sandbox(sandbox.id)
         self._site.directories.remove(attempt)
 
-    def copy_to_folder(self, attempt: str, directory: Path, plan: Plan) -> bool:
+    def copy_to_folder(self, attempt: str, directory: Path, plan: PlanSearches) -> bool:
         """Copy nothing, because CRI can't read a container."""
         return False
 

@@ -41,7 +41,7 @@ from actors.backends.job_supervisor.containers.engine import (
     Log,
     NoDigestError,
     OnPause,
-    Plan,
+    PlanSearches,
     is_same_directory,
 )
 from actors.backends.job_supervisor.containers.saving import ContainerStop, stop_inside
@@ -90,7 +90,7 @@ class DockerEngine:
         with self._client() as client:
             set_aside(client, client.inspect_container(container))
 
-    def copy_to_folder(self, attempt: str, directory: Path, plan: Plan) -> bool:
+    def copy_to_folder(self, attempt: str, directory: Path, plan: PlanSearches) -> bool:
         """Add files of an attempt's container to its folder."""
         with self._client() as client:
             return fill_volume(client, self._daemon.owner, attempt, directory, plan)

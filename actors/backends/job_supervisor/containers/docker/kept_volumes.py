@@ -51,7 +51,7 @@ from actors.backends.job_supervisor.containers.docker.work import is_work_volume
 from actors.backends.job_supervisor.containers.engine import (
     CopyError,
     EngineAwayError,
-    Plan,
+    PlanSearches,
     Search,
     is_same_directory,
     name_of,
@@ -160,7 +160,9 @@ def _job_folder_reader(
         remove()
 
 
-def fill_volume(client: APIClient, owner: str, attempt: str, directory: Path, plan: Plan) -> bool:
+def fill_volume(
+    client: APIClient, owner: str, attempt: str, directory: Path, plan: PlanSearches
+) -> bool:
     """Copy files of an attempt's container into its folder, as `copy_to_folder` describes."""
     if (original := own_container(client, owner, attempt)) is None:
         return False
