@@ -76,7 +76,7 @@ class Directory(LoopActor):
 
     def __init__(
         self,
-        others: Callable[[], Nodes | None] = dict,
+        others: Callable[[], Nodes | None],
         presence: Callable[[Locate], Presence] = lambda _: "unknown",
     ) -> None:
         self._others = others

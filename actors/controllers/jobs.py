@@ -44,9 +44,7 @@ class JobHome(Home):
         *("permit", "session", "node", "pool", "app", "cluster"),
     )
 
-    def __init__(
-        self, state: State, peers: Peers, rooms: Callable[[], Iterable[NodeRoom]] = tuple
-    ) -> None:
+    def __init__(self, state: State, peers: Peers, rooms: Callable[[], Iterable[NodeRoom]]) -> None:
         super().__init__(state, peers)
         self._rooms = rooms
         self._state = state

@@ -105,10 +105,10 @@ class Gpus(LoopActor):
         node: str,
         probe: GpuProbe,
         cards: Cards,
-        local_stops: Callable[[], LocalStops] = LocalStops,
+        local_stops: Callable[[], LocalStops],
+        workers: Callable[[], Mapping[GpuWorker, str]],
         has_ended: Callable[[str], bool] = lambda _: False,
         has_started: Callable[[str], bool] = lambda _: True,
-        workers: Callable[[], Mapping[GpuWorker, str]] = dict,
     ) -> None:
         super().__init__()
         self._view = view

@@ -81,7 +81,7 @@ class PoolLink(SupervisorLink):
         cluster: Callable[[], str],
         open_secret: Callable[[str], str],
     ) -> None:
-        super().__init__(port, pool_executor(name))
+        super().__init__(port, pool_executor(name), is_unused=lambda: False)
         self._view = view
         self._node = ""
         self._name = name

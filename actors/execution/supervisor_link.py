@@ -183,7 +183,7 @@ class SupervisorLink(LoopActor):
         self,
         port: SupervisorPort,
         executor: str,
-        is_unused: Callable[[], bool] = bool,
+        is_unused: Callable[[], bool],
         idle_exit: IdleExit | None = None,
     ) -> None:
         super().__init__()

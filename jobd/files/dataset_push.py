@@ -48,7 +48,7 @@ class _Piece:
     digests: list[str]  # of its file in the set; an unknown digest is empty
     number: int
     data: bytes = b""
-    load: Callable[[], bytes] = bytes
+    load: Callable[[], bytes] = lambda: b""
     counted_bytes: int = 0  # for the progress, which leaves out indexes and the listing
 
     @property

@@ -96,10 +96,10 @@ class Options(NamedTuple):
 
     stop_jobs: bool = False
     join: Sequence[str] = ()
-    token: Callable[[], str] = str
+    token: Callable[[], str] = lambda: ""
     invite: Callable[[], NodeInvite] | None = None
     launch: Launch | None = None
-    reload: Callable[[], Config] = Config
+    reload: Callable[[], Config] = lambda: Config()
     invite_may_block: bool = False
     config_file: Path | None = None
     port_80: socket.socket | None = None

@@ -18,6 +18,7 @@ from typing import Final
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.logs.job_log_summaries import LogSummaries
 from actors.backends.logs.job_logs import JobLogs
+from actors.core.gpu.meter import GpuMeter
 from actors.core.metrics.summary import ReadMetrics
 from actors.core.storage.ports import LogPage
 from actors.core.supervisor.log_record import STDERR, LogRecord
@@ -32,7 +33,7 @@ def train(logs: JobLogs, steps: int) -> None:
     """Write, follow and archive a log."""
     directory = logs.spool_directory(_ASKED.attempt)
     directory.mkdir(parents=True)
-    writer, summaries = LogWriter(str(directory)), LogSummaries(logs)
+    writer, summaries = LogWriter(str(directory)), LogSummaries(logs, meter=GpuMeter)
     for n in range(1, steps + 1):
         bar = f"\r{100 * n // steps:3}%|███   | {n}/{steps} [01:00<02:00, 10it/s, loss={1 / n:.6}]"
         writer.feed(STDERR, bar.encode() + b"\n" * (n % 3000 == 0), 100 * n)
@@ -52,10 +53,10 @@ async def opening_ms(logs: JobLogs) -> tuple[float, float]:
 
     async def read_recent() -> list[LogRecord]:
         asked = ReadMetrics(_ASKED.attempt, with_curves=False, with_recent=True)
-        return LogSummaries(logs).read(asked).recent
+        return LogSummaries(logs, meter=GpuMeter).read(asked).recent
 
     began = time.process_time()
-    assert LogSummaries(logs).read(_ASKED).curves["loss"]
+    assert LogSummaries(logs, meter=GpuMeter).read(_ASKED).curves["loss"]
     between = time.process_time()
     await last_lines(read, line_filter("", None), None, 100, read_recent)
     return 1000 * (between - began), 1000 * (time.process_time() - between)

@@ -87,7 +87,7 @@ def _node(host: LoopHost, name: str) -> tuple[Link, Mesh]:
         vocabulary=_vocabulary(),
         admit=lambda hello: Principal("bench", frozenset({"run"})),
     )
-    mesh = Mesh(link.outbound, link.losses, cluster="c")
+    mesh = Mesh(link.outbound, link.losses, cluster="c", proof=lambda: b"")
     link.join(mesh)
     return link, mesh
 

@@ -364,7 +364,7 @@ def test_only_members_can_hand_over_or_ask_for_a_report(n1, sender):
         own = {"node": "stranger", "incarnation": 1, "vocabulary": Vocabulary(NODE_TYPES)}
         if sender == "a guest":
             link = Link(host, "tcp://127.0.0.1:*", admit=lambda hello: None, **own)
-            link.join(mesh := Mesh(link.outbound, link.losses, cluster=""))
+            link.join(mesh := Mesh(link.outbound, link.losses, cluster="", proof=lambda: b""))
             mesh.connect("", address)
             await eventually(mesh.guests)
         else:

@@ -139,7 +139,7 @@ class EngineData:
     """
 
     def __init__(
-        self, store: EngineStore, running: RunningJobs, has_built: Callable[[], object] = bool
+        self, store: EngineStore, running: RunningJobs, has_built: Callable[[], object]
     ) -> None:
         self._store = store
         self._running = running

@@ -64,7 +64,7 @@ def unlock(
     top: Path,
     connect: Callable[[], Unlocker],
     check: Check,
-    is_wanted: Callable[[str], bool] = bool,
+    is_wanted: Callable[[str], bool] = lambda _: True,
 ) -> None:
     """Let the node change the folders that a job has restricted below a directory."""
 

@@ -56,7 +56,7 @@ class _Followed(msgspec.Struct):
 class LogSummaries:
     """The `SummaryStore` port. Only the thread that owns `logs` may use it."""
 
-    def __init__(self, logs: JobLogs, meter: Callable[[], GpuMeter] = GpuMeter) -> None:
+    def __init__(self, logs: JobLogs, meter: Callable[[], GpuMeter]) -> None:
         self._meter = meter
         self._logs = logs
         self._running: dict[str, _Followed] = {}

@@ -28,7 +28,7 @@ class NoCounterpartError(Exception):
     """No key of a job has the effect of this flag with this value."""
 
 
-def key(path: str, convert: Callable[[str], Any] = str) -> Translate:
+def key(path: str, convert: Callable[[str], Any] = lambda text: text) -> Translate:
     """Return the translation that sets one key, such as `resources.cpu`."""
 
     def translate(text: str) -> Keys:

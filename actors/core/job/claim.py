@@ -73,7 +73,7 @@ def claim(
     behind: Iterable[str] = (),
     pool: str = "",
     epoch: int = 0,
-    free_port: Callable[[], int] = int,
+    free_port: Callable[[], int],
     can_set_timeout: bool = False,
     now_ms: int,
 ) -> Txn | Wait:

@@ -68,7 +68,7 @@ def due_at(view: View, key: str) -> int | None:
 
 
 def due(
-    view: View, key: str, *, now_ms: int, rand: float, describe_call: Callable[[str], str] = str
+    view: View, key: str, *, now_ms: int, rand: float, describe_call: Callable[[str], str]
 ) -> Txn | None:
     """Return what is due for an entity now, or None. `rand` in [0, 1) is a retry's jitter.
 

@@ -20,7 +20,7 @@ def placed_in_pipeline(
     pipeline: dict[str, Any],
     found: Iterable[tuple[Path, Notice]],
     place: Place = nowhere,
-    moved: Callable[[Path], Path] = tuple,
+    moved: Callable[[Path], Path] = lambda path: path,
 ) -> list[SpecWarning]:
     """Return the first warnings of a written pipeline, at the places where the user wrote them.
 

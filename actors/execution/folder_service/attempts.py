@@ -518,7 +518,7 @@ class AttemptFolders:
             await self._threads.run_long("check", lambda _: tally.count(files))
 
     def _search(
-        self, *selections: Selection, has_only_caches: Callable[[], bool] = bool
+        self, *selections: Selection, has_only_caches: Callable[[], bool] = lambda: False
     ) -> Iterator[WrittenFile]:
         """Yield written files for a bounded time, because other jobs may be waiting for the GPU.
 

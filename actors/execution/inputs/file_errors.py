@@ -22,7 +22,7 @@ _BUSY_PAUSE_S: Final = 5.0
 
 
 async def patiently(
-    attempt: str, work: Callable[[], Awaitable[T]], is_stopping: Callable[[], bool] = bool
+    attempt: str, work: Callable[[], Awaitable[T]], is_stopping: Callable[[], bool] = lambda: False
 ) -> T:
     """Repeat work while it raises Busy, as it does until unused file sets have expired."""
     now_s, since_s = asyncio.get_running_loop().time, None

@@ -56,7 +56,7 @@ class ArtifactCollector:
         spec: JobSpec,
         has_succeeded: bool,
         files: NodeFiles,
-        is_stopping: Callable[[], bool] = bool,
+        is_stopping: Callable[[], bool],
     ) -> Collected:
         """Store the artifacts of an attempt that has exited, and make them durable here."""
         stay, stage_of = how_to_fetch(attempt), self._store.stage

@@ -167,7 +167,8 @@ class RunLog(ThreadActor):
         outputs: OutputStore,
         copies: Copies | None = None,
         summaries: SummaryStore | None = None,
-        on_output: Callable[[str], object] = bool,
+        *,
+        on_output: Callable[[str], object],
     ) -> None:
         super().__init__()
         self._logs = logs

@@ -34,7 +34,9 @@ class CatchUp:
     """
 
     def __init__(
-        self, credentials: Callable[[], tuple[str, ...]] = tuple, script: ScriptWrite | None = None
+        self,
+        credentials: Callable[[], tuple[str, ...]] = lambda: (),
+        script: ScriptWrite | None = None,
     ) -> None:
         self.is_done = False
         self.credentials = credentials

@@ -114,8 +114,8 @@ class OwnNode(NamedTuple):
     tunnels: Tunnels
     machine: Machine
     identity_providers: ProviderPorts
-    local_stops: Callable[[], LocalStops] = LocalStops
+    local_stops: Callable[[], LocalStops]
+    overdue: Callable[[], str]  # as in its heartbeats
     has_ended_unrecorded: Callable[[str], bool] = lambda _: False
-    overdue: Callable[[], str] = str  # as in its heartbeats
     release: Release | None = None  # pip installs none
     resolve_refs: ResolveRefs | None = None

@@ -66,7 +66,7 @@ class PeerReader:
         host: LoopHost,
         node: str,
         reachable: Callable[[], Iterable[str]],
-        voters: Callable[[], Iterable[str]] = tuple,
+        voters: Callable[[], Iterable[str]],
     ) -> None:
         self._host = host
         self._node = node

@@ -126,6 +126,7 @@ class Entrance:
             cluster="",
             vouch=SameUserCheck(self._host.clock).check,
             silence_s=config.cluster.failure_timeout_ms / 1000,
+            proof=lambda: b"",
         )
         self._link.join(self._mesh)
         self._trouble = LinkTrouble(self._host, self._mesh.rows, if_unknown=_NEWCOMER)

@@ -59,5 +59,5 @@ def start_gpus(
     return Live(
         actors.spawn,
         addresses.GPUS,
-        lambda: Gpus(view, node, probe, cards(), stops, has_ended, has_started, workers),
+        lambda: Gpus(view, node, probe, cards(), stops, workers, has_ended, has_started),
     )

@@ -40,7 +40,8 @@ def start_job_logs(
         logs = JobLogs(data, config.execution.pools)
         outbox = DiskOutbox(data, logs, outputs)
         inbox = DiskInbox(data, logs.archived, outputs, partial(disk_usage, data))
-        return RunLog(logs, outputs, Copies(outbox, inbox), LogSummaries(logs, meter), on_output)
+        copies, summaries = Copies(outbox, inbox), LogSummaries(logs, meter)
+        return RunLog(logs, outputs, copies, summaries, on_output=on_output)
 
     actors.spawn(addresses.RUN_LOG, run_log)
     actors.spawn(addresses.OUTBOX_SENDER, lambda: OutboxSender(state, peers))

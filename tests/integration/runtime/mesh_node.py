@@ -78,6 +78,7 @@ class MeshNode:
             on_guest=lambda node: self.log.append(("guest", node)),
             through=lambda _: through,
             silence_s=silence_s,
+            proof=lambda: b"",
         )
         self.link.join(self.mesh)
 

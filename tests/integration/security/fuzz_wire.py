@@ -105,7 +105,7 @@ class Campaign:
         node = self._link(admit=_admit, cluster=HELLO.cluster)
         client = self._link(token="any", endpoint="ipc:///nowhere/at/all")
         among = self._link(admit=_admit, cluster=HELLO.cluster)
-        among.join(Mesh(among.outbound, among.losses, cluster=HELLO.cluster))
+        among.join(Mesh(among.outbound, among.losses, cluster=HELLO.cluster, proof=lambda: b""))
         self._ends = ((node, _LANES), (among, _LANES), (client, (b"node", b"bulk")))
         self._messages = messages()
         self._slowest_s = 0.0

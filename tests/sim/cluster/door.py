@@ -105,6 +105,7 @@ class Door:
                 identity_providers=cast(Any, None),
                 machine=cast(Any, None),
                 diagnostics=cast(Any, None),
+                overdue=lambda: "",
             ),
         )
 

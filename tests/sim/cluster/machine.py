@@ -205,15 +205,21 @@ class Process:
         self._spawn(addresses.EVENT_BUS, lambda: self._bus)
         self._start_order()
         self._spawn(addresses.WAKEUPS, lambda: Wakeups(state))
-        self._spawn(addresses.RUN_LOG, lambda: RunLog(machine.job_logs, machine.outputs))
+        self._spawn(
+            addresses.RUN_LOG,
+            lambda: RunLog(machine.job_logs, machine.outputs, on_output=lambda _: None),
+        )
         self.host.entities(
             at(name, addresses.task_set("")),
             lambda address: TaskSet(state, keys.last(address), homes),
             idle_s=_IDLE_S,
         )
-        self._spawn(addresses.HISTORY, lambda: History(state, self._history, self._sample))
+        self._spawn(
+            addresses.HISTORY,
+            lambda: History(state, self._history, self._sample, donors=lambda: ()),
+        )
         self._start_execution()
-        self._spawn(addresses.HOME, lambda: JobHome(state, self.peers))
+        self._spawn(addresses.HOME, lambda: JobHome(state, self.peers, rooms=lambda: ()))
         self._spawn(addresses.EVICTOR, lambda: Evictor(state, self.peers))
         self.host.entities(
             at(name, addresses.pipeline_run("")),
@@ -302,7 +308,9 @@ class Process:
         self._spawn(addresses.LOCAL_STOPS, self._local_stop_keeper)
         self._spawn(parent, Execution)
         self._spawn(
-            addresses.supervisor("command"), lambda: SupervisorLink(self._port, "command"), parent
+            addresses.supervisor("command"),
+            lambda: SupervisorLink(self._port, "command", is_unused=lambda: False),
+            parent,
         )
         total = NodeCapacity(
             self.name,

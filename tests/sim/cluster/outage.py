@@ -35,7 +35,8 @@ class Outage(Home):
     def _measure(self):
         process = self.pc.process
         process._spawn(
-            addresses.GPUS, lambda: Gpus(process.state, PC, self, self, process.local_stops)
+            addresses.GPUS,
+            lambda: Gpus(process.state, PC, self, self, process.local_stops, workers=dict),
         )
 
     def open(self):

@@ -9,6 +9,7 @@ import pytest
 
 from actors import addresses
 from actors.core.gpu.cards import Cards
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.execution.gpus import Gpus
 from actors.model.gpu import GpuRequest
@@ -65,7 +66,10 @@ class Day(Home):
         self._driver, self._programs, self._error = pc, (), 0
         self.training = Training(self)
         process, cards = self.pc.process, Cards(headroom_bytes=GIB // 4, foreign="evict")
-        process._spawn(addresses.GPUS, lambda: Gpus(process.state, PC, self, cards))
+        process._spawn(
+            addresses.GPUS,
+            lambda: Gpus(process.state, PC, self, cards, local_stops=LocalStops, workers=dict),
+        )
         self.run_for(5)
 
     def open(self):

@@ -295,9 +295,11 @@ class World:
         if running := [key for key, _ in self.state.scan(keys.attempts_of(job_id))]:
             self.go_on(running[0])
             return
-        self.apply(job.due(self.state, keys.job(job_id), now_ms=self.now_ms, rand=0))
+        self.apply(
+            job.due(self.state, keys.job(job_id), now_ms=self.now_ms, rand=0, describe_call=str)
+        )
         claimant = {"node": "n", "session_revision": 1, "slot": 0, "supervisor": "s"}
-        txn = job.claim(self.state, job_id, 0, **claimant, now_ms=self.now_ms)  # type: ignore[arg-type]
+        txn = job.claim(self.state, job_id, 0, **claimant, now_ms=self.now_ms, free_port=lambda: 0)  # type: ignore[arg-type]
         if isinstance(txn, Txn):
             self.apply(txn)
             self.begin(next(self.state.scan(keys.attempts_of(job_id)))[0])

@@ -91,6 +91,7 @@ class _Node(Node):
             slot=0,
             supervisor=self.host.instance,
             now_ms=now,
+            free_port=lambda: 0,
         )
         return after.extend(claim) if isinstance(claim, Txn) else None
 

@@ -288,6 +288,7 @@ class Node:
                 supervisor=host.instance,
                 behind=sorted(behind),
                 now_ms=self.world.now,
+                free_port=lambda: 0,
             )
             if isinstance(txn, Txn):
                 n = view.entries[key].record.n + 1
@@ -331,6 +332,7 @@ class Node:
                 slot=0,
                 supervisor=self.host.instance,
                 now_ms=world.now,
+                free_port=lambda: 0,
             )
             both = after.extend(claim) if isinstance(claim, Txn) else None
         if both is not None:
@@ -365,12 +367,16 @@ class Node:
         if kind == "attempt":
             self._home_of_attempt(key)
         elif kind == "permit":
-            self.submit("window", key, jobs.due(view, key, now_ms=now, rand=0.0), key)
+            self.submit(
+                "window", key, jobs.due(view, key, now_ms=now, rand=0.0, describe_call=str), key
+            )
         elif kind == "closed":
-            self.submit("compact", key, jobs.due(view, key, now_ms=now, rand=0.0), key)
+            self.submit(
+                "compact", key, jobs.due(view, key, now_ms=now, rand=0.0, describe_call=str), key
+            )
         elif kind == "task":
             job_id, index = key.split("/")[1:]
-            txn = jobs.due(view, key, now_ms=now, rand=0.0)
+            txn = jobs.due(view, key, now_ms=now, rand=0.0, describe_call=str)
             self.submit("due", key, txn, f"{job_id}/{int(index)}")
         else:
             self._home_of_job(key)
@@ -382,7 +388,7 @@ class Node:
             if now >= job.since_ms + KEEP_MS:
                 self.submit("evict", job_id, jobs.evict(view, [job_id], now_ms=now), busy)
             return
-        txn = jobs.due(view, key, now_ms=now, rand=0.0)
+        txn = jobs.due(view, key, now_ms=now, rand=0.0, describe_call=str)
         if (txn is not None) != ((due_ms := jobs.due_at(view, key)) is not None and due_ms <= now):
             raise ViolationError("I-v", f"due_at {due_ms} and due disagree on {key} at {now}")
         if txn is not None:
@@ -398,7 +404,7 @@ class Node:
         if "loss_hearsay" in flags and self.world.nodes[node].cut:
             self._end_unasked(key)
             return
-        txn = jobs.due(self.view, key, now_ms=self.world.now, rand=0.0)
+        txn = jobs.due(self.view, key, now_ms=self.world.now, rand=0.0, describe_call=str)
         self._submit_end("lost", key, "lost", txn)
 
 

@@ -121,7 +121,7 @@ class Turns(Given):
         return next(filter(None, (self._due(key) for key in records)), None)
 
     def _due(self, key: str) -> Txn | None:
-        return job.due(self.state, key, now_ms=self.now, rand=0)
+        return job.due(self.state, key, now_ms=self.now, rand=0, describe_call=str)
 
     def _steer(self, _: str) -> Txn | None:
         change = self.random.choice([steering.hold, steering.release, steering.move_to_front])

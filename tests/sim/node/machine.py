@@ -156,14 +156,19 @@ class NodeSim:
             ),
         )
         self._spawn(addresses.WAKEUPS, lambda: Wakeups(state))
-        self._spawn(addresses.RUN_LOG, lambda: RunLog(machine.job_logs, machine.outputs))
+        self._spawn(
+            addresses.RUN_LOG,
+            lambda: RunLog(machine.job_logs, machine.outputs, on_output=lambda _: None),
+        )
         self.host.entities(
             addresses.task_set(""),
             lambda key: TaskSet(state, keys.last(key), homes),
             idle_s=_IDLE_S,
         )
-        self._spawn(addresses.HISTORY, lambda: History(state, self._history, _sample))
-        self._spawn(addresses.HOME, lambda: JobHome(state, self.peers))
+        self._spawn(
+            addresses.HISTORY, lambda: History(state, self._history, _sample, donors=lambda: ())
+        )
+        self._spawn(addresses.HOME, lambda: JobHome(state, self.peers, rooms=lambda: ()))
         self._spawn(addresses.EVICTOR, lambda: Evictor(state, self.peers))
         self.host.entities(
             addresses.pipeline_run(""),
@@ -213,7 +218,9 @@ class NodeSim:
         machine, state, parent = self._machine, self.state, addresses.EXECUTION
         self._spawn(parent, Execution)
         self._spawn(
-            addresses.supervisor("command"), lambda: SupervisorLink(self._port, "command"), parent
+            addresses.supervisor("command"),
+            lambda: SupervisorLink(self._port, "command", is_unused=lambda: False),
+            parent,
         )
         total = NodeCapacity(NODE, SLOTS, SLOTS, 0, 0, 0, 0, frozenset({"command"}))
         slot = partial(new_slot, state, NODE, open_secret=self._vault.open)

@@ -115,7 +115,7 @@ class PoolNode(Node):
                 self._submit_end("end", key, ending.outcome, txn)
 
     def _home_of_attempt(self, key: str) -> None:
-        txn = jobs.due(self.view, key, now_ms=self.world.now, rand=0.0)
+        txn = jobs.due(self.view, key, now_ms=self.world.now, rand=0.0, describe_call=str)
         self._submit_end("give-up", key, "lost", txn)
 
     # -- scheduler
@@ -146,6 +146,7 @@ class PoolNode(Node):
             pool=POOL,
             epoch=self.epoch,
             now_ms=self.world.now,
+            free_port=lambda: 0,
         )
         if isinstance(txn, Txn):
             attempt = keys.attempt(job_id, index, records[key].record.n + 1)

@@ -221,5 +221,7 @@ class Machine:
         return 1
 
     async def _ask_for_outputs(self, message):
-        (reply,) = RunLog(None, self.disk.outputs).outputs(message, SimpleNamespace(reply=self))
+        (reply,) = RunLog(None, self.disk.outputs, on_output=lambda _: None).outputs(
+            message, SimpleNamespace(reply=self)
+        )
         return reply.value

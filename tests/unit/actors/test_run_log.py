@@ -39,7 +39,10 @@ def no_room() -> Iterator[None]:
 def host(tmp_path: Path) -> Iterator[SimHost]:
     logs = JobLogs(tmp_path)
     host = SimHost(1)
-    host.spawn(lambda: RunLog(logs, OutputFiles(tmp_path / "artifacts")), "/run_log")
+    host.spawn(
+        lambda: RunLog(logs, OutputFiles(tmp_path / "artifacts"), on_output=lambda _: None),
+        "/run_log",
+    )
     yield host
     logs.close()
 

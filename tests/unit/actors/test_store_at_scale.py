@@ -39,7 +39,7 @@ def test_a_reconcile_pass_finds_everything_and_takes_many_turns() -> None:
     for i in range(RECORDS):
         key = keys.idempotency("t", f"{i:032d}")
         state.apply(Txn((), ((key, encode(IdempotencyKey("j", "b", later_ms))),)))
-    home = JobHome(state, Peers("n"))
+    home = JobHome(state, Peers("n"), rooms=lambda: ())
     host.spawn(lambda: home, addresses.HOME)
     for key, _ in list(state.scan("idempotency/")):
         home._turns.set(key, None)  # as if the feed had been missed
@@ -53,7 +53,7 @@ def test_a_reconcile_pass_reads_only_the_unfinished_jobs(monkeypatch: pytest.Mon
     given, host, checked = Given(), SimHost(1), []
     given.finish(given.claim(given.accept()), "succeeded")
     queued = given.accept()
-    home = JobHome(given.state, Peers("n"))
+    home = JobHome(given.state, Peers("n"), rooms=lambda: ())
     monkeypatch.setattr(home, "check", lambda key, _: checked.append(key))
     host.spawn(lambda: home, addresses.HOME)
     host.run_for(45.0)
@@ -63,7 +63,7 @@ def test_a_reconcile_pass_reads_only_the_unfinished_jobs(monkeypatch: pytest.Mon
 def test_what_the_feed_has_yet_to_tell_is_no_repair() -> None:
     """A node that was cut off has much to apply, and looks at everything at once."""
     state, host = State(), SimHost(1)
-    home = JobHome(state, Peers("n"))
+    home = JobHome(state, Peers("n"), rooms=lambda: ())
     host.spawn(lambda: home, addresses.HOME)
     host.run_for(1.0)
     record = IdempotencyKey("j", "b", host.clock.now_ms() + 3_600_000)
@@ -78,7 +78,7 @@ def test_a_pass_that_takes_news_of_a_lost_node_begins_anew(monkeypatch: pytest.M
     record = encode(IdempotencyKey("j", "b", host.clock.now_ms() + 3_600_000))
     for i in range(RECORDS):
         state.apply(Txn((), ((keys.idempotency("t", f"{i:032d}"), record),)))
-    home, first = JobHome(state, Peers("n")), keys.idempotency("t", "0" * 32)
+    home, first = JobHome(state, Peers("n"), rooms=lambda: ()), keys.idempotency("t", "0" * 32)
     host.spawn(lambda: home, addresses.HOME)
     home._turns.set(first, None)
     assert host.run_until(lambda: home.repairs > 0, limit_s=60)  # the pass has come by it

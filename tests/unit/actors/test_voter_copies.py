@@ -64,7 +64,9 @@ class Disk:
         self.open()
 
     def run_log(self):
-        return RunLog(self.logs, self.outputs, Copies(self.outbox, self.inbox))
+        return RunLog(
+            self.logs, self.outputs, Copies(self.outbox, self.inbox), on_output=lambda _: None
+        )
 
     def spool(self, attempt, lines, most_bytes=limits.LOG_ATTEMPT_BYTES):
         directory = self.data / "spool" / directory_name(attempt)
@@ -337,19 +339,22 @@ def test_a_voter_copies_nothing(worker):
 def test_a_summary_is_copied_with_values_that_its_log_has_dropped(worker, voter):
     directory = worker.logs.spool_directory(ATTEMPT)
     directory.mkdir(parents=True)
-    chunks, summaries = LogChunks(str(directory), 400_000), LogSummaries(worker.logs)
+    chunks, summaries = (
+        LogChunks(str(directory), 400_000),
+        LogSummaries(worker.logs, meter=GpuMeter),
+    )
     for n in range(100):
         chunks.append(STDOUT, b"loss=%d\n%09999d\n" % (n, 0), 0, ENDED_MS)
         summaries.catch_up()
     chunks.close()
     worker.logs.archive(ATTEMPT, ENDED_MS)
     asked = ReadMetrics(ATTEMPT, with_curves=True)
-    found = LogSummaries(worker.logs).read(asked)  # as after a restart
+    found = LogSummaries(worker.logs, meter=GpuMeter).read(asked)  # as after a restart
     assert chunks.dropped_bytes
     assert [point.value for point in found.curves["loss"]] == list(range(100))
     worker.outbox.add(Original(ATTEMPT, ENDED_MS))
     worker.send(voter)
-    assert LogSummaries(voter.logs).read(asked) == found
+    assert LogSummaries(voter.logs, meter=GpuMeter).read(asked) == found
 
 
 @pytest.mark.slow
@@ -363,11 +368,11 @@ def test_usage_outlives_a_restart_and_is_copied_with_a_log_of_any_length(worker,
         meter.read((card,), {mark: Running(JOB, ())})
         sampled = UsageSampled(60_000 * minute, {ATTEMPT: (0, 1)})
         LogSummaries(worker.logs, lambda meter=meter: meter).add_usage(sampled)
-    LogSummaries(worker.logs).archive_with_usage(ATTEMPT, ENDED_MS, lines)
+    LogSummaries(worker.logs, meter=GpuMeter).archive_with_usage(ATTEMPT, ENDED_MS, lines)
     worker.outbox.add(Original(ATTEMPT, ENDED_MS))
     worker.send(voter)
     asked = ReadMetrics(ATTEMPT, with_curves=False, with_usage=True)
-    usage = LogSummaries(voter.logs).read(asked).usage
+    usage = LogSummaries(voter.logs, meter=GpuMeter).read(asked).usage
     assert [point.value for point in usage.curves["gpu_memory_bytes"]["g"]] == [14, 6]
     assert [gpu.peak_bytes for gpu in usage.peaks] == [14]
     assert voter.log(ATTEMPT) == worker.log(ATTEMPT)

@@ -42,7 +42,7 @@ class DecidingNode(NodeThread):
         for address, make in {
             addresses.API: lambda: ApiDoor(node.gateway, node.clock.now_ms),
             addresses.JOB_CALLS: lambda: JobCalls(state, node.clock.monotonic_s),
-            addresses.HOME: lambda: JobHome(state, peers),
+            addresses.HOME: lambda: JobHome(state, peers, rooms=lambda: ()),
             addresses.SCHEDULES: lambda: ScheduleHome(state, peers, lambda _: None),
             addresses.REGISTRATIONS: lambda: RegistrationHome(state, peers),
             addresses.TRIGGERS: lambda: Triggers(state, peers),

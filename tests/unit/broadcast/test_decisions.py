@@ -215,7 +215,7 @@ def test_a_cordon_spares_a_running_job_and_a_loss_does_not(w: World) -> None:
     w.advance()
     assert w.missing == {"b": "cordoned"}
     w.lose("a")
-    w.commit(job.due(w.state, attempt, now_ms=w.now, rand=0))
+    w.commit(job.due(w.state, attempt, now_ms=w.now, rand=0, describe_call=str))
     assert w.missing == {"a": "lost", "b": "cordoned"}
 
 

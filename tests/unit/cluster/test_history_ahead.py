@@ -23,7 +23,9 @@ class Port:
         self._host = node.host
         self.store = HistoryStore(HistoryFile(directory), keep_days=1, parquet=False)
         self.store.write(Batch(Position(), Position(revision), ()))
-        node.host.spawn(lambda: History(node.state, self, None), addresses.HISTORY)
+        node.host.spawn(
+            lambda: History(node.state, self, None, donors=lambda: ()), addresses.HISTORY
+        )
         self.recorder = node.host.cells[addresses.HISTORY].actor
 
     def send(self, message):

@@ -141,7 +141,17 @@ async def record_call(a: Node, b: Node) -> None:
     spec = {"name": "f", "type": "python", "code": "pass", "function": "f", "durable": True}
     job_id = (await a.ask("submit_job", spec)).value.id
     at = {"node": "n1", "session_revision": a.state.get(keys.session("n1")).revision, "slot": 0}
-    a.order.add(claim(a.state, job_id, 0, **at, supervisor="s", now_ms=a.host.clock.now_ms()))
+    a.order.add(
+        claim(
+            a.state,
+            job_id,
+            0,
+            **at,
+            supervisor="s",
+            now_ms=a.host.clock.now_ms(),
+            free_port=lambda: 0,
+        )
+    )
     b.replica.catch_up()
     call = {"attempt": 1, "number": 1, "digest": "", "action": JOB}
     first = await a.ask("record_call", call, id=job_id)

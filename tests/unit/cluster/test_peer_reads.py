@@ -147,7 +147,7 @@ def run(scenario: Callable[[LoopHost, PeerReader], Coroutine[Any, Any, None]]) -
         host.spawn(Files, addresses.RUN_LOG)
         host.spawn(lambda: PeerDoor(forgotten.append), f"jobd://n2{addresses.PEER_DOOR}")
         host.spawn(Api, f"jobd://n2{addresses.API}")
-        reader = PeerReader(host, "n1", lambda: {"n1", "n2", "n3"})
+        reader = PeerReader(host, "n1", lambda: {"n1", "n2", "n3"}, voters=lambda: ())
         try:
             await scenario(host, reader)
         finally:
@@ -206,7 +206,12 @@ def test_what_this_node_has_dropped_comes_from_others(
         names = [f"m{number}" for number in range(len(others))]
         for name, events in zip(names, others, strict=True):
             host.spawn(partial(Door, events), f"jobd://{name}{addresses.PEER_DOOR}")
-        reads = Reads(host, State(), cast(Any, NoFiles()), PeerReader(host, "n1", lambda: names))
+        reads = Reads(
+            host,
+            State(),
+            cast(Any, NoFiles()),
+            PeerReader(host, "n1", lambda: names, voters=lambda: ()),
+        )
         page = await reads.events((2, 0), 100, (), None)
         assert ([each.revision for each in page.events], page.gap) == (list(found), gap)
         some = await reads.events((2, 0), 2, (), None)
@@ -219,7 +224,9 @@ def test_nobody_is_told_to_wait_for_a_node_that_a_restore_has_replaced() -> None
     async def scenario(host: LoopHost, reader: PeerReader) -> None:
         state, replaced = State(), Session("lost", 1, 1, former=Former(NodeRecord("cloud"), ()))
         state.apply(Txn((), ((keys.session("old"), encode(replaced)),)))
-        reads = Reads(host, state, cast(Any, NoFiles()), PeerReader(host, "n1", lambda: ()))
+        reads = Reads(
+            host, state, cast(Any, NoFiles()), PeerReader(host, "n1", lambda: (), voters=lambda: ())
+        )
 
         async def read(node: str | None) -> None:
             raise NodeUnreachable.at(node, "its log") if node else NotFound("no log")
@@ -235,7 +242,7 @@ def test_where_another_has_nothing_that_is_wanted_the_rest_is_looked_at() -> Non
         made = [*MADE, Event(13, 0, 1, "wanted", "")]
         host.spawn(lambda: Bus(Events(made, (8, 0))), addresses.EVENT_BUS)
         host.spawn(lambda: Door(Events(MADE[:9])), f"jobd://m{addresses.PEER_DOOR}")
-        reader = PeerReader(host, "n1", lambda: {"m"})
+        reader = PeerReader(host, "n1", lambda: {"m"}, voters=lambda: ())
         page = await Reads(host, State(), cast(Any, NoFiles()), reader).events(
             (2, 0), 100, ("wanted",), None
         )
@@ -249,7 +256,7 @@ def test_large_events_come_in_several_messages() -> None:
         made = [event(revision, limits.LOG_PAGE_BYTES // 3) for revision in range(1, 9)]
         host.spawn(lambda: Bus(Events(made, (7, 0))), addresses.EVENT_BUS)
         host.spawn(lambda: Door(Events(made)), f"jobd://m{addresses.PEER_DOOR}")
-        reader = PeerReader(host, "n1", lambda: {"m"})
+        reader = PeerReader(host, "n1", lambda: {"m"}, voters=lambda: ())
         reads = Reads(host, State(), cast(Any, NoFiles()), reader)
         page = await reads.events((0, 0), 8, (), None)
         found = [*page.events]
@@ -269,7 +276,7 @@ def test_a_file_comes_in_pieces_from_the_node_that_has_it() -> None:
         assert [piece async for piece in pieces] == [b"one ", b"two"]
         with pytest.raises(NotFound):
             await reads.output_file(JOB, 0, "output", node="n1")
-        gone = PeerReader(host, "n1", lambda: {"n1"})
+        gone = PeerReader(host, "n1", lambda: {"n1"}, voters=lambda: ())
         with pytest.raises(NodeUnreachable):
             await Reads(host, State(), cast(Any, NoFiles()), gone).output_file(
                 JOB, 0, "output", node="n2"
@@ -309,7 +316,7 @@ def test_a_deleted_job_is_forgotten_elsewhere() -> None:
         host = LoopHost()
         forgotten: list[str] = []
         host.spawn(lambda: PeerDoor(forgotten.append), f"jobd://n2{addresses.PEER_DOOR}")
-        PeerReader(host, "n1", lambda: {"n1", "n2"}).forget(JOB)
+        PeerReader(host, "n1", lambda: {"n1", "n2"}, voters=lambda: ()).forget(JOB)
         await eventually(lambda: forgotten == [JOB])
         await host.shutdown()
 

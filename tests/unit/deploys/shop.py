@@ -127,7 +127,9 @@ class Shop(Alerted):
         return self.get(keys.spec(job_id))
 
     def update(self, job_id):
-        while txn := job.due(self.state, keys.job(job_id), now_ms=self.now, rand=0.5):
+        while txn := job.due(
+            self.state, keys.job(job_id), now_ms=self.now, rand=0.5, describe_call=str
+        ):
             self.commit(txn)
 
     def try_start(self, job_id, node):

@@ -69,7 +69,9 @@ class Race(Shop):
             outcome = "cancelled" if record.cancel_ms else "failed" if fails else "succeeded"
             self.finish(key, outcome, exit_code=int(fails))
             return None
-        if txn := job.due(self.state, keys.job(job_id), now_ms=self.now, rand=0.5):
+        if txn := job.due(
+            self.state, keys.job(job_id), now_ms=self.now, rand=0.5, describe_call=str
+        ):
             return txn, None
         node = PC if spec.gpu else spec.placement.node or CLOUD
         claim = self.try_start(job_id, node) if is_up(self.state, node) else None

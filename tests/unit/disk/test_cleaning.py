@@ -194,7 +194,7 @@ def test_a_volume_that_can_not_be_measured_can_be_deleted(tmp_path):
 
     (tmp_path / "hf").mkdir()
     disk = Disk(0)
-    disk.users.append(EngineData(Slow("", tmp_path), dict))
+    disk.users.append(EngineData(Slow("", tmp_path), dict, has_built=lambda: False))
     assert "takes too long" in asyncio.run(disk.cleaner.survey()).problems[0]
     assert not disk.prune(("volume", "hf")).problems and not (tmp_path / "hf").exists()
 

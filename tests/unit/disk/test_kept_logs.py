@@ -36,7 +36,12 @@ class Logs(Given):
         super().__init__()
         self.commit(NEWEST)
         self.host, self.directory, self.store = host, directory, JobLogs(directory)
-        host.spawn(lambda: RunLog(self.store, OutputFiles(directory / "artifacts")), "/logs")
+        host.spawn(
+            lambda: RunLog(
+                self.store, OutputFiles(directory / "artifacts"), on_output=lambda _: None
+            ),
+            "/logs",
+        )
         member = Membership(NODE, self.state, lambda: True, self.submit)
         self.kept = KeptLogs(partial(host.ask, "/logs"), member, host.clock, max_bytes)
 

@@ -110,7 +110,14 @@ async def test_the_archive_from_a_pool_is_looked_for_in_a_thread(tmp_path, monke
             return has_archive(name)
 
         monkeypatch.setattr(it.directories, "has_archive", watched)
-        collect = partial(it.service.artifacts.collect, attempt(0), spec, True, it.files)
+        collect = partial(
+            it.service.artifacts.collect,
+            attempt(0),
+            spec,
+            True,
+            it.files,
+            is_stopping=lambda: False,
+        )
         assert await it.prepare(0, spec) == ""
         assert await collect() == Collected()
         archive = it.directories.path(attempt(0)) / ARCHIVE
@@ -210,7 +217,9 @@ async def test_work_on_many_empty_files_stops_when_it_is_cancelled(tmp_path, mon
         work, call = {
             "fill": (lambda: it.prepare(0, spec), "mkdir"),
             "collect": (
-                lambda: it.service.artifacts.collect(attempt(0), spec, True, it.files),
+                lambda: it.service.artifacts.collect(
+                    attempt(0), spec, True, it.files, is_stopping=lambda: False
+                ),
                 "scandir",
             ),
             "discard": (lambda: it.service.discard(attempt(0), False, it.files), "unlink"),

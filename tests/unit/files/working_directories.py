@@ -90,7 +90,9 @@ class Bench:
         """Prepare an attempt, let it leave a file, and collect that."""
         assert await self.prepare(number, spec) == ""
         (self.directories.path(attempt(number)) / "files/out").write_text(str(number))
-        return await self.service.artifacts.collect(attempt(number), spec, True, self.files)
+        return await self.service.artifacts.collect(
+            attempt(number), spec, True, self.files, is_stopping=lambda: False
+        )
 
     async def store(self, *entries, data=b""):
         def make(store):

@@ -283,7 +283,13 @@ def test_since_leaves_older_records_out(served: Facade) -> None:
 def _make_pending(served: Facade, job_id: str) -> None:
     """Play the due index: a scheduled retry becomes pending."""
     served.node.clock.time_ms += 3_600_000
-    txn = due(served.node.state, keys.job(job_id), now_ms=served.node.clock.time_ms, rand=0.0)
+    txn = due(
+        served.node.state,
+        keys.job(job_id),
+        now_ms=served.node.clock.time_ms,
+        rand=0.0,
+        describe_call=str,
+    )
     assert txn is not None
     served.do(served.node.commit, txn)
 

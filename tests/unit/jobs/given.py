@@ -80,6 +80,7 @@ class Given:
             "session_revision": self.session,
             "slot": 0,
             "supervisor": "s1",
+            "free_port": lambda: 0,
         } | who
         return job.claim(view or self.state, job_id, index, now_ms=self.now, **claimant)
 
@@ -94,7 +95,7 @@ class Given:
         due_ms = job.due_at(self.state, key)
         assert due_ms is not None
         self.now = max(self.now, due_ms)
-        return self.commit(job.due(self.state, key, now_ms=self.now, rand=0.5))
+        return self.commit(job.due(self.state, key, now_ms=self.now, rand=0.5, describe_call=str))
 
     def try_steer(self, job_id: str, change: Any, **values: Any) -> Any:
         return change(self.state, load_job(self.state, job_id), self.now, **values)

@@ -52,7 +52,10 @@ def test_another_node_counts_only_while_it_could_take_the_job():
 def test_the_attempt_keeps_its_permit_until_the_wait_is_over():
     home = Home()
     attempt = home.away_with(**TRAINING, concurrency=(Concurrency("training", 1),))
-    assert job.due(home.state, attempt, now_ms=home.now + DAY_MS - 1, rand=0) is None
+    assert (
+        job.due(home.state, attempt, now_ms=home.now + DAY_MS - 1, rand=0, describe_call=str)
+        is None
+    )
     assert home.state.count("permit") == 1
     home.due(attempt)
     assert (home.job(home.job_id).reason, home.state.count("permit")) == ("node_lost", 0)

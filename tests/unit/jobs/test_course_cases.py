@@ -127,8 +127,8 @@ def test_what_is_due_for_a_job_and_when(parts, time_ms, states):
     state = cluster(*parts).state
     assert due_at(state, J) == time_ms
     if time_ms == NOW:
-        assert due(state, J, now_ms=NOW - 1, rand=0.5) is None
-    records = written(state, due(state, J, now_ms=NOW, rand=0.5))
+        assert due(state, J, now_ms=NOW - 1, rand=0.5, describe_call=str) is None
+    records = written(state, due(state, J, now_ms=NOW, rand=0.5, describe_call=str))
     jobs = {
         keys.last(key): each.state for key, each in records.items() if key.startswith(keys.JOBS)
     }

@@ -46,7 +46,7 @@ def test_a_fan_out_expires_only_as_a_whole(given: Given) -> None:
     given.claim(second, 1)
     assert job.due_at(given.state, keys.job(second)) is None
     given.now += 1000
-    decided = job.due(given.state, keys.job(first), now_ms=given.now, rand=0)
+    decided = job.due(given.state, keys.job(first), now_ms=given.now, rand=0, describe_call=str)
     racing = given.try_claim(first, 2)
     given.commit(decided)
     assert given.conflicts(racing), "nothing starts beside the expiry"
@@ -59,7 +59,7 @@ def test_a_claim_wins_over_an_expiry_decided_before_it(given: Given) -> None:
     job_id = given.accept(tasks=3, expires_ms=1000)
     given.commit(task_set.advance(given.state, job_id, given.now))
     given.now += 1000
-    decided = job.due(given.state, keys.job(job_id), now_ms=given.now, rand=0)
+    decided = job.due(given.state, keys.job(job_id), now_ms=given.now, rand=0, describe_call=str)
     given.claim(job_id, 2)
     assert given.conflicts(decided)
 
@@ -117,7 +117,7 @@ def test_terminal_has_nothing_due(given: Given) -> None:
     job_id = given.accept(total_timeout_ms=500, expires_ms=500)
     given.finish(given.claim(job_id))
     assert job.due_at(given.state, keys.job(job_id)) is None
-    assert job.due(given.state, keys.job(job_id), now_ms=NOW * 2, rand=0) is None
+    assert job.due(given.state, keys.job(job_id), now_ms=NOW * 2, rand=0, describe_call=str) is None
 
 
 def test_the_index_pops_in_order_and_forgets_what_changed() -> None:
@@ -149,7 +149,7 @@ def test_fine_buckets_go_into_their_hour_at_once(given: Given) -> None:
     fine = buckets.buckets_of(old[0])[0]
     hour_end = (NOW // buckets.HOUR_MS + 1) * buckets.HOUR_MS
     assert job.due_at(given.state, fine) == hour_end + limits.TERMINAL_KEEP_S * 1000
-    assert job.due(given.state, fine, now_ms=hour_end, rand=0) is None
+    assert job.due(given.state, fine, now_ms=hour_end, rand=0, describe_call=str) is None
     given.due(fine)
     assert given.state.count("closed") == 1
     assert all(buckets.is_closed(given.state, job_id) for job_id in old)

@@ -70,10 +70,13 @@ def test_due_decides_exactly_from_due_at_on(specs: list[dict[str, Any]], moves: 
         world.now += move
         for key in _entities(world, jobs):
             due_ms = job.due_at(world.state, key)
-            decided = job.due(world.state, key, now_ms=world.now, rand=0.5)
+            decided = job.due(world.state, key, now_ms=world.now, rand=0.5, describe_call=str)
             assert (decided is not None) == (due_ms is not None and due_ms <= world.now)
             if due_ms is not None and due_ms > world.now:
-                assert job.due(world.state, key, now_ms=due_ms, rand=0.5) is not None
+                assert (
+                    job.due(world.state, key, now_ms=due_ms, rand=0.5, describe_call=str)
+                    is not None
+                )
         _decide(world, jobs, number + move)
 
 
@@ -86,7 +89,9 @@ def _decide(world: Given, jobs: list[str], choice: int) -> None:
     """Commit one decision or another."""
     entities = _entities(world, jobs)
     key = entities[choice % len(entities)]
-    if (txn := job.due(world.state, key, now_ms=world.now, rand=0.5)) is not None:
+    if (
+        txn := job.due(world.state, key, now_ms=world.now, rand=0.5, describe_call=str)
+    ) is not None:
         world.commit(txn)
         return
     job_id = key.split("/")[1]

@@ -22,4 +22,6 @@ def test_an_interrupted_job_waits_for_its_concurrency_key(on_limit):
     job_id = given.accept(concurrency=key)
     given.finish(given.claim(job_id), "preempted", "evicted")
     given.claim(given.accept(concurrency=key))
-    assert job.due(given.state, keys.job(job_id), now_ms=given.now, rand=0) is None
+    assert (
+        job.due(given.state, keys.job(job_id), now_ms=given.now, rand=0, describe_call=str) is None
+    )

@@ -20,9 +20,9 @@ from tests.unit.jobs.scheduling import new_scheduler
 
 _TOTAL = NodeCapacity(NODE, 1, 1, 0, 0, 0, 0, frozenset({"command"}))
 _ACTORS = {
-    "controller": lambda state: JobHome(state, Peers(NODE)),
+    "controller": lambda state: JobHome(state, Peers(NODE), rooms=lambda: ()),
     "scheduler": lambda state: new_scheduler(state, Peers(NODE), total=_TOTAL),
-    "history": lambda state: History(state, _SilentHistory(), None),
+    "history": lambda state: History(state, _SilentHistory(), None, donors=lambda: ()),
 }
 
 
@@ -77,7 +77,9 @@ def test_a_starting_controller_finds_a_queued_job_with_a_deadline_or_a_tie(spec)
     given = Given()
     given.accept()
     job_id = given.accept(**spec)
-    assert list(JobHome(given.state, Peers(NODE)).keys_to_rescan()) == [keys.job(job_id)]
+    assert list(JobHome(given.state, Peers(NODE), rooms=lambda: ()).keys_to_rescan()) == [
+        keys.job(job_id)
+    ]
 
 
 def test_the_index_follows_commits_and_is_rebuilt_from_disk():

@@ -55,7 +55,7 @@ def test_a_start_counts_for_its_whole_window_even_if_its_job_is_gone(given):
     assert reason["message"].startswith("rate limit api: 1 of 1 starts used in the last 1m")
     assert reason["due_ms"] == NOW + 60_000
     ((permit, _),) = given.state.scan(keys.PERMITS)
-    assert job.due(given.state, permit, now_ms=NOW + 59_999, rand=0) is None
+    assert job.due(given.state, permit, now_ms=NOW + 59_999, rand=0, describe_call=str) is None
     given.due(permit)
     given.due(keys.job(second))
     given.claim(second)

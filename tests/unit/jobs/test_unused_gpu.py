@@ -7,6 +7,7 @@ import pytest
 from actors import addresses, limits
 from actors.core.gpu.cards import Cards
 from actors.core.gpu.measurement import Measured, Process, Reading, Unmeasured
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.execution.gpus import Gpus
 from actors.model import codec, keys
@@ -38,6 +39,7 @@ class Pc:
             cards,
             has_started=lambda _: self.has_started,
             workers=lambda: self.workers,
+            local_stops=LocalStops,
         )
 
     def measure(self, times, processes=(), used_bytes=GIB):

@@ -43,7 +43,11 @@ class Outputs:
         self.node, self.files, inner = node, OutputFiles(directory / "artifacts"), node.node
         self.set_level(level)
         inner.outputs.path = self.files.path
-        node.do(inner.host.spawn, lambda: RunLog(JobLogs(directory), self.files), "/outputs")
+        node.do(
+            inner.host.spawn,
+            lambda: RunLog(JobLogs(directory), self.files, on_output=lambda _: None),
+            "/outputs",
+        )
         member = Membership(inner.name, inner.state, lambda: True, None)
         self.kept = KeptOutputs(self._ask, member, inner.files, inner.clock, 2 * SIZE_BYTES)
 

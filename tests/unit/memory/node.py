@@ -26,6 +26,7 @@ from actors.core.consensus.group import GroupStatus
 from actors.core.gpu.admission import card_rooms, choose
 from actors.core.gpu.meter import GpuMeter
 from actors.core.job import Ending, claim, finish
+from actors.core.job.outages.local_stops import LocalStops
 from actors.core.metrics.summary import ReadMetrics
 from actors.core.placement import NodeCapacity, NodeRoom, PoolRoom
 from actors.core.scheduling.explain import explain, forecast
@@ -159,7 +160,9 @@ class GivenGpus(Gpus):
     """Has the cards and the meter that a test has given to the node, and no driver."""
 
     def __init__(self, node: MemoryNode) -> None:
-        super().__init__(node.state, node.name, probe=None, cards=None)
+        super().__init__(
+            node.state, node.name, probe=None, cards=None, local_stops=LocalStops, workers=dict
+        )
         self.meter, self._given_by = node.gpu_meter, node
 
     @property
@@ -241,7 +244,10 @@ class MemoryNode:
         host.spawn(lambda: LoadSeries(self._load), addresses.LOAD_SERIES)
         host.spawn(lambda: Evictor(self.state, self.peers), addresses.EVICTOR)
         host.spawn(lambda: Wakeups(self.state), addresses.WAKEUPS)
-        host.spawn(lambda: RunLog(self.logs, cast(Any, self.outputs)), addresses.RUN_LOG)
+        host.spawn(
+            lambda: RunLog(self.logs, cast(Any, self.outputs), on_output=lambda _: None),
+            addresses.RUN_LOG,
+        )
 
     async def _check_module(self, name: str, code: dict[str, Any]) -> str:
         return "SyntaxError: bad" if code["code"] == "bad" else ""
@@ -285,6 +291,8 @@ class MemoryNode:
                 diagnostics=NothingToReport(),
                 new_authority=self._new_authority,
                 tunnels=cast(Any, SimpleNamespace(redeem=Tickets().redeem)),
+                local_stops=LocalStops,
+                overdue=lambda: "",
             ),
             vault=self.vault,
             audit=self.audit,
@@ -410,6 +418,7 @@ class MemoryNode:
             pool=pool,
             epoch=held.revision if (held := self.state.get(keys.pool(pool))) else 0,
             now_ms=self.host.clock.now_ms(),
+            free_port=lambda: 0,
         )
         assert isinstance(txn, Txn), txn
         self.commit(txn)

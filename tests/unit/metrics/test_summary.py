@@ -10,6 +10,7 @@ from actors import limits
 from actors.backends.job_supervisor.log_chunks import LogChunks
 from actors.backends.logs.job_log_summaries import LogSummaries
 from actors.backends.logs.job_logs import JobLogs
+from actors.core.gpu.meter import GpuMeter
 from actors.core.metrics.recognize import Completion
 from actors.core.metrics.series import Point
 from actors.core.metrics.summary import AttemptMetrics, LogSummary, ReadMetrics
@@ -185,7 +186,7 @@ def test_a_large_backlog_is_sampled_and_a_damaged_summary_is_derived_again(tmp_p
     chunks.close()
     logs.archive(asked.attempt, 0)
     for _ in range(2):
-        found = LogSummaries(logs).read(asked)
+        found = LogSummaries(logs, meter=GpuMeter).read(asked)
         assert (values(found), found.is_truncated) == ({"loss": [0, 3]}, True)
         next(tmp_path.rglob("summary")).write_bytes(b"\x83")
     logs.close()

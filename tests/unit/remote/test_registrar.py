@@ -23,7 +23,7 @@ class Named(LoopActor):
 def test_more_names_than_a_mailbox_takes_are_all_registered() -> None:
     async def main() -> None:
         host = LoopHost()
-        host.spawn(Directory, "/directory")
+        host.spawn(lambda: Directory(others=dict), "/directory")
         own = [
             Register(f"n{n:04}", "default", f"jobd://p/actor/{n}", "Named") for n in range(NAMES)
         ]

@@ -267,7 +267,9 @@ class Desk:
         self._run_attempt(job_id, code, has_files)
         while (job := self._job(job_id)).state == "scheduled":  # a batch has several attempts
             self.node.clock.time_ms = job.due_ms
-            self.node.commit(due(self.node.state, keys.job(job_id), now_ms=job.due_ms, rand=0))
+            self.node.commit(
+                due(self.node.state, keys.job(job_id), now_ms=job.due_ms, rand=0, describe_call=str)
+            )
             self._run_attempt(job_id, code, has_files)
         settle(self.node)
 

@@ -284,7 +284,8 @@ class Cluster(starts.Site):
             entry = state.get(keys.session(node))
             if entry and entry.record.state == "up" and not obstacles(state, node, spec):
                 own = {"node": node, "session_revision": entry.revision, "supervisor": "s1"}
-                if isinstance(claim(state, job_id, task, slot=0, now_ms=now_ms, **own), Txn):
+                txn = claim(state, job_id, task, slot=0, now_ms=now_ms, free_port=lambda: 0, **own)
+                if isinstance(txn, Txn):
                     found.append(node)
         return found
 

@@ -272,7 +272,7 @@ def _later(site, more):
     site.submit(more, trigger={"delay": "1h"})
     site.node.clock.time_ms += DAY_MS
     (key,) = (key for key, job in site.node.state.scan(keys.JOBS) if job.record.due_ms > 0)
-    site.decide(lambda state, now_ms: due(state, key, now_ms=now_ms, rand=0))
+    site.decide(lambda state, now_ms: due(state, key, now_ms=now_ms, rand=0, describe_call=str))
 
 
 def _saved(site, more):

@@ -87,7 +87,9 @@ class Cluster:
         while txn := home.due(keys.deploy("shop"), node.clock.time_ms):
             node.commit(txn)
         for key, _ in list(node.state.scan(keys.JOBS)):  # queued calls get the new version
-            if txn := job.due(node.state, key, now_ms=node.clock.time_ms, rand=0):
+            if txn := job.due(
+                node.state, key, now_ms=node.clock.time_ms, rand=0, describe_call=str
+            ):
                 node.commit(txn)
 
     def call(self, method, path, body=None):

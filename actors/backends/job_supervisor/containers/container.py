@@ -314,7 +314,7 @@ class Container:
         self._tell_start(started_ms, self._handle.ports)
         self._handle.follow()
 
-    def _tell_start(self, started_ms: int, ports: Callable[[], tuple[str, ...]] = tuple) -> None:
+    def _tell_start(self, started_ms: int, ports: Callable[[], tuple[str, ...]]) -> None:
         if not self._is_told:
             wanted = self.attempt.launch.container
             self._tell(
@@ -326,7 +326,7 @@ class Container:
         """Return how it ended, with all of its output read. Raises _LostError, EngineAwayError."""
         handle, launch = self._handle, self.attempt.launch
         self.has_exited = True
-        self._tell_start(found.started_ms)
+        self._tell_start(found.started_ms, ports=lambda: ())
         handle.read_rest()
         files = ContainerFiles(handle, launch.work, launch.folder) if launch.work else None
         uncopied = files.copy_out() if files is not None else ""

@@ -56,7 +56,7 @@ class Strays:
         self._lock = threading.Lock()
         self._suspects: set[str] | None = None  # tasks whose containers have no recorded path
 
-    def stop(self, attempt: str = "", is_given_up: Callable[[], bool] = bool) -> None:
+    def stop(self, attempt: str = "", is_given_up: Callable[[], bool] = lambda: False) -> None:
         """Return when no stray is in an attempt's way. Raises EngineAwayError, OSError."""
         task = _task_of(attempt)
         while (self._suspects is None or task in self._suspects) and not is_given_up():

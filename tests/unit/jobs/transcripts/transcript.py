@@ -180,7 +180,9 @@ def _key(given: Recorder) -> None:
     attempt = given.claim(given.accept(concurrency=key))
     second = given.accept(concurrency=key)
     given.refused("claim", given.try_claim(second))
-    given.refused("due", job.due(given.state, keys.job(second), now_ms=given.now, rand=0))
+    given.refused(
+        "due", job.due(given.state, keys.job(second), now_ms=given.now, rand=0, describe_call=str)
+    )
     given.finish(attempt)
     given.due(keys.job(second))
     given.claim(second)
