@@ -38,7 +38,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator
-from typing import Any, ClassVar, Final, NamedTuple
+from typing import Any, ClassVar, Final, Literal, NamedTuple
 
 import msgspec
 
@@ -257,6 +257,12 @@ class Partition(LoopActor):
     def _damage(self) -> Ranges:
         return self._mending.damage if self._mending is not None else ()
 
+    @property
+    def _role(self) -> Literal["none", "follower", "owner"]:
+        if self._copy is None:
+            return "none"
+        return "follower" if self._owner is None else "owner"
+
     def _other_copies(self) -> list[tuple[str, bool]]:
         """Return the nodes of the other copies, each with whether it is up."""
         assert self._grant is not None and self._plan is not None, "only a copy asks"
@@ -276,15 +282,18 @@ class Partition(LoopActor):
         if entry is None:
             return [Fail(context.reply, NotFound("its node doesn't know this partition"))]
         followers = list(self._replication.followers()) if self._replication is not None else []
+        start = end = acknowledged = 0
+        if copy is not None:
+            start, end, acknowledged = copy.durable.start, copy.durable.end, copy.acknowledged
         report = PartitionReport(
             topic=entry.record.topic,
             partition=partition_number(self._id),
-            role="none" if copy is None else "follower" if self._owner is None else "owner",
+            role=self._role,
             owner=entry.record.owner,
             epoch=entry.record.epoch,
-            start=copy.durable.start if copy is not None else 0,
-            end=copy.durable.end if copy is not None else 0,
-            acknowledged=copy.acknowledged if copy is not None else 0,
+            start=start,
+            end=end,
+            acknowledged=acknowledged,
             followers=tuple(followers[: message.limit]),
             followers_total=len(followers),
         )

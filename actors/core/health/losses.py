@@ -64,12 +64,11 @@ def assess_losses(view: View, now_ms: int) -> HealthRecord | None:
     if health.last is not None and now_ms < health.last.at_ms + day_ms:
         return health
     from_ms = 0 if stored else now_ms - day_ms
-    losses = [
-        loss
-        for key, entry in view.scan(keys.DELETIONS)
-        if entry.revision > health.counted and entry.record.at_ms > from_ms
-        if (loss := loss_of(view, key, entry.record))
-    ]
+    losses = []
+    for key, entry in view.scan(keys.DELETIONS):
+        is_new = entry.revision > health.counted and entry.record.at_ms > from_ms
+        if is_new and (loss := loss_of(view, key, entry.record)):
+            losses.append(loss)
     if not losses:
         return replace(health, last=None) if stored else None
     losses.sort(key=lambda loss: -loss.deletion.size_bytes)

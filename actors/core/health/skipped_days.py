@@ -69,13 +69,14 @@ def _with_new_skips(
     counted = days.counted
     if counted[0] > now_ms + _CLOCK_SLACK_MS:  # the clock has been set back
         counted = (0, 0)
-    new = [
-        (place, fire)
-        for fire in schedule.recent
-        if (at_ms := _skipped_at(view, fire))
-        and at_ms <= now_ms + _CLOCK_SLACK_MS
-        and (place := (at_ms, fire.until_ms or fire.nominal_ms)) > counted
-    ]
+    new = []
+    for fire in schedule.recent:
+        at_ms = _skipped_at(view, fire)
+        if not at_ms or at_ms > now_ms + _CLOCK_SLACK_MS:
+            continue
+        place = (at_ms, fire.until_ms or fire.nominal_ms)
+        if place > counted:
+            new.append((place, fire))
     if not new:
         return days
     if not runs_at_most_daily(name, schedule, min(fire.nominal_ms for fire in schedule.recent)):

@@ -85,14 +85,18 @@ def joined(courses: Iterable[Course]) -> Course:
         for name, counter in course.items():
             by_name.setdefault(name, []).append(counter)
     return {
-        name: Counter(
-            min(each.first for each in counters),
-            max(each.reached for each in counters),
-            min((each.second for each in counters if each.second is not None), default=None),
-        )
+        name: _spanning(counters)
         for name, counters in sorted(by_name.items())
         if not any(each.repeats for each in counters)
     }
+
+
+def _spanning(counters: list[Counter]) -> Counter:
+    """Return one counter for the range that all of these have covered."""
+    first = min(each.first for each in counters)
+    reached = max(each.reached for each in counters)
+    second = min((each.second for each in counters if each.second is not None), default=None)
+    return Counter(first, reached, second)
 
 
 def setback(earlier: Course, now: Course) -> Setback | None:

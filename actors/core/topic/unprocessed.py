@@ -153,17 +153,14 @@ def measured(view: View, asked: Survey, answers: Sequence[Described], now_ms: in
     is_paused = any(_cursor(view, source, each).paused for each in found)
     if not known.noted_ms and (is_paused or any(lag.records for lag in letters)):
         known = _with_news(known, now_ms)  # an older node has left these records
+    still_skipped = [each for each in known.skipped if each.partition_id in found]
     known = replace(
         known,
         letters=sum([lag.records for lag in letters]),
         letters_ms=_appended_ms(letters, known.letters_ms, now_ms),
-        skipped=tuple([each for each in known.skipped if each.partition_id in found]),
+        skipped=tuple(still_skipped),
         skipped_ms=_appended_ms(skipped, known.skipped_ms, now_ms),
-        counted={
-            partition_id: offset
-            for partition_id, offset in known.counted.items()
-            if partition_id in found and _cursor(view, source, partition_id).offset < offset
-        },
+        counted=_ahead_of_cursors(view, source, known.counted, found),
         measured_ms=known.noted_ms if is_current else asked.noted_ms,
     )
     if known.letters or known.skipped or is_paused or not is_current:
@@ -171,6 +168,17 @@ def measured(view: View, asked: Survey, answers: Sequence[Described], now_ms: in
     if known.lost:
         return replace(known, failure="", job="", loop="")
     return Unprocessed(counted=known.counted)
+
+
+def _ahead_of_cursors(
+    view: View, source: StreamSource, offsets: dict[str, int], partitions: dict[str, Described]
+) -> dict[str, int]:
+    """Return the offsets in these partitions that the source's cursors haven't reached."""
+    return {
+        partition_id: offset
+        for partition_id, offset in offsets.items()
+        if partition_id in partitions and _cursor(view, source, partition_id).offset < offset
+    }
 
 
 def record_measured(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Callable
 from typing import Final
 
 import msgspec
@@ -69,11 +70,15 @@ def series_of(samples: list[tuple[int, Load]]) -> Series:
     return Series(
         step_s=step_s,
         times=times,
-        slots_total=[max(load.slots_total for load in step) for step in steps],
-        slots_used=[max(load.slots_used for load in step) for step in steps],
-        queued=[max(load.queued for load in step) for step in steps],
+        slots_total=_peaks(steps, lambda load: load.slots_total),
+        slots_used=_peaks(steps, lambda load: load.slots_used),
+        queued=_peaks(steps, lambda load: load.queued),
         gpus=_gpus(steps),
     )
+
+
+def _peaks(steps: list[list[Load]], figure: Callable[[Load], int]) -> list[int]:
+    return [max(map(figure, step)) for step in steps]
 
 
 def _gpus(steps: list[list[Load]]) -> list[GpuSeries]:

@@ -13,7 +13,6 @@ from actors.core.store.view import View
 from actors.core.topic.lag import total
 from actors.model import keys
 from actors.model.topic import Group, Member
-from actors.model.unprocessed import Unprocessed
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.views.group_views import (
     CursorMove,
@@ -34,21 +33,28 @@ def group_view(view: View, name: str, group: Group, standings: Sequence[Standing
     lag = total(lags) if len(lags) == len(standings) else None
     trigger = trigger_of(view, group.topic, name) if group.kind == "jobs" else ""
     entry = view.get(keys.trigger(trigger)) if trigger else None
-    unread = [each for each in (group.unprocessed or Unprocessed()).lost if each.kind == "unread"]
+    is_paused = entry is not None and entry.record.paused
     return GroupView(
         name=name,
         topic=group.topic,
         kind=group.kind,
-        state="paused" if entry and entry.record.paused else _state(view, group, standings),
+        state="paused" if is_paused else _state(view, group, standings),
         generation=group.generation,
         member_count=len(group.members),
         lag_records=lag.records if lag else None,
         lag_seconds=lag.age_ms / 1000 if lag else None,
-        expired=max(sum(map(_expired, standings)), sum(each.records for each in unread)),
+        expired=max(sum(map(_expired, standings)), _lost_unread(group)),
         expired_at=stamp_or_none(group.expired_ms),
         created_at=stamp(group.created_ms),
         trigger=trigger or None,
     )
+
+
+def _lost_unread(group: Group) -> int:
+    """Return how many records are known to have expired before the group read them."""
+    if group.unprocessed is None:
+        return 0
+    return sum(each.records for each in group.unprocessed.lost if each.kind == "unread")
 
 
 def group_detail(view: View, name: str, group: Group, standings: Sequence[Standing]) -> GroupDetail:

@@ -220,12 +220,13 @@ def _fields(
         "records": sum(answer.records for answer in known),
         "size_bytes": sum(answer.size_bytes for answer in known),
         "unavailable": len(answers) - len(known),
-        "lagging": sum(
-            answer is not None and not set(grant.nodes) <= set(answer.in_sync)
-            for grant, answer in zip(grants, answers, strict=True)
-        ),
+        "lagging": sum(_is_lagging(*each) for each in zip(grants, answers, strict=True)),
         "damaged": sum(bool(answer.damaged) for answer in known),
     }
+
+
+def _is_lagging(grant: Grant, answer: Described | None) -> bool:
+    return answer is not None and not set(grant.nodes) <= set(answer.in_sync)
 
 
 def _partition(number: int, grant: Grant, answer: Described | None) -> PartitionView:

@@ -213,19 +213,24 @@ def _format_of(hook: HookRecord) -> str | None:
 
 def _fields(view: View, name: str, entry: Entry[HookRecord]) -> dict[str, Any]:
     record = entry.record
-    sends, target = record.sends, record.target
     deliveries = [each.record for _, each in view.scan(keys.deliveries_of(name))]
+    pending = sum(delivery.state == "pending" for delivery in deliveries)
     failed = last_failure(record, deliveries)
-    waits = shortage(view, target) if target is not None else backlog(view, name)
+    url = record.sends.url if record.sends is not None else ""
+    if (target := record.target) is None:
+        starts, waits = None, backlog(view, name)
+    else:
+        starts, waits = f"{target.kind}/{target.name}", shortage(view, target)
+    failure = failed.detail if failed else None
     return {
         "name": name,
         "event": shown(record.events),
-        "url": sends.url if sends is not None and sends.url else None,
+        "url": url or None,
         "format": _format_of(record),
-        "starts": f"{target.kind}/{target.name}" if target is not None else None,
+        "starts": starts,
         "disabled": record.disabled or None,
-        "pending": sum(delivery.state == "pending" for delivery in deliveries),
-        "failure": failed.detail if failed else None,
+        "pending": pending,
+        "failure": failure,
         "waits": waits or None,
         "health": health_view(view, keys.hook(name)),
         "fires": record.fires,

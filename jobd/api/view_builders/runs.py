@@ -252,11 +252,13 @@ def _run(view: View, run_id: str, run: Run, revision: int, steps: dict[str, int]
 
 def _step(run: Run, told: StepSummary) -> StepView:
     step = told.step or Step(state="running", since_ms=0)
-    ended = told.step is not None and step.state in STEP_TERMINAL
-    bad = step.state in ("failed", "cancelled")
+    state = step.state if told.step is not None else _not_there(run)
+    finished_at = stamp(step.since_ms) if step.state in STEP_TERMINAL else None
+    items = {"total": step.members, **told.items} if step.members >= 0 else None
+    has_continued = told.may_fail and step.state in ("failed", "cancelled")
     return StepView(
         name=told.name,
-        state=step.state if told.step is not None else _not_there(run),
+        state=state,
         kind=told.kind,
         needs=list(told.needs),
         is_final=told.is_final,
@@ -265,10 +267,10 @@ def _step(run: Run, told: StepSummary) -> StepView:
         job=step.job or None,
         run=step.run or None,
         started_at=stamp_or_none(step.started_ms),
-        finished_at=stamp(step.since_ms) if ended else None,
+        finished_at=finished_at,
         due_at=stamp_or_none(step.due_ms),
-        items={"total": step.members, **told.items} if step.members >= 0 else None,
-        continued=ended and bad and told.may_fail,
+        items=items,
+        continued=has_continued,
         reused=step.reused or None,
         answered_by=step.by or None,
         warnings=list(map(message_of, step.warnings)),

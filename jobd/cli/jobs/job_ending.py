@@ -77,15 +77,12 @@ def _ending(client: Client, job: dict[str, Any], stay: Stay) -> Ending:
     if step and step.replaces_cause and job["reason"] == "spawn":
         job = job | {"detail": "", "sentence": "failed to start"}
     is_log_needed = is_watched() and job["state"] == "failed" and not stay.has_shown_log
-    return Ending(
-        job["state"],
-        _headline(client, job, stay) if is_watched() else "",
-        _log_line(job, is_evident=stay.has_shown_log and not (step or any(facts))),
-        facts,
-        step,
-        [notice for notice in _warnings(job, stay.arrival) if notice.code not in stay.shown_codes],
-        log_excerpt(client, job) if is_log_needed else (),
-    )
+    headline = _headline(client, job, stay) if is_watched() else ""
+    is_evident = stay.has_shown_log and not (step or any(facts))
+    log_line = _log_line(job, is_evident=is_evident)
+    unseen = [each for each in _warnings(job, stay.arrival) if each.code not in stay.shown_codes]
+    excerpt = log_excerpt(client, job) if is_log_needed else ()
+    return Ending(job["state"], headline, log_line, facts, step, unseen, excerpt)
 
 
 def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice | None]:

@@ -136,8 +136,6 @@ def _results(job: _Job, texts: dict[str, Any]) -> Facts:
 
 def _settings(job: _Job, texts: dict[str, Any]) -> Facts:
     spec = job.get("spec") or {}
-    timeout_ms = spec.get("timeout_ms")
-    variables = [*spec.get("environment", ()), *spec.get("secrets", ())]
     return {
         "Description": spec.get("description"),
         "Type": "" if job["type"] == "command" else job["type"],
@@ -146,16 +144,28 @@ def _settings(job: _Job, texts: dict[str, Any]) -> Facts:
         "Directory": spec.get("cwd"),
         "Code": texts.get("origin"),
         "Input": value_text(spec.get("input")),
-        "Variables": ", ".join(name for name in variables if name not in ADDED_BY_CLIENT),
-        "Uploads": [
-            Whole(f"{each['path']} to {each['to']}")
-            for each in (spec.get("artifacts") or {}).get("uploads", ())
-        ],
+        "Variables": _own_variables(spec),
+        "Uploads": _uploads(spec),
         "Needs": _needs(spec),
-        "Timeout": job.get("timeout") or (span(timeout_ms / 1000) if timeout_ms else ""),
+        "Timeout": job.get("timeout") or _timeout(spec),
         "Priority": priority_text(job),
         "Labels": value_text(job["labels"]),
     }
+
+
+def _own_variables(spec: dict[str, Any]) -> str:
+    names = [*spec.get("environment", ()), *spec.get("secrets", ())]
+    return ", ".join(name for name in names if name not in ADDED_BY_CLIENT)
+
+
+def _uploads(spec: dict[str, Any]) -> list[Whole]:
+    artifacts = spec.get("artifacts") or {}
+    return [Whole(f"{each['path']} to {each['to']}") for each in artifacts.get("uploads", ())]
+
+
+def _timeout(spec: dict[str, Any]) -> str:
+    timeout_ms = spec.get("timeout_ms")
+    return span(timeout_ms / 1000) if timeout_ms else ""
 
 
 def _command(job: _Job, spec: dict[str, Any]) -> list[str]:

@@ -154,9 +154,11 @@ class Writes:
     @cached_property
     def _listed_volumes(self) -> list[str]:
         """The image's volumes whose files have to be known in advance, as they may be caches."""
+        if not self._keeps_all:
+            return []
         return [
             volume
-            for volume in (self._contents.image_volumes if self._keeps_all else ())
+            for volume in self._contents.image_volumes
             if not self._system_folder_of(volume) or any(is_within(e, [volume]) for e in self._own)
         ]
 

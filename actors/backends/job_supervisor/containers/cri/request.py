@@ -142,7 +142,6 @@ def container_config(
     quota_us = 0  # no limit
     if launch.cpu_milli:
         quota_us = max(launch.cpu_milli * _CPU_PERIOD_US // 1000, _LEAST_QUOTA_US)
-    user, _, group = (launch.user or "").partition(":")
     return cri.ContainerConfig(
         name=cri.ContainerName("job"),
         image=cri.ImageName(image.id or container.image),
@@ -155,17 +154,24 @@ def container_config(
         log_path=LOG_NAME,
         linux=cri.LinuxContainer(
             cri.Resources(_CPU_PERIOD_US, quota_us, launch.memory_bytes, launch.memory_bytes),
-            cri.ContainerSecurity(
-                namespaces=_namespaces(container, program),
-                uid=cri.Number(int(user)) if user.isdecimal() else None,
-                username="" if user.isdecimal() else user,
-                gid=cri.Number(int(group)) if group else None,
-                groups=devices.groups,
-                no_new_privileges=not container.new_privileges,
-                masked_paths=_MASKED,
-                read_only_paths=_READ_ONLY,
-                seccomp=Message(),
-            ),
+            _security(launch, container, program, devices),
         ),
         cdi_devices=tuple(cri.CdiDevice(f"{CDI_GPU}{gpu}") for gpu in launch.gpus),
+    )
+
+
+def _security(
+    launch: Launch, container: Container, program: Program, devices: GivenDevices
+) -> cri.ContainerSecurity:
+    user, _, group = (launch.user or "").partition(":")
+    return cri.ContainerSecurity(
+        namespaces=_namespaces(container, program),
+        uid=cri.Number(int(user)) if user.isdecimal() else None,
+        username="" if user.isdecimal() else user,
+        gid=cri.Number(int(group)) if group else None,
+        groups=devices.groups,
+        no_new_privileges=not container.new_privileges,
+        masked_paths=_MASKED,
+        read_only_paths=_READ_ONLY,
+        seccomp=Message(),
     )

@@ -57,16 +57,19 @@ def create_request(
     environment = {**variables_of(launch, key, image, proxies), **gpus.environment}
     program = program_of(launch, image)
     own = {COMMAND_LABEL: json.dumps(own_command(launch, image))} if launch.interactive else {}
+    all_labels = {**(labels or {}), **own, SHELL_LABEL: program.shell}
+    # The name of a built image may have passed to a newer build.
+    image_name = container.image if container.build is None else image.id
+    # An empty list would leave the image's own; one empty word takes it away.
+    entrypoint = program.entrypoint if program.entrypoint != () else [""]
     grace_s = min(math.ceil(launch.kill_grace_ms / 1000), SHUTDOWN_GRACE_S)
     shm_bytes = container.shm_bytes
     if not container.has_shm_size:
         shm_bytes = max(shm_bytes, memory_bytes // 2)
     return {
-        # The name of a built image may have passed to a newer build.
-        "Image": container.image if container.build is None else image.id,
+        "Image": image_name,
         "Cmd": program.command,
-        # An empty list would leave the image's own; one empty word takes it away.
-        "Entrypoint": program.entrypoint if program.entrypoint != () else [""],
+        "Entrypoint": entrypoint,
         "StopSignal": str(program.stop_signal),
         "StopTimeout": grace_s if launch.checkpoint else None,
         "Env": [f"{name}={value}" for name, value in environment.items()],
@@ -76,21 +79,25 @@ def create_request(
         "AttachStdin": has_stdin,
         "OpenStdin": has_stdin,
         "StdinOnce": has_stdin,
-        "Labels": {**(labels or {}), **own, SHELL_LABEL: program.shell},
+        "Labels": all_labels,
         "NetworkingConfig": _names(container),
         "HostConfig": {
             **_host(launch, container, gpus),
             **_mounted(mounts),
-            "Devices": [
-                {"PathOnHost": source, "PathInContainer": target, "CgroupPermissions": permissions}
-                for source, target, permissions in devices.files
-            ],
-            "GroupAdd": list(map(str, devices.groups)),
+            **_with_devices(devices),
             "ShmSize": shm_bytes,
             "Init": program.has_init,
             "ExtraHosts": [":".join(each) for each in extra_hosts(container, host_address)],
         },
     }
+
+
+def _with_devices(devices: GivenDevices) -> dict[str, Any]:
+    files = [
+        {"PathOnHost": source, "PathInContainer": target, "CgroupPermissions": permissions}
+        for source, target, permissions in devices.files
+    ]
+    return {"Devices": files, "GroupAdd": list(map(str, devices.groups))}
 
 
 def _names(container: Container) -> dict[str, Any] | None:
