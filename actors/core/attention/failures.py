@@ -16,7 +16,7 @@ from actors.core.health.results import is_inconclusive, result_of
 from actors.core.health.subjects import notifies, subject_name
 from actors.core.health.unprocessed import is_left_to_group, source_of
 from actors.core.job.display.display_name import display_name
-from actors.core.job.origin.starter import starter_of
+from actors.core.job.origin.starter import first_cause, starter_of
 from actors.core.python.map_progress import map_of
 from actors.core.store.level import level_of
 from actors.core.store.view import View
@@ -62,8 +62,6 @@ class PastFailures:
         is_separate = origin.is_separate or key in self._failures
         if not is_separate or is_inconclusive(view, key, work):
             return
-        if subject and spec and spec.batch and view.get(subject) is None:
-            return  # the deletion of its trigger has counted the records that were still left
         name = work.pipeline if isinstance(work, Run) else display_name(work)
         same_work = self._same_work(key, work, spec)
         finding = result_of(view, key, work)
@@ -135,7 +133,11 @@ class PastFailures:
     def _subject(self, work: Job | Run, spec: JobSpec | None) -> str:
         if isinstance(work, Run):
             return keys.pipeline(work.pipeline)
-        return starter_of(self._view, work.cause) or (app_of(work, spec) if spec else "")
+        if starter := starter_of(self._view, work.cause):
+            return starter
+        if (cause := first_cause(self._view, work.cause)) and cause.kind == "webhook":
+            return keys.trigger(work.name)  # the webhook is gone
+        return app_of(work, spec) if spec else ""
 
     def _same_work(self, key: str, work: Job | Run, spec: JobSpec | None) -> tuple[object, ...]:
         """Return descriptions of which a repeat by hand shares any. Its code may differ."""
@@ -175,6 +177,12 @@ class PastFailures:
                 break
             key = self._originals[key]
         return key
+
+
+def is_settled_by_deletion(view: View, failure: Item) -> bool:
+    """Return whether a past failure is that of a deleted trigger, schedule or pipeline."""
+    kinds = keys.TRIGGERS, keys.SCHEDULES, keys.PIPELINES
+    return failure.subject.startswith(kinds) and view.get(failure.subject) is None
 
 
 def _is_part(work: Job | Run) -> bool:

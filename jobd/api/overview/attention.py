@@ -9,7 +9,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.attention.failures import PastFailures
+from actors.core.attention.failures import PastFailures, is_settled_by_deletion
 from actors.core.attention.item import Item
 from actors.core.attention.lost_results import LostResults
 from actors.core.attention.pauses import is_paused, is_settled_by_pause
@@ -70,6 +70,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     is_whole &= await _read_history(gateway, failures, from_ms)
     failing = {each.subject for each in items if each.failures and not is_paused(view, each)}
     past = [each for each in failures.items() if each.subject not in failing]
+    past = [each for each in past if not is_settled_by_deletion(view, each)]
     known = {key for each in (*items, *past) for key in (each.subject, each.work)}
     lost = {each.subject for each in items if each.problem == "lost"}
     items += (each for each in live.of_nodes(gateway) if each.subject not in lost)

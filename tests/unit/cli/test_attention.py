@@ -194,6 +194,23 @@ def test_a_pause_takes_a_definition_off_the_list(site, jobctl, kind, by_hand):
     assert site.listed() == failed
 
 
+@pytest.mark.parametrize("kind", ["trigger", "schedule", "pipeline"])
+def test_a_deletion_takes_a_definition_off_the_list(site, kind):
+    fail_once(site, define(site, kind))
+    assert site.listed() == [(f"{kind}/train", "failed", 1)]
+    site.call("DELETE", f"/{kind}s/train")
+    assert site.listed() == []
+
+
+def test_a_deletion_takes_the_failed_requests_of_a_webhook_off_the_list(site):
+    hook = {"webhook": {"path": "orders", "auth": {"scheme": "none"}}}
+    site.call("POST", "/jobs", JOB | {"trigger": hook})
+    site.run(1, "/webhooks/orders", {})
+    assert len(site.listed()) == 1
+    site.call("DELETE", "/triggers/train")
+    assert site.listed() == []
+
+
 @pytest.mark.parametrize("kind", ["schedule", "pipeline"])
 def test_a_run_by_hand_that_fails_during_a_pause_is_listed(site, jobctl, kind):
     start = define(site, kind)
