@@ -80,8 +80,8 @@ CODES: Final[dict[str, str]] = {
         "can reach."
     ),
     "skipped_records": (
-        "A saved trigger won't get some records of a topic, because its new group starts after "
-        "them, or because they wait in its former group."
+        "A trigger or a `Consumer` won't get some records of a topic, because its new group starts "
+        "after them, or because they wait in its former group."
     ),
     "syntax_error": "jobctl's Python can't parse the `code` of a job that you have saved.",
     "taken_name": "A dry run has found that another definition has this name, path or group.",

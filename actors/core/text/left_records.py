@@ -1,4 +1,4 @@
-"""Word the warnings about the records in a group that a trigger no longer reads by."""
+"""Word the warnings about the records that a group skips, or that a trigger leaves in it."""
 
 from __future__ import annotations
 
@@ -18,6 +18,16 @@ def left_text(trigger: str, topic: str, group: str, waiting: int, letters: int) 
     """Say how many waiting records and dead letters a trigger leaves."""
     left = backlog_text(waiting, letters)
     return f"the trigger {trigger} leaves {left} in the group {group} of the topic {topic}"
+
+
+def skipped_text(topic: str, group: str, skipped: int) -> str:
+    """Say how many records a new group starts after."""
+    return f"the new group {group} skips {records_text(skipped)} that the topic {topic} already has"
+
+
+def rewind_advice(topic: str, group: str) -> str:
+    """Say how a group gets the records that it has skipped."""
+    return f"to process the whole topic, run `jobctl stream reset {topic} {group} --to earliest`"
 
 
 def takeover_advice(topic: str, group: str, letters: int) -> str:

@@ -9,7 +9,13 @@ import msgspec
 
 from actors.core.consumer.consumer import trigger_of
 from actors.core.consumer.definition import stream_warnings
-from actors.core.text.left_records import left_text, records_text, takeover_advice
+from actors.core.text.left_records import (
+    left_text,
+    records_text,
+    rewind_advice,
+    skipped_text,
+    takeover_advice,
+)
 from actors.core.topic.requests import Describe, Described
 from actors.errors import JobdError
 from actors.model import keys
@@ -57,8 +63,7 @@ async def _skipped_by_new_group(gateway: Gateway, source: StreamSource) -> Notic
     if not skipped:
         return None
     topic, group = source.topic, source.group
-    text = f"the new group {group} skips {records_text(skipped)} that the topic {topic} already has"
-    remedy = f"to process the whole topic, run `jobctl stream reset {topic} {group} --to earliest`"
+    text, remedy = skipped_text(topic, group, skipped), rewind_advice(topic, group)
     for key, entry in list(gateway.view.scan(keys.group(starts.topic.id, ""))):
         other = keys.last(key)
         is_unused = entry.record.kind == "jobs" and not trigger_of(gateway.view, topic, other)
