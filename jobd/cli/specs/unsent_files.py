@@ -85,7 +85,10 @@ def unsent_in(document: Document) -> Notice | None:
         if "files_not_sent" in ignored_by(spec) | ignored_by(job):
             continue
         if whole["files"] or not may_be_pinned:
-            missing.update(unsent_files(whole, document.folder, written))
+            unsent = unsent_files(whole, document.folder, written)
+            if (cmd := whole.get("cmd")) in unsent and "/" not in cmd and "image" not in whole:
+                return _taken_for_program(cmd, document.folder)
+            missing.update(unsent)
     if not missing:
         return None
     paths = sorted(missing)
@@ -93,6 +96,14 @@ def unsent_in(document: Document) -> Notice | None:
     if "files" in spec:  # a spec can't have that key twice
         remedy = f"Add {', '.join(paths)} to the spec's `files`"
     return unsent_notice(unsent_sentence(paths), remedy)
+
+
+def _taken_for_program(cmd: str, start: Path) -> Notice:
+    """Sending a file doesn't put it on the PATH, and a program with `./` is sent by itself."""
+    remedy = f"Write `cmd: ./{cmd}`"
+    if not os.access(start / cmd, os.X_OK):
+        remedy += ", and make it an executable script that begins with #!"
+    return unsent_notice(f"{cmd} is a file, not a program on the node's PATH.", remedy)
 
 
 def command_words(job: dict[str, Any]) -> list[str]:

@@ -20,6 +20,7 @@ FILES = {
     "words.txt": "hello\n",
     "data/a.txt": "hello\n",
     "hello.sh": "echo hello\n",
+    "start.sh": "#!/bin/sh\n",
     "hello.py": "import helper\ndef greet(): pass\n",
     "helper.py": "",
     "plain.py": "def greet(): pass\n",
@@ -90,6 +91,10 @@ def missing_programs() -> Iterator[Case]:
     ways = "", "--send .", "--project .", "--workspace ."
     for way, script in product(ways, ("hello.sh", "hello.py")):
         yield run(f"{way} {script}", RUN)
+    yield run("--project data hello.py")
+    for make in (from_file, partial(saved, "bare")):
+        yield make({"cmd": "start.sh"}, _replacing("cmd: "))
+    yield from_file({"cmd": "hello.sh"}, _as_script)
     for way in ways[::2]:
         yield run(f"{way} -- 'echo hello | cat'", RUN)
     for script in ("own.js", "hello.ts", "hello.wat"):
@@ -183,6 +188,12 @@ def _replacing(start: str) -> Step:
         return setting(start)(reader, screen)
 
     return step
+
+
+def _as_script(reader, screen):
+    assert "an executable script that begins with #!" in screen.text, screen
+    reader.write({"hello.sh": f"#!/bin/sh\n{FILES['hello.sh']}"})
+    return _replacing("cmd: ")(reader, screen)
 
 
 def _before(start: str, line: str) -> Step:

@@ -79,7 +79,9 @@ def _script_taken_for_program(typed: TypedLine, spec: dict[str, Any]) -> str:
     first = next(iter(command_words(spec)), "")
     is_file = os.path.isfile(first) and not Path(first).is_absolute()  # noqa: PTH113 - never raises
     is_typed = typed.command[0].startswith(first)
-    return first if is_file and is_typed and not shutil.which(first) else ""
+    project = spec.get("project")
+    is_outside = isinstance(project, str) and not os.path.isfile(Path(project, first))  # noqa: PTH113
+    return first if is_file and is_typed and not (is_outside or shutil.which(first)) else ""
 
 
 def _as_module(script: str) -> tuple[str, str] | None:
