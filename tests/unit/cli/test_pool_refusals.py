@@ -85,6 +85,23 @@ def test_the_printed_line_is_accepted(served, jobctl, kind, typed, better):
     assert json.loads(jobctl("job", "get", made.text.strip(), "-o", "json").out)["pool"] == "big"
 
 
+@pytest.mark.parametrize(
+    ("kind", "flags"),
+    [
+        ("kubernetes", "--project . --isolated"),
+        ("kubernetes", "--project . --dataset words"),
+        ("kubernetes", "--build . -v cache:/cache"),
+        ("kubernetes", "--build . -p 80"),
+        ("ray", "--workspace . --isolated"),
+    ],
+)
+def test_the_line_leaves_out_and_names_the_flags_that_a_pool_refuses(served, jobctl, kind, flags):
+    served.node.pools["big"] = replace(BIG, kind=kind)
+    refused = jobctl("run", "--pool", "big", "-d", *flags.split(), *TRAIN.split())
+    jobctl(*shlex.split(printed_line(refused)), code=0)
+    assert f"leaves out {flags.split()[2]}," in " ".join(refused.err.split())
+
+
 def test_no_image_is_recommended_in_a_pool_without_containers(served, jobctl):
     served.node.pools["big"] = BIG
     assert "--image" in jobctl("run", "-d", "redis:7", code=0).err

@@ -21,6 +21,7 @@ _OF_PROJECTS: Final = ("--workspace", "--project", "--extra", "--group")
 _OF_BUILDS: Final = ("--build", "--build-arg", "--target", "--dockerfile")
 _OF_CONTAINERS: Final = ("--image", "-v", "--volume", "-w", "--workdir", "--cwd", "-t", "--type")
 _OF_PORTS: Final = ("-p", "--port")
+_NOT_IN_PODS: Final = ("-v", "--volume", "--dataset", *_OF_PORTS)
 _FROM_SCRATCH: Final = (
     " That job starts from scratch, unless you first download the workspace's saves to your folder."
 )
@@ -40,6 +41,9 @@ def check_pool(client: Client, typed: TypedLine, spec: _Spec, resume: str | None
     if resume and spec.get("workspace"):
         typed = _from_artifacts(typed, spec, resume)
         caveat = "" if artifact_paths(spec) else _FROM_SCRATCH
+    typed, refused = _without_refused(typed, kind)
+    if refused:
+        caveat += f" That line leaves out {' and '.join(refused)}, which this pool refuses."
     advice = _on_kubernetes if kind == "kubernetes" else _on_ray
     raise Failure(
         f"{name} is a {KINDS[kind].title} pool, which {cause}",
@@ -55,6 +59,15 @@ def _cause(kind: str, spec: _Spec) -> str:
         return "has no workspaces" if spec.get("workspace") else ""
     is_pulled = spec.get("image") and not (spec.get("project") or spec.get("workspace"))
     return "" if is_pulled else "runs only images from a registry, with the files that you send"
+
+
+def _without_refused(typed: TypedLine, kind: str) -> tuple[TypedLine, list[str]]:
+    """Return a line without the flags for which a pool has no substitute, and those flags."""
+    flags = _NOT_IN_PODS if kind == "kubernetes" else ()
+    found = [flag for flag in flags if len(typed.without(flag).arguments) < len(typed.arguments)]
+    line = _without(typed, *found)
+    plain = line.without_switch("--isolated")
+    return plain, found if len(plain.arguments) == len(line.arguments) else [*found, "--isolated"]
 
 
 def _on_kubernetes(typed: TypedLine, spec: _Spec) -> str:

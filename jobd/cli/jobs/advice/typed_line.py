@@ -33,6 +33,11 @@ class TypedLine(NamedTuple):
         before, after = (_without(part, flag, values) for part in self._around_command())
         return self._replace(arguments=[*before, *self.command, *after])
 
+    def without_switch(self, flag: str) -> TypedLine:
+        """Return the line without a flag that takes no value."""
+        before, after = ([e for e in part if e != flag] for part in self._around_command())
+        return self._replace(arguments=[*before, *self.command, *after])
+
     def with_command(self, command: Sequence[str]) -> TypedLine:
         """Return a line that runs another command."""
         before, after = self._around_command()
