@@ -37,6 +37,7 @@ from jobd.notices import ignoring, report
 Item = dict[str, Any]
 
 _COMPLAINT_BYTES: Final = 64 * 1024
+_OF_KERNEL: Final = frozenset({"./proc", "./sys"})  # tar can't read these
 _CHANGED: Final = 1  # the exit code of tar if a file has changed while it was being read
 
 
@@ -135,7 +136,7 @@ class LiveFiles:
         except InvalidInput:  # the archive is incomplete, and the command knows why
             with suppress(OSError):
                 if complaint := running.result():
-                    raise _unreadable(complaint) from None
+                    raise _unreadable(complaint, words) from None
             raise
         if complaint := running.result():
             text = f"some files may be incomplete: {complaint}"
@@ -160,14 +161,16 @@ class LiveFiles:
             async with open_tunnel(self._client.nodes, tunnel) as shell:
                 output = await collect_output(shell, _COMPLAINT_BYTES, archive.write)
         if output.code > _CHANGED:
-            raise _unreadable(output.complaint or f"exit code {output.code}")
+            raise _unreadable(output.complaint or f"exit code {output.code}", words)
         return output.complaint if output.code else ""
 
 
-def _unreadable(complaint: str) -> Conflict:
+def _unreadable(complaint: str, words: Sequence[str]) -> Conflict:
+    remedy = "Try again, and check that the job can read the files and run tar."
+    if _OF_KERNEL.issubset(words):
+        remedy = "The job works in /, which includes /proc and /sys. Name the paths that you need."
     return Conflict(
-        f"the job can't send its files, so nothing was written: {complaint}",
-        remedy="Try again, and check that the job can read the files and run tar.",
+        f"the job can't send its files, so nothing was written: {complaint}", remedy=remedy
     )
 
 

@@ -33,6 +33,15 @@ def test_a_command_has_pipes_and_the_surroundings_of_its_container(jobctl, job):
     assert ran == (0, f"1234 /tmp b {job}\n".encode(), "")
 
 
+def test_a_download_from_the_top_of_a_running_container_asks_for_paths(node, jobctl, tmp_path):
+    job = running_job(node, "mkdir /out; echo 1 >/out/model; echo up; exec sleep 600")
+    download = "job", "download", job, "--folder", "--to", str(tmp_path)
+    refused = jobctl(*download)
+    assert refused.code and "works in /" in refused.err and "again" not in refused.err, refused
+    assert jobctl(*download, "out").code == 0 and (tmp_path / "out/model").read_text() == "1\n"
+    node.call("POST", f"/jobs/{job}/cancel")
+
+
 def test_a_killed_client_hangs_up(jobctl, job):
     check_hang_up(jobctl, job)
 
