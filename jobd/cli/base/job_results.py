@@ -79,6 +79,8 @@ def _without_artifacts(client: Client, job: Job, good: Job | None, usage: str) -
     if not _is_finished(job):
         cause = f"job {shown_id(job['id'])} hasn't finished, so it has no artifacts yet"
         remedy = f"To wait for it, put `jobctl wait {job_id} &&` before your command."
+    elif if_available(client, Ops.list_job_folders(job["id"])).get("items"):
+        remedy += f" `jobctl job download {job_id} --folder` gets the files in its kept folder."
     if good:
         good_id = hinted_id(client, good["id"])
         remedy += f" For the newest job that has files, use `{usage} {good_id}`."

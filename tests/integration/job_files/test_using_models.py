@@ -146,6 +146,16 @@ def test_node_disk_names_jobs_and_caches_and_prune_takes_a_cache_only_by_name(no
     assert not cache.exists()
 
 
+def test_starting_from_a_cancelled_job_without_artifacts_names_its_folder(jobctl, node):
+    keys = {"artifacts": ["model"], "checkpoint": {"folder": True}}
+    job_id = node.submit(name="stopped", shell="echo 1 > ckpt; echo up; exec sleep 600", **keys)
+    until(lambda: node.logs(job_id))
+    node.call("POST", f"/jobs/{job_id}/cancel")
+    node.ended(job_id)
+    ran = jobctl("run", "--from-job", "stopped", "true")
+    assert ran.code and f"`jobctl job download {job_id} --folder`" in " ".join(ran.err.split()), ran
+
+
 def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp_path):
     def night(shell, **more):
         job_id = node.submit(name="nightly", shell=shell, artifacts=["backup"], **more)

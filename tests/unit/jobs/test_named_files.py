@@ -117,6 +117,7 @@ def using(*sources):
         "an unfinished job": (job("running") | artifacts(), using(OF_JOB), "has not finished"),
         "a job that wanted none": (job(), using(OF_JOB), "--folder"),
         "a job that left none": (job(artifacts=MODEL), using(OF_JOB), "left none"),
+        "a cancelled job": (job("cancelled", artifacts=MODEL), using(OF_JOB), "--folder"),
         "deleted artifacts": (deleted("artifacts"), using(OF_JOB), "short of disk space"),
         "a task without any": (artifacts(), using(replace(OF_JOB, task=1)), "task 1 of job"),
         "an unknown dataset": ({}, using(PHOTOS), "no dataset photos"),

@@ -156,11 +156,14 @@ def _problem(view: View, source: FileSource) -> str:
         gone = why_deleted(view, source.job, "artifacts")
         why = f"they were {gone}" if gone else "it left none, or they have expired"
         spec = view.get(keys.spec(source.job))
+        from_folder = (
+            "; if its node has kept its folder, get the files with "
+            f"`jobctl job download {source.job} --folder`, and send them"
+        )
         if spec is not None and spec.record.artifacts is None:
-            why = (
-                "it ran without `artifacts` or --get; if its node has kept its folder, get the "
-                f"files with `jobctl job download {source.job} --folder`, and send them"
-            )
+            why = f"it ran without `artifacts` or --get{from_folder}"
+        elif not gone and job is not None and job.record.state != "succeeded":
+            why += from_folder
         return f"{whose} {source.job} has no artifacts: {why}"
     return ""
 
