@@ -76,6 +76,7 @@ WITHOUT_COMMAND = [
     "mixed_time_zone_data",
     "module_not_from_git",
     "newer_than_backup",
+    "no_gpu_to_pause",
     "no_majority",
     "node_ignores_project_files",
     "nonstandard_call",

@@ -207,6 +207,7 @@ ROWS = {
     "several_folders": Scene(JOBCTL),
     "newer_than_backup": Elsewhere(JOBCTL, "integration/access/test_adoption.py"),
     "newline_in_secret": Scene(JOBCTL),
+    "no_gpu_to_pause": Elsewhere(PYTHON, "integration/client/test_actor_handles.py"),
     "no_majority": Elsewhere(BOTH, "unit/cluster/test_streams_without_quorum.py"),
     "other_secret_key": Elsewhere(PYTHON, "integration/python/test_deployed.py"),
     "records_removed": Elsewhere(BOTH, "integration/groups/test_consumers.py"),
