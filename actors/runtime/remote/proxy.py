@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
 from functools import partial
+from threading import Event
 from typing import Any, NoReturn
 
 import pykka
@@ -21,31 +22,31 @@ from actors.runtime.remote.ref import Ref
 _log = logging.getLogger("pykka")  # where Pykka reports the failure of a deferred call
 
 
-class _Members:
-    """The object that Pykka inspects. It has only the attributes that the proxy may reach."""
+class _Actor:
+    """The object that Pykka takes for the actor. The proxy reaches only its `members`."""
 
-    def __init__(self, members: Mapping[str, Any]) -> None:
+    def __init__(self, name: str, members: Mapping[str, Any]) -> None:
         vars(self).update(members)
+        self._names = list(members)
+        self.actor_urn = name
+        self.actor_inbox = None  # the calls go to a thread
+        self.actor_stopped = Event()  # only a call can tell whether the real actor still exists
+
+    def __dir__(self) -> list[str]:
+        return self._names
 
 
 class _ProxyRef(pykka.ActorRef[Any]):
     """Turns each message of a proxy into a call."""
 
     def __init__(self, name: str, members: Mapping[str, Any], waiting: Collection[str]) -> None:
-        self.actor_urn = name
-        self._members = _Members(members)
+        self._actor = _Actor(name, members)  # Pykka refers to it only weakly
+        super().__init__(self._actor)
         self._waiting = waiting
         self._thread = ThreadPoolExecutor(1, "actor proxy")
 
     def __str__(self) -> str:
         return self.actor_urn
-
-    def _actor_weakref(self) -> _Members:  # type: ignore[override]
-        return self._members
-
-    def is_alive(self) -> bool:
-        """Return True. Only a call can tell whether the actor still exists."""
-        return True
 
     def ask(self, message: Any, *, block: bool = True, timeout: float | None = None) -> Any:
         """Queue a call, and return its result, or its `Ref` without `block`."""
@@ -54,7 +55,7 @@ class _ProxyRef(pykka.ActorRef[Any]):
         if not isinstance(message, ProxyCall | ProxyGetAttr):
             raise TypeError(f"{self} takes only the calls of its proxy, not {message!r}")
         name, ref = message.attr_path[0], Ref[Any](self.actor_urn, 0)
-        member = vars(self._members)[name]
+        member = vars(self._actor)[name]
         if isinstance(message, ProxyGetAttr):
             ref.set(member)
         else:

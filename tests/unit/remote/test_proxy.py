@@ -54,3 +54,11 @@ def test_a_proxy_has_nothing_but_its_members() -> None:
         proxy.actor_ref.stop()
     with pytest.raises(TypeError, match="only the calls of its proxy"):
         proxy.actor_ref.tell("hello")
+
+
+def test_the_ref_of_a_proxy_has_pykkas_public_attributes() -> None:
+    proxy = proxy_of("/a", {"parse": int})
+    ref = proxy.actor_ref
+    assert ref.actor_urn == "/a" and isinstance(ref.actor_class, type)
+    assert ref.is_alive() and not ref.actor_stopped.is_set()
+    assert not hasattr(proxy, "actor_stopped"), "the proxy offers only the members"
