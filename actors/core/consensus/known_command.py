@@ -93,7 +93,7 @@ class KnownCommand:
         self.first_record = 0  # of the log, 0 while there is none
         self.seen_at_once = False  # coordinated here, and decided before that is durable
         self.is_amnesiac = False  # a restarted coordinator that may have decided unseen
-        # volatile, of who leads a round
+        # volatile, and only on the node that leads a round
         self.acks: dict[int, int] | None = None
         self.accepting: Accepting | None = None
         self.recovering: Recovering | None = None

@@ -24,7 +24,7 @@ _PHASES: Final[dict[Phase, CommandPhase]] = {
 def status_of(
     group: Solo | Tempo | Learner, epoch: Epoch, index: int, peers: dict[str, int], now_ms: int
 ) -> GroupStatus:
-    """Return it; `index` and `peers` are how many commands this node and others have executed."""
+    """Return a group's status. `index` and `peers` count each node's executed commands."""
     if not isinstance(group, Tempo):
         lag = max([*peers.values(), index]) - index
         return GroupStatus(role=group.role, epoch=epoch, index=index, lag=lag, peers=peers)

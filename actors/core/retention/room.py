@@ -3,8 +3,9 @@
 A set is freed only if all of its references can go. No job or run goes with it. Spare copies, such
 as caches, need none of this (`actors/core/files/holders.py`).
 
-A node gives up only its own copy of a result, whose record ends with the last copy. That of a
-drained node counts too. It isn't safe, but these results may go even without another copy.
+A node gives up only its own copy of a result, and the result's record ends with the last copy. A
+copy on a drained node counts too. Such a copy may soon be gone, but these results are ones that
+may be deleted even if no other copy exists.
 """
 
 from __future__ import annotations

@@ -140,7 +140,7 @@ def _shown_secrets(headers: Mapping[str, str]) -> list[str]:
     given = [headers["x-gitlab-token"]] if "x-gitlab-token" in headers else []
     if kind.lower() == "bearer":
         given.append(shown.strip())
-    elif kind.lower() == "basic":  # of who takes it from the URL: https://hook:SECRET@host/…
+    elif kind.lower() == "basic":  # the sender took it from a URL: https://hook:SECRET@host/…
         with suppress(binascii.Error, UnicodeDecodeError):
             given.append(base64.b64decode(shown.strip()).decode().partition(":")[2])
     return given

@@ -107,7 +107,7 @@ class Admission:
         )
 
     def tick(self) -> None:
-        """Cut off who has connected and says nothing."""
+        """Close the connections that have sent nothing."""
         self._callers.tick()
 
     def check_first(self, lane: Lane, size: int) -> None:

@@ -44,7 +44,7 @@ Blobs = tuple[Blob, ...]
 
 
 class Inbound:
-    """The receiving side of a link. `handshake` is for who has no peer yet."""
+    """The receiving side of a link. `handshake` handles senders that aren't peers yet."""
 
     def __init__(
         self,
@@ -205,7 +205,7 @@ class Inbound:
         )
         letter.principal = peer.principal
         address = self._local(envelope.dst)
-        # A client starts no entity: it may only talk to who is there.
+        # A client starts no entity: it may only talk to actors that exist.
         if is_here and (peer.principal is None or address in engine.cells):
             engine.deliver(address, letter)
             if isinstance(reply, Outlet):
@@ -275,7 +275,7 @@ class Inbound:
         cell.watchers[watcher] = None
         peer.watched[watcher, address] = None
 
-    # -- for who has asked, watched or reads here
+    # -- for local actors that have asked, watch or read
 
     def _on_terminated(self, peer: Peer, envelope: Envelope) -> None:
         message: Terminated = self._vocabulary.decode(envelope.type, envelope.body)

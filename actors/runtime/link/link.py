@@ -60,8 +60,8 @@ class Link:
     without it everyone is trusted. `on_refused` is told each refusal. `on_node(id)` is called when
     the node is there, again after it was lost. `principal`: to whom it connects, if that is not a
     node but a client like itself, which speaks for nobody else. `key`: what proves its name, if it
-    links up more than once; else one is drawn. Without `calls_back` it is for the calls of who
-    links up; what this process wants of them takes another way. `keys`: those of a link that is
+    links up more than once; else one is drawn. Without `calls_back` it carries only the calls of
+    the processes that link up, and calls to them take another way. `keys`: those of a link that is
     encrypted. Make it on the loop.
 
     Raises ConfigError when the endpoint can't be bound.
@@ -130,7 +130,7 @@ class Link:
 
     def join(self, mesh: Mesh) -> None:
         """Open the port to other nodes, too."""
-        assert isinstance(self.handshake, Admission), "who connects has no port"
+        assert isinstance(self.handshake, Admission), "only a link that binds has a port"
         self._mesh = self.handshake.mesh = mesh
         self._default_route = self.engine.default_route = mesh
         self.relay.way_to = mesh.way_to
@@ -217,5 +217,5 @@ class Link:
             self.losses.part_with(peer, "the link was closed")
         if neighbours and not self._connects:
             self.sockets.main.flush()
-            time.sleep(_FAREWELL_S)  # who connects drops what it has not read by the end
+            time.sleep(_FAREWELL_S)  # a connected peer drops whatever it hasn't read by the end
         self.sockets.close()

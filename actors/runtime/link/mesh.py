@@ -105,7 +105,7 @@ class Mesh:
         self._dials = Dials(self._engine, outbound.sockets, self.say_hello)
         losses.watch_nodes(self._dials, on_down)
 
-    # -- who is dialled
+    # -- the nodes to dial
 
     def connect(
         self, node: str, address: str, key: bytes = b"", *, curve: Curve | None = None
@@ -142,7 +142,7 @@ class Mesh:
                 self._outbound.sockets.send(dial.main, self._outbound.encode(Kind.GONE))
             self._dials.stop(dial, "the link was closed", at_once=False)
 
-    # -- who is linked
+    # -- the linked nodes
 
     def linked(self) -> frozenset[str]:
         """Return the nodes of the cluster that have a link now."""
@@ -221,7 +221,7 @@ class Mesh:
             proof=self._proof(),
         )
 
-    # -- as who is dialled
+    # -- as the node that is dialled
 
     def on_hello(self, lane: Lane, hello: Hello) -> None:
         """Let a node in, or refuse it."""
@@ -306,7 +306,7 @@ class Mesh:
             return False
         return True
 
-    # -- as who has dialled
+    # -- as the node that has dialled
 
     def has_dialled(self, lane: Lane) -> bool:
         """Return whether a lane is one that this node has dialled."""

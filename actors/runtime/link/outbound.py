@@ -215,7 +215,7 @@ class Outbound:
         self.send(peer, self.encode(Kind.WATCH, dst=address, src=self.absolute(watcher)))
 
     def repeat(self, peer: Peer) -> None:
-        """Send again what has no answer yet, also watches: who has ended is told again."""
+        """Repeat the unanswered requests, and the watches, so that an end is reported again."""
         _forget_expired(peer)
         for _reply, part, blobs in list(peer.asked.values()):
             self.send(peer, part, blobs)

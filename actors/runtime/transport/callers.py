@@ -65,7 +65,7 @@ class Callers:
         self._greeted[origin.descriptor] = origin.remote
 
     def tick(self) -> None:
-        """Cut off who has been silent for too long."""
+        """Close the connections that have been silent for too long."""
         latest_s = self._now_s() - limits.HELLO_S
         for descriptor, since_s in list(self._silent.items()):
             if since_s < latest_s:

@@ -19,7 +19,7 @@ _TEXT: Final = re.compile(rf"[0-9a-fA-F]{{{2 * KEY_BYTES}}}")
 
 
 class Curve(NamedTuple):
-    """A key pair. `server`: whom one connects to, empty for who binds."""
+    """A key pair. `server` is the key of the peer to connect to, or empty if the socket binds."""
 
     public: bytes
     secret: bytes

@@ -17,7 +17,7 @@ def _nobody(key: bytes) -> str:
 
 
 class Keys(NamedTuple):
-    """A key pair, and the allow-list. Who only connects needs none."""
+    """A key pair, and the allow-list. A process that only connects needs no list."""
 
     own: Curve
     allow: Allow = _nobody

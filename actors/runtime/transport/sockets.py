@@ -19,7 +19,7 @@ from actors.runtime.transport.wire import Frame, Lane, Wire
 from actors.runtime.transport.zap import Zap
 from actors.runtime.transport.zmq_context import ZmqContext
 
-NODE_LANE: Final[Lane] = b"node"  # the lanes of who connects
+NODE_LANE: Final[Lane] = b"node"  # the lanes of a process that connects
 BULK_LANE: Final[Lane] = b"bulk"
 OnMessage = Callable[[Lane, list[Frame]], None]
 
@@ -35,7 +35,7 @@ class Sockets:
     ) -> None:
         self._connects = connects
         self.keys = keys
-        self.callers = Callers(clock.monotonic_s)  # who connects to the port and says no hello
+        self.callers = Callers(clock.monotonic_s)  # connections that haven't sent a hello
         self._linked = linked
         self._context = ZmqContext()
         self._zap = Zap(self._context, keys.allow) if keys and not connects else None

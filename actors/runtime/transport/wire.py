@@ -43,7 +43,7 @@ from actors.runtime.transport.socket_calls import (
 Frame: TypeAlias = Any  # bytes; a blob that was received is a zmq.Frame
 Lane: TypeAlias = bytes  # one connection of a ROUTER; of a DEALER a name of our own
 
-NOBODY: Final[Lane] = b""  # of who chose its routing id
+NOBODY: Final[Lane] = b""  # the lane of a peer that chose its own routing id
 _GIVEN_BYTES: Final = 5  # of an id that a ROUTER gives: a zero and a number
 _MESSAGES_PER_TURN: Final = 64
 _BATCH_BYTES: Final = limits.ENVELOPE_BYTES // 2  # with one more part it stays below the limit
@@ -97,7 +97,7 @@ class Wire:
         """Bind a ROUTER, or connect a DEALER as a lane. Raises ConfigError for a taken address.
 
         With `on_end` a DEALER connects once only: it is told why that connection ended. `known`:
-        the lanes whose `origin` nobody asks for. `callers` watches who connects to a ROUTER.
+        the lanes whose `origin` nobody asks for. `callers` watches the connections to a ROUTER.
         """
         self._loop = asyncio.get_running_loop()
         self._lane = lane
@@ -113,7 +113,7 @@ class Wire:
         socket.setsockopt(zmq.IPV6, "[" in endpoint)
         if curve is not None:
             curve.apply(socket)
-        # Who connects and says nothing at all keeps a descriptor no longer than this.
+        # A connection that sends nothing at all keeps a descriptor no longer than this.
         socket.setsockopt(zmq.HANDSHAKE_IVL, int(limits.PEER_TIMEOUT_S * 1_000))
         if lane is None:
             socket.setsockopt(zmq.ROUTER_MANDATORY, 1)  # else a send to nobody is silent
@@ -235,7 +235,7 @@ class Wire:
         self._pump_soon()
 
     def _frames(self, lane: Lane) -> list[Frame]:
-        """Receive a message; a few frames too many are kept for who checks it.
+        """Receive a message; a few surplus frames are kept, so that the caller can reject it.
 
         A frame knows whether there are more; to ask the socket takes as long as to receive one.
         """
