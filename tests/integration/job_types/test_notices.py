@@ -104,7 +104,12 @@ def listed(work):
 
 
 def test_every_code_has_a_row():
-    assert sorted([*JOBS, *OWN_TESTS]) == sorted(CODES)
+    rows = [*JOBS, *OWN_TESTS]
+    wrong = sorted(code for code in {*rows, *CODES} if rows.count(code) != int(code in CODES))
+    assert not wrong, (
+        f"Each code needs one row in JOBS or OWN_TESTS. Correct {wrong} "
+        "in tests/integration/job_types/test_notices.py."
+    )
     for code, path in OWN_TESTS.items():
         assert code in (ROOT / "tests" / path).read_text(), path
 

@@ -67,7 +67,9 @@ def source(served: Facade, path: str) -> Any:
 def test_every_field_of_a_spec_is_written_back() -> None:
     specs = [parse_job(f"---\n{text}".encode(), now_ms=NOW_MS) for text in SPECS]
     for spec in specs:
-        assert parse_job(as_yaml([written_job(spec)]).encode(), now_ms=NOW_MS) == spec
+        again = parse_job(as_yaml([written_job(spec)]).encode(), now_ms=NOW_MS)
+        lost = [key for key in spec.__struct_fields__ if getattr(again, key) != getattr(spec, key)]
+        assert not lost, f"Convert {lost} back in jobd/api/jobs/written_job.py."
     untested = set(JobSpec.__struct_fields__).difference(*map(normal_form, specs))
     by_the_node = {
         "batch",
@@ -79,7 +81,10 @@ def test_every_field_of_a_spec_is_written_back() -> None:
         "server",
         "source",
     }
-    assert untested == by_the_node
+    assert untested == by_the_node, (
+        f"Set {sorted(untested ^ by_the_node)} in one of the SPECS in "
+        "tests/unit/http/test_sources.py. Only a field that the node adds belongs in by_the_node."
+    )
 
 
 @pytest.mark.parametrize(

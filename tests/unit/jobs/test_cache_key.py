@@ -72,7 +72,10 @@ def read(job, cache):
 
 
 def test_the_fields_that_affect_a_result_are_keyed():
-    assert sorted(KEYED) == sorted(OTHERS)
+    assert KEYED.keys() == OTHERS.keys(), (
+        f"If {sorted(KEYED.keys() ^ OTHERS.keys())} can change a job's result, list them in OTHERS "
+        "in tests/unit/jobs/test_cache_key.py. If not, mark them UNCACHED in actors/model/spec.py."
+    )
 
 
 def test_no_key_of_a_job_type_is_hidden_by_a_part_of_the_same_name():
@@ -81,7 +84,7 @@ def test_no_key_of_a_job_type_is_hidden_by_a_part_of_the_same_name():
     assert not read(PINNED | {"command": "true"}, "1h").argv
 
 
-@pytest.mark.parametrize("field", KEYED)
+@pytest.mark.parametrize("field", OTHERS)
 def test_a_keyed_field_changes_its_part(field):
     for value in OTHERS[field]:
         assert changed(**{field: value}) == ["code" if field == "backend" else KEYED[field]]

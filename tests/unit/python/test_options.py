@@ -17,15 +17,19 @@ _TYPES = {"string": str, "integer": int, "boolean": bool}
 
 def _check(options, schemas):
     hints = get_type_hints(options)
-    assert hints.keys() == schemas.keys()
+    where = f"{options.__name__} in jobd/functions/options.py"
+    missing, stale = sorted(schemas.keys() - hints.keys()), sorted(hints.keys() - schemas.keys())
+    assert not missing, f"Add {missing} to {where}."
+    assert not stale, f"Remove {stale} from {where}."
     for key, schema in schemas.items():
         allowed = get_args(hints[key]) or (hints[key],)
         choices = [x for each in allowed if get_origin(each) is Literal for x in get_args(each)]
+        wrong = f"Give {key} the type of its spec key in {where}."
         for each in schema.get("anyOf", [schema]):
             if "enum" in each:
-                assert str in allowed or choices == each["enum"], key
+                assert str in allowed or choices == each["enum"], wrong
             elif each["type"] in _TYPES:
-                assert _TYPES[each["type"]] in allowed, key
+                assert _TYPES[each["type"]] in allowed, wrong
 
 
 def _without(*keys):

@@ -260,7 +260,10 @@ def submit_in_python(served, caplog, file):
 
 
 def test_every_code_has_a_row():
-    assert ROWS.keys() == {*sending.CODES, *downloads.CODES, *clients.CODES}
+    differing = sorted(ROWS.keys() ^ {*sending.CODES, *downloads.CODES, *clients.CODES})
+    assert not differing, (
+        f"Add or remove {differing} in ROWS in tests/unit/rules/test_client_notices.py."
+    )
 
 
 def cases(kind, clients_of, can_ignore=lambda row: True):

@@ -244,7 +244,11 @@ def upgraded(served):
 
 
 def test_every_code_has_a_row():
-    assert jobs.CODES.keys() <= {*FINISHED, *UNFINISHED, *OF_STEPS, *OWN_TESTS}
+    missing = sorted(jobs.CODES.keys() - {*FINISHED, *UNFINISHED, *OF_STEPS, *OWN_TESTS})
+    assert not missing, (
+        f"Add {missing} to FINISHED, UNFINISHED or OF_STEPS "
+        "in tests/unit/rules/test_job_notices.py."
+    )
 
 
 def test_a_skipped_cache_is_named_without_a_warning(served, jobctl):
@@ -521,10 +525,12 @@ def _literal_codes(path: Path):
 def test_each_code_is_explained_once_and_none_exists_only_as_a_phrase():
     sources = [path for package in ("actors", "jobd") for path in (ROOT / package).rglob("*.py")]
     written = {code for path in sources for code in _literal_codes(path)}
-    assert written - CODES <= {""}
+    unexplained = sorted(written - CODES - {""})
+    assert not unexplained, f"Explain {unexplained} in a module of actors/core/notice_codes."
     only_phrases = set(stored_notices._CODES_BY_WORDS.values()) - written
     assert not only_phrases, f"store a Notice for {sorted(only_phrases)}, not only a sentence"
-    assert len(CODES) == sum(map(len, SECTIONS.values()))
+    repeated = [code for code in CODES if sum(code in each for each in SECTIONS.values()) > 1]
+    assert not repeated, f"Explain {repeated} in only one module of actors/core/notice_codes."
 
 
 @pytest.mark.slow

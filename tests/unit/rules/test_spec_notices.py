@@ -555,7 +555,10 @@ def _cases():
 
 
 def test_each_code_has_a_row():
-    assert ROWS.keys() == specs.CODES.keys() | deploys.CODES.keys()
+    differing = sorted(ROWS.keys() ^ {*specs.CODES, *deploys.CODES})
+    assert not differing, (
+        f"Add or remove {differing} in ROWS in tests/unit/rules/test_spec_notices.py."
+    )
 
 
 @pytest.mark.parametrize(("code", "case", "client", "is_ignored"), list(_cases()))

@@ -149,4 +149,4 @@ def test_every_list_and_mapping_has_a_valid_example():
             fits = Draft202012Validator(root).evolve(schema=schema).is_valid
             if has_parts(schema) and not any(map(fits, examples)):
                 lacking.add(key)
-    assert not lacking
+    assert not lacking, f"Add examples of {sorted(lacking)} to actors/core/spec/key_examples.py."

@@ -15,18 +15,24 @@ from actors.model.type_keys import TYPE_KEYS
 
 
 def test_every_field_after_the_first_schema_declares_its_version():
-    later = list(declared_keys(JobSpec).values())[JobSpec.__struct_fields__.index("input_digest") :]
-    schemas = [key.requires[0].schema for key in later]
-    assert schemas == sorted(schemas)
-    assert schemas[-1] <= SCHEMA
-    assert not any(key.default for key in later), "fingerprints leave out only empty values"
+    later = list(declared_keys(JobSpec).items())[JobSpec.__struct_fields__.index("input_digest") :]
+    oldest = 1
+    for name, key in later:
+        field = f"JobSpec.{name} in actors/model/spec.py"
+        assert key.requires, f"Declare the schema of {field} with Requires."
+        schema = key.requires[0].schema
+        assert schema >= oldest, f"Move {field} or the new field before it to the end."
+        assert schema <= SCHEMA, f"Raise SCHEMA in actors/model/codec.py for {field}."
+        assert not key.default, f"Give {field} an empty default, which fingerprints leave out."
+        oldest = schema
 
 
 @pytest.mark.parametrize("name", JOB_TYPES)
 def test_the_job_supervisor_has_every_declared_capability(name):
     assert TYPE_KEYS.get(name) is JOB_TYPES[name].keys or not declared_keys(JOB_TYPES[name].keys)
     declared = {need.capability for key in keys_with_needs(name).values() for need in key.requires}
-    assert declared <= {"", *CAPABILITIES}
+    missing = sorted(declared - {"", *CAPABILITIES})
+    assert not missing, f"Add {missing} to actors/core/supervisor/supervisor_protocol.py."
 
 
 @pytest.mark.parametrize(

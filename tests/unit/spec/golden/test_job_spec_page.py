@@ -29,7 +29,9 @@ def tables() -> str:
 
 
 def test_the_tables_are_current() -> None:
-    assert is_current(PAGE, tables())
+    assert is_current(PAGE, tables()), (
+        f"Run `JOBD_GOLDEN=rewrite scripts/test tests/unit/spec/golden` to update {PAGE.name}."
+    )
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda text: text.split("\n")[0])
