@@ -156,10 +156,8 @@ class NodeSim:
             ),
         )
         self._spawn(addresses.WAKEUPS, lambda: Wakeups(state))
-        self._spawn(
-            addresses.RUN_LOG,
-            lambda: RunLog(machine.job_logs, machine.outputs, on_output=lambda _: None),
-        )
+        run_log = partial(RunLog, machine.job_logs, machine.outputs, on_output=lambda _: None)
+        self._spawn(addresses.RUN_LOG, run_log)
         self.host.entities(
             addresses.task_set(""),
             lambda key: TaskSet(state, keys.last(key), homes),
