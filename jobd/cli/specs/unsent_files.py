@@ -39,7 +39,7 @@ def unsent_files(job: dict[str, Any], start: Path, written: Sequence[str] = ()) 
     has_mounts = job.get("type") == "container" and job.get("volumes")
     if has_mounts or any(map(job.get, _WITH_OWN_FILES)):
         return []
-    words = command_words(job)
+    words = _before_leaving(command_words(job))
     outputs = {word for before, word in pairwise(words) if before in _BEFORE_OUTPUT}
     if words and _is_program_of_node(words[0], start):
         words = words[1:]
@@ -116,6 +116,14 @@ def command_words(job: dict[str, Any]) -> list[str]:
         for before, word in pairwise(["", *map(str, _items(value))]):
             words += words_of(word) if before == "-c" else [word]
     return [part for word in words for part in word.split("=", 1)]
+
+
+def _before_leaving(words: list[str]) -> list[str]:
+    """Return the words up to a change to a folder outside the job's, where later paths begin."""
+    for index, (word, folder) in enumerate(pairwise(words)):
+        if word in ("cd", "-C") and folder.startswith(("/", "~", "$")):
+            return words[:index]
+    return words
 
 
 def _items(value: Any) -> list[Any]:
