@@ -145,7 +145,7 @@ def spec_obstacles(
         reasons += no_room
     else:
         reasons += pool_reasons(view, nodes, spec)
-    if ahead:
+    if ahead and not any(reason["code"] in ("no_node", "executor") for reason in reasons):
         text = f"queued behind {ahead} job{'s' if ahead > 1 else ''} by priority or age"
         reasons.append(new_reason("queue", text, ahead=ahead))
     if not reasons:

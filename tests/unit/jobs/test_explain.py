@@ -94,6 +94,13 @@ def test_pending_for_each_reason() -> None:
     assert _messages(_explain(given, given.accept())) == ["a node is about to start the job"]
 
 
+def test_the_queue_is_no_obstacle_for_a_job_that_no_node_can_run() -> None:
+    given = Given()
+    elsewhere = given.accept(placement=Placement(node="other"))
+    told = _explain(given, elsewhere, IDLE, ahead=lambda *_: 3)
+    assert _messages(told) == ["no node meets the job's requirements"]
+
+
 def test_a_stop_without_a_reason_has_no_empty_parentheses() -> None:
     given = Given()
     job_id = given.accept()
