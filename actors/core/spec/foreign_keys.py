@@ -15,6 +15,7 @@ def _hints(keys: Iterable[str], remedy: str) -> dict[str, str]:
 
 _ENV_FILES: Final = ("env-file", "envFile", "envFrom", "dotenv")
 _STEP_KEYS: Final = ("needs", "depends", "if", "map", "input_from", "continue_on_failure")
+_STEPS: Final = "`jobs: {extract: {shell: date}}`"
 
 JOB_HINTS: Final = {
     **_hints(["schedule"], 'to schedule a job, write `trigger: {cron: "0 2 * * *"}`'),
@@ -27,6 +28,7 @@ JOB_HINTS: Final = {
     **_hints(["node", "pool"], "put it under `placement`"),
     **_hints(["depends_on", "dependsOn"], "the steps of a pipeline use `needs`"),
     **_hints(_STEP_KEYS, "only the steps of a pipeline have it"),
+    **_hints(["steps", "stages"], f"a pipeline has its steps in `jobs`, as in {_STEPS}"),
     "services": (
         "this is a Docker Compose file; put one service's keys into a spec with `type: container`, "
         "or use `jobctl run --send . -- docker compose -p PROJECT run --rm SERVICE`"

@@ -107,6 +107,14 @@ def test_a_job_without_a_type_is_told_of_shell():
     assert "`shell`" in message
 
 
+@pytest.mark.parametrize("key", ["steps", "stages"])
+def test_a_pipeline_with_another_word_for_jobs_gets_an_example(key):
+    found = messages(job_from_mapping, {"name": "a", key: [{"run": "date"}]}, now_ms=0)
+    [message] = [each for each in found if key in each]
+    example = parsed(message.split("`")[-2])
+    assert pipeline_from_mapping({"name": "a"} | example, now_ms=0).spec.steps
+
+
 def test_a_gate_beside_a_command_is_told_where_to_go():
     [message] = messages(step, {"shell": "date", "gate": {"timeout": "1h"}})
     assert "a step of its own" in message
