@@ -266,8 +266,7 @@ def _locate(written: str, target: str | None, start: Path) -> tuple[Source, str]
     path = Path(os.path.realpath(named))
     if not os.path.exists(path):  # noqa: PTH110 - Path's raises for a name that is too long
         raise InvalidInput(
-            f"{written} can't be sent, because {os.path.normpath(named)} doesn't exist",
-            remedy="In a spec file, a relative path begins at the folder of that file.",
+            f"{written} can't be sent, because {os.path.normpath(named)} doesn't exist"
         )
     own = _own_path(written, named)
     if path.is_dir():

@@ -28,6 +28,7 @@ from jobd.cli.specs.documents import (
     values_of,
     with_input,
 )
+from jobd.cli.specs.file_notes import holding_file_notes, note_files
 from jobd.cli.specs.job_name import name_of
 from jobd.cli.specs.job_spec import (
     check_build_flags,
@@ -56,7 +57,8 @@ def spec_to_run(
             source = Path(options["build"]).resolve().name
         command = words or argv or [source.rpartition("/")[2].partition(":")[0]]
         name = guessed = name_of(command, is_resumable=options["resumable"])
-    spec = spec_of(name, words, argv, request, options)
+    with holding_file_notes() as notes:
+        spec = spec_of(name, words, argv, request, options)
     # A guessed name, such as `python`, could replace an unrelated schedule.
     if (noun := created_noun(spec)) != "job" and spec["name"] == guessed:
         raise Failure(
@@ -64,6 +66,8 @@ def spec_to_run(
             remedy="Begin the command with `jobctl run -d --name NAME`.",
             exit_code=USAGE,
         )
+    if notes and noun != "job":  # a single job shows at once whether it lacks a file
+        note_files(*notes)
     return spec
 
 

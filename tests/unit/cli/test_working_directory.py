@@ -199,3 +199,18 @@ def test_apply_says_when_it_pins_a_step(served, jobctl, here, node, keys):
     assert _is_placed(served.api("GET", "/pipelines/p").json["spec"]["jobs"]["a"], here, node)
     assert f"step a is pinned to node {node}" in err
     assert "`files: [.]`" in err
+
+
+@pytest.mark.parametrize(
+    ("line", "explains"),
+    [("run -d", False), ("run -d --name j --every 1h", True), ("job create j", True)],
+)
+def test_only_a_definition_explains_that_its_program_travels_alone(jobctl, here, line, explains):
+    (here / "check.sh").touch(0o755)
+    err = jobctl(*line.split(), "--", "./check.sh", code=0).err
+    assert ("without the files beside it" in err) == explains
+
+
+def test_a_missing_path_in_a_flag_gets_no_advice_on_spec_files(jobctl, here):
+    err = jobctl("run", "--send", "data", "--", "true", code=78).err
+    assert err == f"jobctl: data can't be sent, because {here}/data doesn't exist\n"
