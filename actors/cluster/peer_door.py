@@ -14,9 +14,9 @@ from typing import Final, Self
 import msgspec
 
 from actors import addresses, limits
+from actors.core.disk.ports import EventPage, LogPage
+from actors.core.disk.voter_copies import VOTER_COPY_TYPES, CopyPieces, ReadOutputCopy
 from actors.core.metrics.summary import AttemptMetrics, ReadMetrics
-from actors.core.storage.ports import EventPage, LogPage
-from actors.core.storage.voter_copies import VOTER_COPY_TYPES, CopyPieces, ReadOutputCopy
 from actors.errors import InvalidInput
 from actors.execution.results.run_log import ReadLog
 from actors.model.event import Event, Place

@@ -25,8 +25,8 @@ from actors.controllers.home import Home
 from actors.core.cluster.adoption import is_replaced
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.peers import Peers
+from actors.core.disk.ports import EventPage
 from actors.core.history.event_search import EventSearch
-from actors.core.storage.ports import EventPage
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.core.trigger import mark, miss

@@ -22,7 +22,7 @@ from typing import Final
 import msgspec
 
 from actors.core.consensus.position import decode_position, encode_position
-from actors.core.storage.ports import Row
+from actors.core.disk.ports import Row
 from actors.core.topic.port import Write
 from actors.errors import Corrupt
 from actors.model.event import Event

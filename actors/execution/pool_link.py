@@ -21,9 +21,9 @@ from msgspec.structs import replace
 
 from actors import addresses
 from actors.core.cluster.pool_lease import attempts_in, held_epoch
+from actors.core.disk.ports import SupervisorPort
 from actors.core.placement import PoolRoom
 from actors.core.spec.quantity import size
-from actors.core.storage.ports import SupervisorPort
 from actors.core.store.view import View
 from actors.core.supervisor.launch import SecretValues
 from actors.core.supervisor.pools.settings import PoolSettings

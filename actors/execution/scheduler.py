@@ -41,13 +41,13 @@ import msgspec
 from actors import addresses
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.peers import Peers
+from actors.core.disk.disk_users import Disks
 from actors.core.job.outages.local_stops import LocalStops
 from actors.core.placement import NodeCapacity, NodeRoom, Offer
 from actors.core.scheduling.room import cordoned
 from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.tenancy import ServerUse
 from actors.core.scheduling.waiting import WaitingWork
-from actors.core.storage.disk_users import Disks
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Result
 from actors.core.store.view import Change

@@ -26,7 +26,7 @@ import msgspec
 
 from actors import addresses, limits
 from actors.core.cluster.heartbeat import ENGINE_AWAY
-from actors.core.storage.ports import SupervisorPort
+from actors.core.disk.ports import SupervisorPort
 from actors.core.supervisor.supervisor_protocol import (
     Ack,
     Answer,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from actors import limits
-from actors.core.storage.disk_users import DiskItem
+from actors.core.disk.disk_users import DiskItem
 from actors.files.holdings import Holdings
 from actors.model.keeping import Reason
 

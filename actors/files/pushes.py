@@ -14,10 +14,10 @@ from typing import ClassVar, Final
 import msgspec
 
 from actors import limits
+from actors.core.disk.disk_users import DiskItem
 from actors.core.files.bundle import unbundle
 from actors.core.files.listing import FileEntry, check_size, digest_of, read_listing, select
 from actors.core.files.packs import BLOCK_BYTES, totals
-from actors.core.storage.disk_users import DiskItem
 from actors.core.store.view import View
 from actors.core.text.sizes import size_text
 from actors.errors import Corrupt, NotFound, ReadOnly

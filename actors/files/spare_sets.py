@@ -6,10 +6,10 @@ import asyncio
 from collections import Counter
 from typing import Final
 
+from actors.core.disk.disk_users import DiskItem
 from actors.core.files import holders
 from actors.core.files.datasets import dataset_of
 from actors.core.files.originals import makers_of
-from actors.core.storage.disk_users import DiskItem
 from actors.core.store.view import View
 from actors.files.node_files import NodeFiles
 from actors.model import keys

@@ -14,7 +14,7 @@ from typing import ClassVar, Final, NamedTuple
 import msgspec
 
 from actors import addresses, limits
-from actors.core.storage.ports import EventPage
+from actors.core.disk.ports import EventPage
 from actors.model.event import LAST_K, Event, matches
 from actors.runtime import (
     Answered,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from actors.core.consensus.group import Group
-from actors.core.storage.ports import Row
+from actors.core.disk.ports import Row
 from actors.core.store.state import State
 from actors.core.store.txn import Op
 from actors.model.event import Event

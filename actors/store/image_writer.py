@@ -19,8 +19,8 @@ import msgspec
 
 from actors import addresses
 from actors.core.consensus.group import Imaged
+from actors.core.disk.ports import EventLog, Row, StateStore
 from actors.core.history.history_port import CatchUp
-from actors.core.storage.ports import EventLog, Row, StateStore
 from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError, ReadOnly, StorageFailed
 from actors.model.event import Event

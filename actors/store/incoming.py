@@ -14,6 +14,7 @@ from typing import Final, Protocol
 
 import msgspec
 
+from actors.core.disk.ports import StateStore
 from actors.core.snapshot import (
     Arrived,
     NextRows,
@@ -22,7 +23,6 @@ from actors.core.snapshot import (
     Snapshot,
     decode_rows,
 )
-from actors.core.storage.ports import StateStore
 from actors.errors import Corrupt, JobdError, NotFound, StorageFailed
 from actors.runtime import After, Ask, Context, Effect, ThreadActor, handles
 from actors.runtime.messages.address import at_node

@@ -8,7 +8,7 @@ from collections.abc import Callable
 import msgspec
 
 from actors.core.consensus.group import NotSynced, Synced
-from actors.core.storage.ports import LogEntry, LogStore
+from actors.core.disk.ports import LogEntry, LogStore
 from actors.errors import ReadOnly, StorageFailed
 from actors.runtime import Context, Effects, Tell, ThreadActor, handles
 

@@ -16,8 +16,8 @@ import msgspec
 from actors import addresses, limits
 from actors.core.consensus.group import Sending
 from actors.core.consensus.position import decode_position
+from actors.core.disk.ports import Row, StateStore
 from actors.core.snapshot import NextRows, OpenSnapshot, SessionsOf, Snapshot, encode_rows
-from actors.core.storage.ports import Row, StateStore
 from actors.errors import JobdError, NotFound, Unavailable
 from actors.runtime import (
     After,

@@ -18,9 +18,9 @@ from typing import Final
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.logs.job_log_summaries import LogSummaries
 from actors.backends.logs.job_logs import JobLogs
+from actors.core.disk.ports import LogPage
 from actors.core.gpu.meter import GpuMeter
 from actors.core.metrics.summary import ReadMetrics
-from actors.core.storage.ports import LogPage
 from actors.core.supervisor.log_record import STDERR, LogRecord
 from jobd.api.jobs.log_search import last_lines, line_filter
 from tests.bench.processes import rss_mib

@@ -20,8 +20,8 @@ from pathlib import Path
 
 from actors import limits
 from actors.backends.replica.state_sqlite import SqliteStateStore
+from actors.core.disk.ports import Row
 from actors.core.retention.unit import RECORD_BYTES
-from actors.core.storage.ports import Row
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.model import keys

@@ -20,7 +20,7 @@ from actors.backends.replica.segment_log import SegmentLog
 from actors.backends.replica.state_memory import MemoryStateStore
 from actors.backends.replica.state_rocksdb import RocksdbStateStore
 from actors.backends.replica.state_sqlite import SqliteStateStore
-from actors.core.storage.ports import LogEntry, Row, StateStore
+from actors.core.disk.ports import LogEntry, Row, StateStore
 
 PAYLOAD = os.urandom(200)
 ROUNDS = 3

@@ -36,6 +36,7 @@ from actors.backends.chunk_store import index
 from actors.backends.chunk_store.reader import ChunkReader, chunk_path
 from actors.backends.disks.disk import disk_usage, refusing, sync_path
 from actors.backends.disks.file_copy import link
+from actors.core.disk.ports import DiskUsage
 from actors.core.files.bundle import Chunk
 from actors.core.files.listing import (
     FileEntry,
@@ -48,7 +49,6 @@ from actors.core.files.listing import (
     read_root,
 )
 from actors.core.files.port import ChunkUsage, Missing
-from actors.core.storage.ports import DiskUsage
 from actors.errors import Busy, Conflict, Corrupt, InvalidInput, NotFound
 
 _log: Final = logging.getLogger(__name__)

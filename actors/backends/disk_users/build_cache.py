@@ -11,7 +11,7 @@ from pathlib import Path
 
 from actors import limits
 from actors.backends.disk_users.engine_store import EngineStore
-from actors.core.storage.disk_users import BUILD_CACHE, DiskItem, UnmeasuredError
+from actors.core.disk.disk_users import BUILD_CACHE, DiskItem, UnmeasuredError
 from actors.model.build import LAST_BUILD, is_built
 
 

@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from actors.core.storage.disk_users import DiskItem
+from actors.core.disk.disk_users import DiskItem
 from actors.errors import Conflict
 
 WORTH_LISTING_BYTES: Final = 2**20

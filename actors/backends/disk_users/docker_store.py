@@ -12,7 +12,7 @@ from urllib.parse import quote
 from actors import limits
 from actors.backends.disk_users.engine_store import Stored
 from actors.backends.engines.container_engine import call_engine, describe_engine, measure_engine
-from actors.core.storage.disk_users import BUILD_CACHE
+from actors.core.disk.disk_users import BUILD_CACHE
 
 _OF_AN_ATTEMPT: Final = re.compile(r"(jobd-.+)\.volume-\w+")  # named after its container
 _SNAPSHOTTER: Final = ["driver-type", "io.containerd.snapshotter.v1"]

@@ -16,14 +16,14 @@ from actors.backends.disk_users.engine_store import EngineStore, Stored
 from actors.backends.disks.disk import disk_usage
 from actors.backends.engines.engine_address import is_cri, socket_of
 from actors.backends.reports.build_records import BuildRecords
-from actors.core.storage.disk_users import (
+from actors.core.disk.disk_users import (
     BUILD_CACHE,
     DiskItem,
     Disks,
     RunningJobs,
     UnmeasuredError,
 )
-from actors.core.storage.ports import DiskUsage
+from actors.core.disk.ports import DiskUsage
 from actors.core.text.image_names import short_name
 from actors.errors import Conflict
 from actors.model.build import is_built

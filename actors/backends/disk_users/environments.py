@@ -17,7 +17,7 @@ from actors.backends.python.environments.retention import (
     last_used_ms,
     trim_cache,
 )
-from actors.core.storage.disk_users import DiskItem, RunningJobs
+from actors.core.disk.disk_users import DiskItem, RunningJobs
 from actors.errors import Conflict
 from actors.model.spec import JobSpec
 

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.disk_users.directories import WORTH_LISTING_BYTES, size_of
+from actors.core.disk.disk_users import DiskItem, RunningJobs
 from actors.core.files.volumes import CACHES, VOLUME_PREFIX, linked_volumes
-from actors.core.storage.disk_users import DiskItem, RunningJobs
 from actors.errors import Conflict
 from actors.folders.removing import remove_tree
 

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.backends.disk_users.directories import size_of
+from actors.core.disk.workspace_paths import PathSize
 from actors.core.files.work_port import Check
-from actors.core.storage.workspace_paths import PathSize
 from actors.errors import InvalidInput, NotFound
 from actors.folders.removing import remove_tree
 

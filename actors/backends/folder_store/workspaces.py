@@ -16,9 +16,9 @@ from actors.backends.disk_users.directories import size_of
 from actors.backends.disks.disk import refusing, sync_path
 from actors.backends.folder_store.inner_paths import delete_inside, size_inside, survey
 from actors.backends.job_files.sent_files import read_sent
+from actors.core.disk.workspace_paths import PathDeletion, PathSize, WorkspaceUsage
 from actors.core.files.kept import workspace_folder
 from actors.core.files.work_port import FILES, GENERATION, Check
-from actors.core.storage.workspace_paths import PathDeletion, PathSize, WorkspaceUsage
 from actors.model.workspace_files import AskedFile, HeldFile
 from actors.system.replace_file import replace_file
 

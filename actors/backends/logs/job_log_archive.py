@@ -25,7 +25,7 @@ from actors.backends.job_supervisor.spool import (
     chunks_of,
     directory_name,
 )
-from actors.core.storage.ports import StoredLog
+from actors.core.disk.ports import StoredLog
 
 VERSION: Final = 1
 _SEGMENT_BYTES: Final = 16 * 1024 * 1024

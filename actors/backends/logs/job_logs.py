@@ -40,9 +40,9 @@ from actors.backends.job_supervisor.spool import (
     read_exit,
 )
 from actors.backends.logs.job_log_archive import Archive, Archived
+from actors.core.disk.ports import LogPage, StoredLog
+from actors.core.disk.voter_copies import RUNNING_LOG
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.storage.ports import LogPage, StoredLog
-from actors.core.storage.voter_copies import RUNNING_LOG
 from actors.core.supervisor.log_record import LogRecord, line_count, lines_of, sound_records
 from actors.errors import NotFound
 from actors.limits import LOG_CHUNK_BYTES, LOG_PAGE_BYTES

@@ -35,7 +35,7 @@ import msgspec
 from actors import limits
 from actors.backends.disks.disk import Disk, DiskFile, refusal, refusing
 from actors.backends.disks.file_copy import copy_start, link
-from actors.core.storage.ports import EventPage
+from actors.core.disk.ports import EventPage
 from actors.errors import Corrupt, DataDirectory, StorageFailed
 from actors.model.event import LAST_K, Event, matches
 

@@ -1,7 +1,7 @@
 """The durable write-ahead log, which is the only component that fsyncs on the hot path.
 
-Segments are files named `<first index, 20 digits>.seg`. `actors.core.storage.log_format` defines
-their format and `actors.core.storage.log_recovery` their recovery. One thread appends. A helper
+Segments are files named `<first index, 20 digits>.seg`. `actors.core.disk.log_format` defines
+their format and `actors.core.disk.log_recovery` their recovery. One thread appends. A helper
 thread prepares the next segment when the active one is half full, so that an append never waits for
 a file to be filled with zeros.
 
@@ -27,7 +27,7 @@ from typing import Final, Self
 
 from actors import limits
 from actors.backends.disks.disk import NO_ROOM, Disk, DiskFile, refusal
-from actors.core.storage.log_format import (
+from actors.core.disk.log_format import (
     PAGE,
     SCHEMA,
     SLOT_OVERHEAD,
@@ -38,8 +38,8 @@ from actors.core.storage.log_format import (
     group_bytes,
     records,
 )
-from actors.core.storage.log_recovery import Recovered, check_name, read_header, recover
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.log_recovery import Recovered, check_name, read_header, recover
+from actors.core.disk.ports import LogEntry
 from actors.errors import Corrupt, DataDirectory, StorageFailed, TooLarge
 
 _SLOT_SHARE: Final = 8  # a mirror slot is this part of a segment

@@ -15,7 +15,7 @@ from typing import IO, Final, TypeVar
 
 import msgspec
 
-from actors.core.storage.ports import Row, StateStore, StoredState
+from actors.core.disk.ports import Row, StateStore, StoredState
 from actors.errors import Conflict, Corrupt, DataDirectory
 
 _T = TypeVar("_T")

@@ -14,8 +14,8 @@ from typing import Self
 from sortedcontainers import SortedDict
 
 from actors.backends.replica.state_copy import export_ndjson, import_ndjson
-from actors.core.storage import image
-from actors.core.storage.ports import Row
+from actors.core.disk import image
+from actors.core.disk.ports import Row
 
 
 class MemoryStateStore(image.Engine):

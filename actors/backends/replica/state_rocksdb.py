@@ -19,8 +19,8 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, Final, Self
 
-from actors.core.storage import image
-from actors.core.storage.ports import Row
+from actors.core.disk import image
+from actors.core.disk.ports import Row
 from actors.errors import ConfigError, Corrupt, DataDirectory, JobdError, ReadOnly, StorageFailed
 from actors.model.extras import ROCKSDB
 

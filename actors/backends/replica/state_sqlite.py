@@ -20,8 +20,8 @@ from pathlib import Path
 from typing import Any, Final, Self
 
 from actors.backends.disks.disk import sync_path
-from actors.core.storage import image
-from actors.core.storage.ports import Row
+from actors.core.disk import image
+from actors.core.disk.ports import Row
 from actors.errors import ConfigError, Corrupt, DataDirectory, ReadOnly, StorageFailed
 
 _ROWS: Final = 2_000  # of one statement; four parameters each, SQLite takes 32,766

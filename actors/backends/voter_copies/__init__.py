@@ -5,7 +5,7 @@
         incoming/<job>.<t>.<n>.<log|digest>/ on a voter: the parts of an incomplete copy
 
 Complete copies join the voter's own logs and outputs, and so share their bounds, their expiry and
-their deletion. `actors/core/storage/voter_copies.py` has the rules. Only the thread that owns the
+their deletion. `actors/core/disk/voter_copies.py` has the rules. Only the thread that owns the
 node's job logs may use these classes.
 """
 

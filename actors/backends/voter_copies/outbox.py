@@ -14,7 +14,7 @@ from actors.backends.job_supervisor.spool import chunks_of
 from actors.backends.logs.job_log_archive import Part
 from actors.backends.logs.job_logs import JobLogs
 from actors.backends.logs.output_files import OutputFiles, sha256_of
-from actors.core.storage.voter_copies import (
+from actors.core.disk.voter_copies import (
     RUNNING_LOG,
     START,
     CopyPieces,

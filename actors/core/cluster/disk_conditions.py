@@ -9,9 +9,9 @@ from typing import Final
 
 from actors import limits
 from actors.core.cluster.heartbeat import DISK_LOW, DISK_SHORT, DISK_STAYS_LOW
+from actors.core.disk.disk_users import DiskItem, Disks
+from actors.core.disk.workspace_paths import WorkspaceUsage, how_to_free
 from actors.core.placement import DISK_FULL, ENGINE_DISK_FULL
-from actors.core.storage.disk_users import DiskItem, Disks
-from actors.core.storage.workspace_paths import WorkspaceUsage, how_to_free
 from actors.core.text.sizes import size_text
 
 _NAMED: Final = 3  # overdue results

@@ -53,7 +53,7 @@ from actors.core.consensus.solo import Solo
 from actors.core.consensus.statement import Statement
 from actors.core.consensus.status import pending_of, status_of
 from actors.core.consensus.tempo import Tempo
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from actors.errors import Conflict, JobdError
 from actors.model.epoch import Epoch, Member
 from actors.model.reports import PendingCommand

@@ -23,7 +23,7 @@ import msgspec
 
 from actors import limits
 from actors.core.consensus.messages import Packet
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from actors.core.store.txn import Txn
 from actors.errors import InvalidInput, JobdError, TooLarge
 from actors.model.epoch import Epoch

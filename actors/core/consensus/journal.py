@@ -13,7 +13,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Final
 
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 
 Action = Callable[[], None]
 _LAZY_BYTES: Final = 256 * 1024

@@ -36,7 +36,7 @@ from actors.core.consensus.records import (
 )
 from actors.core.consensus.solo import Solo
 from actors.core.consensus.tempo import Tempo
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from actors.core.store.txn import Txn
 from actors.errors import Corrupt
 from actors.model.epoch import Epoch, Member

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from actors.core.storage.ports import EventPage
+from actors.core.disk.ports import EventPage
 from actors.model.event import Place
 
 

@@ -1,7 +1,7 @@
 """Describe a node's folders for `actors/core/worth.py`, and apply the node's limits to them.
 
 `core/job/kept_files/folder_dates.py` has the dates. The limits are counts. Only the disk limits the
-size of the folders, through `actors/core/storage/cleaning.py`.
+size of the folders, through `actors/core/disk/cleaning.py`.
 
 Evacuated folders, and artifacts that a node couldn't store, count toward no limit.
 """

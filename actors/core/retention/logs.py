@@ -10,12 +10,12 @@ from collections.abc import Collection
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.disk.ports import StoredLog
 from actors.core.job.keeping import kept_until_ms
 from actors.core.job.kept_files.artifacts import recorded_work
 from actors.core.job.work import load
 from actors.core.records.retention_policy import policy_of, stays_when_overdue
 from actors.core.retention.uptime import promised_ms
-from actors.core.storage.ports import StoredLog
 from actors.core.store.view import View
 from actors.core.worth import Result, Worth, beyond, worth_of
 from actors.model import keys

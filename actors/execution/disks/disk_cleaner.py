@@ -1,7 +1,7 @@
 """List the contents of a node's disks, and delete some when space is low or an admin asks.
 
 Spare items go first, and then the results of jobs. A user that fails or hangs is reported, and
-doesn't keep the others from freeing space. The decisions are in `actors/core/storage/cleaning.py`.
+doesn't keep the others from freeing space. The decisions are in `actors/core/disk/cleaning.py`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from actors import limits
-from actors.core.storage.cleaning import (
+from actors.core.disk.cleaning import (
     beyond_limits,
     bulky_overdue,
     can_make_room,
@@ -27,7 +27,7 @@ from actors.core.storage.cleaning import (
     stays_low,
     surplus_builds,
 )
-from actors.core.storage.disk_users import DiskItem, Disks, DiskUser, ResultOwner, UnmeasuredError
+from actors.core.disk.disk_users import DiskItem, Disks, DiskUser, ResultOwner, UnmeasuredError
 from actors.core.text.sizes import size_text
 from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError

@@ -13,7 +13,7 @@ from typing import Final
 import msgspec
 
 from actors import addresses
-from actors.core.storage.disk_users import Disks
+from actors.core.disk.disk_users import Disks
 from actors.execution.scheduler import DisksMeasured
 from actors.runtime import After, Context, Effect, Effects, Tell, ThreadActor, handles
 from actors.store.replica_messages import DiskRoom

@@ -7,9 +7,9 @@ import logging
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Final
 
-from actors.core.storage.disk_users import DiskItem
-from actors.core.storage.ports import DiskUsage
-from actors.core.storage.workspace_paths import WorkspaceUsage
+from actors.core.disk.disk_users import DiskItem
+from actors.core.disk.ports import DiskUsage
+from actors.core.disk.workspace_paths import WorkspaceUsage
 from actors.errors import JobdError
 from actors.runtime import Clock
 

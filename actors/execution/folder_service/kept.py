@@ -26,6 +26,7 @@ from weakref import WeakValueDictionary
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.disk.disk_users import DiskItem, UnmeasuredError
 from actors.core.files.kept import FolderSize, KeptFolder, Selection, is_job_folder
 from actors.core.files.work_port import Check
 from actors.core.job.files.checkpoint import directory_of
@@ -49,7 +50,6 @@ from actors.core.retention.folder_limits import (
     surplus,
     with_superseded,
 )
-from actors.core.storage.disk_users import DiskItem, UnmeasuredError
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.timing.ageing import Ageing

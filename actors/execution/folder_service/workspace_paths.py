@@ -16,9 +16,9 @@ from typing import Final, NamedTuple
 
 from actors import addresses
 from actors.core.cluster.node_names import name_of
+from actors.core.disk.workspace_paths import PathDeletion, PathSize
 from actors.core.files.kept import WORKSPACE, workspace_folder
 from actors.core.job.files.workspace import find_workspace, open_attempt
-from actors.core.storage.workspace_paths import PathDeletion, PathSize
 from actors.errors import Busy, Conflict, JobdError, NodeUnreachable, ReadOnly
 from actors.execution.folder_service.kept import KeptFolders, Membership
 from actors.execution.folder_service.remote import JobFolders

@@ -26,6 +26,8 @@ from typing import Final, Protocol
 
 from msgspec.structs import replace
 
+from actors.core.disk.disk_users import DiskItem
+from actors.core.disk.workspace_paths import PathDeletion, PathSize, WorkspaceUsage, how_to_free
 from actors.core.files.kept import workspace_folder
 from actors.core.files.unreceived import OutOfTime
 from actors.core.files.work_port import Check
@@ -51,8 +53,6 @@ from actors.core.job.kept_files.workspace_artifacts import (
     without_copied,
 )
 from actors.core.job.work import Work
-from actors.core.storage.disk_users import DiskItem
-from actors.core.storage.workspace_paths import PathDeletion, PathSize, WorkspaceUsage, how_to_free
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Conflict, JobdError, NotFound
 from actors.execution.folder_service.kept import KeptFolders, Membership

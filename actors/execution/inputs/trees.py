@@ -20,11 +20,11 @@ from weakref import WeakValueDictionary
 
 import msgspec
 
+from actors.core.disk.disk_users import DiskItem
 from actors.core.files.datasets import check_held, dataset_of
 from actors.core.files.listing import read_listing
 from actors.core.files.tree_port import Tree, TreeStore
 from actors.core.files.work_port import Check
-from actors.core.storage.disk_users import DiskItem
 from actors.core.store.view import View
 from actors.errors import Conflict, Corrupt, NotFound
 from actors.files.node_files import NodeFiles

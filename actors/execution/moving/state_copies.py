@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple, Protocol
 from actors import addresses
 from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.peers import Peers
+from actors.core.disk.voter_copies import RUNNING_LOG_LEVEL
 from actors.core.files.kept import Selection
 from actors.core.files.references import holders_of
 from actors.core.files.saved_state import EarlierCopy
@@ -22,7 +23,6 @@ from actors.core.files.work_port import Check, CopyReport
 from actors.core.job.files.copies import copy_every_ms, copy_of, last_copy, record_copy
 from actors.core.job.files.moves import awaited_by
 from actors.core.job.kept_files.folder_dates import job_folder_of
-from actors.core.storage.voter_copies import RUNNING_LOG_LEVEL
 from actors.core.store.level import level_of
 from actors.core.store.txn import Committed
 from actors.errors import JobdError

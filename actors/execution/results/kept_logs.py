@@ -8,11 +8,11 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Final
 
+from actors.core.disk.disk_users import DiskItem
+from actors.core.disk.ports import StoredLog
 from actors.core.job.keeping import kept_until_ms, record_deletion
 from actors.core.records.retention_policy import policy_of
 from actors.core.retention.logs import log_result, surplus_logs, with_superseded
-from actors.core.storage.disk_users import DiskItem
-from actors.core.storage.ports import StoredLog
 from actors.core.store.txn import Committed
 from actors.core.timing.ageing import Ageing
 from actors.core.worth import Result, Worth, breaks_promise, worth_of

@@ -4,7 +4,7 @@ It has one message under way at a time, and keeps nothing that must survive a re
 
     read the outbox -> send its next pieces to a voter -> read the outbox, with the voter's answer
 
-`actors/core/storage/voter_copies.py` has the rules. Artifacts are file sets, which voters fetch.
+`actors/core/disk/voter_copies.py` has the rules. Artifacts are file sets, which voters fetch.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ import msgspec
 from actors import addresses, limits
 from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.peers import Peers
-from actors.core.storage.voter_copies import COPIES_LEVEL, Original, Progress
+from actors.core.disk.voter_copies import COPIES_LEVEL, Original, Progress
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.execution.keep_awake import StayAwake

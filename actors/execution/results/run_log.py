@@ -11,12 +11,8 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from actors import addresses, limits
-from actors.core.job.attempt.launch import FiledOutput
-from actors.core.metrics.summary import AttemptMetrics, ReadMetrics, SummaryStore
-from actors.core.metrics.usage import UsageSampled
-from actors.core.spec import read_output
-from actors.core.storage.ports import JobLogStore, OutputStore, StoredLog
-from actors.core.storage.voter_copies import (
+from actors.core.disk.ports import JobLogStore, OutputStore, StoredLog
+from actors.core.disk.voter_copies import (
     RUNNING_LOG,
     CopyPieces,
     Inbox,
@@ -25,6 +21,10 @@ from actors.core.storage.voter_copies import (
     Progress,
     ReadOutputCopy,
 )
+from actors.core.job.attempt.launch import FiledOutput
+from actors.core.metrics.summary import AttemptMetrics, ReadMetrics, SummaryStore
+from actors.core.metrics.usage import UsageSampled
+from actors.core.spec import read_output
 from actors.errors import JobdError, NotFound
 from actors.model import keys
 from actors.model.metric import Metric

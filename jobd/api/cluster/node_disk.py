@@ -8,7 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from actors import limits
-from actors.core.storage.disk_users import BUILD_CACHE
+from actors.core.disk.disk_users import BUILD_CACHE
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.other_node import is_for_this_node, pass_on

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final
 import msgspec
 
 from actors import limits
+from actors.core.disk.workspace_paths import PathDeletion, checked_paths
 from actors.core.job.files.file_sets import is_up
 from actors.core.job.files.workspace import (
     check_not_lost,
@@ -16,7 +17,6 @@ from actors.core.job.files.workspace import (
     unfinished_runs,
 )
 from actors.core.job.kept_files.workspace_artifacts import losing_artifacts
-from actors.core.storage.workspace_paths import PathDeletion, checked_paths
 from actors.core.store.view import Entry, View
 from actors.errors import InvalidInput, NotFound
 from actors.model import keys

@@ -7,11 +7,11 @@ from contextlib import suppress
 from typing import Any
 
 from actors.core.cluster.peers import Peers
+from actors.core.disk.ports import OutputStore
 from actors.core.files.references import put_times
 from actors.core.job.files.file_sets import check_sent
 from actors.core.scheduling.pool_report import why_never
 from actors.core.security.sealing import Vault
-from actors.core.storage.ports import OutputStore
 from actors.core.store.job_index import JobIndex
 from actors.core.store.state import State
 from actors.core.store.txn import Check, Txn

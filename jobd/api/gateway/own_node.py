@@ -7,6 +7,7 @@ from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from actors.core.consensus.group import GroupStatus
+from actors.core.disk.workspace_paths import PathDeletion
 from actors.core.gpu.meter import GpuMeter
 from actors.core.job.outages.local_stops import LocalStops
 from actors.core.placement import NodeRoom
@@ -14,7 +15,6 @@ from actors.core.scheduling.listing import QueueListing
 from actors.core.scheduling.load import Load
 from actors.core.scheduling.pool_report import PoolReport
 from actors.core.sso.port import ProviderPorts
-from actors.core.storage.workspace_paths import PathDeletion
 from actors.execution.folder_service.workspace_paths import DeletedPaths
 from actors.files.node_files import NodeFiles
 from actors.model.certificate import Authority

@@ -29,10 +29,10 @@ from actors.cluster.peer_door import (
     WatchPeerLog,
 )
 from actors.core.cluster.pool_lease import node_of
+from actors.core.disk.ports import EventPage, LogPage
+from actors.core.disk.voter_copies import OutputBytes, ReadOutputCopy
 from actors.core.history.event_search import EventSearch
 from actors.core.metrics.summary import AttemptMetrics, ReadMetrics
-from actors.core.storage.ports import EventPage, LogPage
-from actors.core.storage.voter_copies import OutputBytes, ReadOutputCopy
 from actors.core.store.view import View
 from actors.errors import (
     ActorDied,

@@ -26,10 +26,10 @@ from msgspec.structs import replace
 
 from actors import addresses
 from actors.core.cluster.adoption import is_replaced
+from actors.core.disk.ports import EventPage, LogPage, OutputStore
+from actors.core.disk.voter_copies import COPIES_LEVEL, OutputBytes, ReadOutputCopy
 from actors.core.metrics.summary import AttemptMetrics, ReadMetrics
 from actors.core.scheduling.load import Load
-from actors.core.storage.ports import EventPage, LogPage, OutputStore
-from actors.core.storage.voter_copies import COPIES_LEVEL, OutputBytes, ReadOutputCopy
 from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.errors import NodeUnreachable, NotFound

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from actors.core.disk.ports import EventPage
 from actors.core.history.history import EndedJob
 from actors.core.history.history_port import ListJobs
 from actors.core.history.list_order import Order, Rank
 from actors.core.history.past_job import PastJob
 from actors.core.job.keeping import why_deleted
-from actors.core.storage.ports import EventPage
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict, NotFound, Unavailable
 from actors.model import keys

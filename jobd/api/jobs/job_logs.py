@@ -19,9 +19,9 @@ from msgspec import Meta
 
 from actors import limits
 from actors.core.cluster.node_names import with_node_names
+from actors.core.disk.ports import LogPage
 from actors.core.metrics.summary import AttemptMetrics, ReadMetrics
 from actors.core.records.retention_policy import policy_of
-from actors.core.storage.ports import LogPage
 from actors.core.store.view import View
 from actors.core.supervisor.log_record import (
     PARTIAL,

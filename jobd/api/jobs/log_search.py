@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 from typing import Final
 
 from actors import limits
-from actors.core.storage.ports import LogPage
+from actors.core.disk.ports import LogPage
 from actors.core.supervisor.log_record import PARTIAL, LogRecord, line_count, lines_of
 from actors.core.text.terminal import without_escapes
 from jobd.api.jobs.shown_lines import ShownLines

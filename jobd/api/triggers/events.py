@@ -12,7 +12,7 @@ import msgspec
 from msgspec import Meta
 
 from actors import limits
-from actors.core.storage.ports import EventPage
+from actors.core.disk.ports import EventPage
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.event import Event, Where, event_id, is_where, parse_event_id

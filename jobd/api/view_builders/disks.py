@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from actors import limits
+from actors.core.disk.disk_users import DiskItem, Disks
+from actors.core.disk.workspace_paths import how_to_free
 from actors.core.job.display.display_name import display_name
-from actors.core.storage.disk_users import DiskItem, Disks
-from actors.core.storage.workspace_paths import how_to_free
 from actors.core.store.view import View
 from actors.model import keys
 from jobd.api.base.stamp import stamp_or_none

@@ -12,8 +12,8 @@ from pathlib import Path, PurePosixPath
 from typing import Final
 
 from actors import limits
+from actors.core.disk.ports import DiskUsage
 from actors.core.files.workspace_update import REPLACED
-from actors.core.storage.ports import DiskUsage
 from actors.errors import Conflict
 from actors.folders.resuming import Version, status_of, version_of
 from actors.model.notice import Notice

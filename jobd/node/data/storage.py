@@ -6,7 +6,7 @@ import time
 from typing import NamedTuple
 
 from actors.core.consensus.recovery_of_log import Recovery
-from actors.core.storage.ports import EventLog, LogStore, Row, StateStore
+from actors.core.disk.ports import EventLog, LogStore, Row, StateStore
 from actors.core.store.state import State
 from actors.errors import Corrupt
 from actors.model.event import Event

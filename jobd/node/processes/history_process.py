@@ -31,9 +31,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors import addresses, limits
+from actors.core.disk.ports import DiskUsage
 from actors.core.history.history import Batch
 from actors.core.history.history_port import HistoryLost, ReadRange, Stored, Where, Write
-from actors.core.storage.ports import DiskUsage
 from actors.errors import ActorUnavailable, JobdError, Unavailable
 from actors.history.store import MESSAGES, NODE, READER, SOCKET, WRITER
 from actors.runtime import LoopHost

@@ -19,11 +19,11 @@ from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.segment_log import SegmentLog
 from actors.backends.security.audit_log import copy_trail
 from actors.core.cluster.restore import leaped, starting_txns, succession
+from actors.core.disk.ports import Row, StateStore
 from actors.core.files.restore import only_holder
 from actors.core.retention.backed_up import lacked_by, lacked_text
 from actors.core.retention.future_work import essential_sets
 from actors.core.retention.recoverability import lacking_sets, lacking_workspaces
-from actors.core.storage.ports import Row, StateStore
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Op, Txn
 from actors.core.store.view import View

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.segment_log import SegmentLog
-from actors.core.storage.ports import StateStore
+from actors.core.disk.ports import StateStore
 from actors.core.store.level import check_level
 from jobd.config import Config
 from jobd.node.data.data_directory import NodeDirectory

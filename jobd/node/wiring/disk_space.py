@@ -23,10 +23,10 @@ from actors.backends.disks.disk_reserve import Reserve
 from actors.backends.engines.container_engine import engine_sockets, find_engine, lacks_extra
 from actors.backends.reports.defined_images import DefinedImages
 from actors.core.cluster.disk_conditions import overdue_text
+from actors.core.disk.disk_users import Disks, DiskUser, ResultOwner
+from actors.core.disk.workspace_paths import PathDeletion
 from actors.core.files.volumes import CACHES
 from actors.core.job.work import load_job
-from actors.core.storage.disk_users import Disks, DiskUser, ResultOwner
-from actors.core.storage.workspace_paths import PathDeletion
 from actors.core.store.view import View
 from actors.core.supervisor.isolation import ISOLATED_HOME
 from actors.core.text.sizes import size_text

@@ -11,11 +11,11 @@ from actors.core.cluster.hold import hold_text
 from actors.core.cluster.peers import Peers
 from actors.core.cluster.pool_lease import attempts_in
 from actors.core.consensus.group import GroupStatus
+from actors.core.disk.ports import StateStore
 from actors.core.recurrence.zone_data import ZONE_DATA
 from actors.core.scheduling.listing import QueueListing
 from actors.core.scheduling.load import Load, load_of
 from actors.core.scheduling.pool_report import PoolReport, report_pools
-from actors.core.storage.ports import StateStore
 from actors.core.store.state import State
 from actors.execution.agent import NodeAgent
 from actors.execution.pool_link import PoolLink

@@ -14,9 +14,9 @@ from actors.backends.logs.output_files import OutputFiles
 from actors.backends.security.audit_log import AuditSegments
 from actors.core.cluster.peers import Peers
 from actors.core.consensus.chain import Chain
+from actors.core.disk.disk_users import DiskUser
 from actors.core.security.sealing import Vault
 from actors.core.server.stopping import Served
-from actors.core.storage.disk_users import DiskUser
 from actors.core.text.starting_over import CLEAR_DATA
 from actors.core.timing.cluster_clock import ClusterClock
 from actors.errors import DataDirectory, JobdError, StorageFailed

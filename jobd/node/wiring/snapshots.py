@@ -24,8 +24,8 @@ import msgspec
 from actors.backends.disks.disk import refusing, sync_path
 from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.segment_log import SegmentLog
+from actors.core.disk.ports import StateStore
 from actors.core.snapshot import Arrived, executed, placed
-from actors.core.storage.ports import StateStore
 from actors.errors import Corrupt
 from jobd.node.wiring.stores import open_store, remove_store, store_name
 from jobd.node.wiring.topics import open_topic_log

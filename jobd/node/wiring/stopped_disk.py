@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.segment_log import SegmentLog
-from actors.core.storage.ports import Row
+from actors.core.disk.ports import Row
 from actors.core.store.txn import Txn
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.storage import Recovered, recover

@@ -13,7 +13,7 @@ from actors.backends.replica.state_copy import export_ndjson, import_ndjson, mig
 from actors.backends.replica.state_memory import MemoryStateStore
 from actors.backends.replica.state_rocksdb import RocksdbStateStore
 from actors.backends.replica.state_sqlite import SqliteStateStore
-from actors.core.storage.ports import StateStore
+from actors.core.disk.ports import StateStore
 from actors.errors import ConfigError, Conflict, Corrupt, DataDirectory
 from jobd.node.data.storage import recover
 

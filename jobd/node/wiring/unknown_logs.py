@@ -17,9 +17,9 @@ from actors.backends.disks.disk import refusing, sync_path
 from actors.backends.disks.file_copy import link
 from actors.backends.job_supervisor.spool import attempt_of, directory_name
 from actors.backends.logs.output_files import OutputFiles
+from actors.core.disk.ports import LogPage
 from actors.core.files.listing import Summary
 from actors.core.job.outages.carryover import HeldFiles, held_logs, keep_files
-from actors.core.storage.ports import LogPage
 from actors.core.store.view import View
 from actors.errors import Corrupt, JobdError, NotFound
 from actors.execution.results.run_log import ListLogs, ReadLog

@@ -13,7 +13,7 @@ from actors.backends.history import schema as history
 from actors.backends.logs import job_log_archive
 from actors.backends.replica import event_segments
 from actors.backends.topic_log import journal
-from actors.core.storage import image, log_format
+from actors.core.disk import image, log_format
 from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.core.supervisor import supervisor_protocol

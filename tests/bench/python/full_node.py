@@ -11,8 +11,8 @@ from contextlib import closing
 
 from actors import limits
 from actors.backends.replica.state_sqlite import SqliteStateStore
+from actors.core.disk.ports import Row
 from actors.core.retention.unit import RECORD_BYTES
-from actors.core.storage.ports import Row
 from actors.model.ids import id_time_ms, make_id
 from tests.integration.node_process import NodeProcess, until
 

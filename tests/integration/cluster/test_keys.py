@@ -15,7 +15,7 @@ import pytest
 
 import jobd.client
 from actors import limits
-from actors.core.storage.ports import StateStore
+from actors.core.disk.ports import StateStore
 from actors.errors import ActorUnavailable, ConfigError, Forbidden, Unauthenticated
 from actors.runtime.hosts.clock import SystemClock
 from actors.runtime.link.outbound import Outbound

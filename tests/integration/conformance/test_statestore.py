@@ -21,7 +21,7 @@ from actors.backends.replica.state_copy import export_ndjson, import_ndjson, mig
 from actors.backends.replica.state_memory import MemoryStateStore
 from actors.backends.replica.state_rocksdb import RocksdbStateStore
 from actors.backends.replica.state_sqlite import SqliteStateStore
-from actors.core.storage.ports import Row, StateStore
+from actors.core.disk.ports import Row, StateStore
 from actors.errors import ConfigError, Conflict, Corrupt, DataDirectory
 from tests.support.properties import state_machine
 
@@ -152,7 +152,7 @@ def test_it_agrees_with_a_dict(engine: Engine, tmp_path: Path) -> type:
 _CHILD = """
 import pkgutil, sys
 from pathlib import Path
-from actors.core.storage.ports import Row
+from actors.core.disk.ports import Row
 store = pkgutil.resolve_name(sys.argv[1]).open(Path(sys.argv[2]))
 at = store.load().applied_index
 while True:

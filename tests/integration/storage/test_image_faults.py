@@ -12,7 +12,7 @@ import pytest
 
 from actors.backends.replica.state_rocksdb import RocksdbStateStore
 from actors.backends.replica.state_sqlite import SqliteStateStore
-from actors.core.storage.ports import Row, StateStore
+from actors.core.disk.ports import Row, StateStore
 from actors.errors import Corrupt, DataDirectory, JobdError, ReadOnly
 from tests.support.small_disk import mounted_disk
 

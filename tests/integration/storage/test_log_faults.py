@@ -18,8 +18,8 @@ import pytest
 
 from actors.backends.disks.disk import Disk
 from actors.backends.replica.segment_log import SegmentLog
-from actors.core.storage.log_format import decode_header, decode_slot, group_bytes
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.log_format import decode_header, decode_slot, group_bytes
+from actors.core.disk.ports import LogEntry
 from actors.errors import Corrupt, DataDirectory, ReadOnly, StorageFailed
 from tests.integration.storage.faults import FaultyDisk
 from tests.support.small_disk import mounted_disk

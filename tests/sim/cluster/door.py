@@ -8,10 +8,10 @@ from types import SimpleNamespace
 from typing import Any, Final, cast
 
 from actors.core.cluster.peers import Peers
+from actors.core.disk.ports import OutputStore
 from actors.core.gpu.meter import GpuMeter
 from actors.core.job.outages.local_stops import LocalStops
 from actors.core.security.sealing import Vault
-from actors.core.storage.ports import OutputStore
 from actors.core.store.state import State
 from actors.errors import Unauthenticated
 from actors.model.ids import make_id

@@ -13,7 +13,7 @@ from typing import Any
 from actors import addresses
 from actors.core.consensus.group import Apply
 from actors.core.consensus.recovery_of_log import Recovery, found
-from actors.core.storage.ports import EventPage, LogEntry
+from actors.core.disk.ports import EventPage, LogEntry
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.model.epoch import Epoch, Member

@@ -25,7 +25,7 @@ from actors.core.consensus.known_command import KnownCommand
 from actors.core.consensus.messages import CommandId, Message, Packet
 from actors.core.consensus.recovery_of_log import Recovery, found
 from actors.core.consensus.tempo import Tempo
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from actors.core.store.txn import Txn
 from actors.model.epoch import Epoch, Member
 

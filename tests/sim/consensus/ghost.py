@@ -28,7 +28,7 @@ from actors.core.consensus.messages import (
 from actors.core.consensus.position import decode_position
 from actors.core.consensus.quorums import Quorums
 from actors.core.consensus.statement import Attached
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from actors.core.store.txn import Committed, Result, SessionRef, Stale, Txn
 from actors.model.epoch import Epoch
 from tests.sim.violation import ViolationError

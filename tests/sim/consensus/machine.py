@@ -31,8 +31,8 @@ from actors.core.consensus.group import (
 )
 from actors.core.consensus.messages import Packet
 from actors.core.consensus.recovery_of_log import Recovery
+from actors.core.disk.ports import LogEntry
 from actors.core.snapshot import placed
-from actors.core.storage.ports import LogEntry
 from actors.core.store.state import State
 from actors.core.store.txn import Result
 from actors.errors import JobdError, ReadOnly, Unavailable

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple, Protocol
 import msgspec
 
 from actors.backends.replica.segment_log import SegmentLog
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from actors.errors import Corrupt, ReadOnly
 from tests.sim.node.disk import Killed, SimDisk
 

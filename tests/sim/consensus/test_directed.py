@@ -22,7 +22,7 @@ from actors.core.consensus.position import Position, encode_position
 from actors.core.consensus.quorums import Quorums
 from actors.core.consensus.records import BATCH, EPOCH
 from actors.core.consensus.recovery_of_log import Recovery, found
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from actors.core.store.txn import Txn
 from actors.errors import ConfigError, Conflict, InvalidInput, ReadOnly
 from actors.model.epoch import Epoch, Member

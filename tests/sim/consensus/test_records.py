@@ -11,10 +11,10 @@ from hypothesis import strategies as st
 from actors.core.consensus import messages, records
 from actors.core.consensus.messages import Message, Packet
 from actors.core.consensus.position import Position, decode_position, encode_position
+from actors.core.disk.log_format import SegmentHeader, encode_group
+from actors.core.disk.log_format import records as decode_records
+from actors.core.disk.ports import LogEntry
 from actors.core.snapshot import placed
-from actors.core.storage.log_format import SegmentHeader, encode_group
-from actors.core.storage.log_format import records as decode_records
-from actors.core.storage.ports import LogEntry
 from actors.model.epoch import Epoch, Member
 from tests.support.properties import given
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from actors.core.consensus import records
 from actors.core.consensus.group import Apply, Effects, Input, Receive, Tick
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from tests.sim.consensus.machine import Machine
 from tests.sim.consensus.world import Simulation
 

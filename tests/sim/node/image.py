@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from actors.backends.replica.state_memory import MemoryStateStore
-from actors.core.storage.ports import Row, StoredState
+from actors.core.disk.ports import Row, StoredState
 from actors.errors import ReadOnly
 from tests.sim.node.disk import SimDisk
 

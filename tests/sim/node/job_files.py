@@ -10,7 +10,7 @@ import hashlib
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-from actors.core.storage.ports import LogPage, StoredLog
+from actors.core.disk.ports import LogPage, StoredLog
 from actors.errors import NotFound
 from tests.sim.node.supervisor import Spool
 

@@ -9,7 +9,7 @@ import pytest
 from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.segment_log import SegmentLog
 from actors.core.consensus.records import BATCH
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from actors.errors import StorageFailed
 from actors.model.event import Event
 from tests.sim.node.disk import Killed, SimDisk

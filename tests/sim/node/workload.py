@@ -10,7 +10,7 @@ import random
 from collections.abc import Callable, Coroutine
 from typing import Any
 
-from actors.core.storage.ports import EventPage
+from actors.core.disk.ports import EventPage
 from actors.errors import JobdError, NotFound, Unavailable
 from actors.model.event import event_id
 from actors.model.ids import make_id

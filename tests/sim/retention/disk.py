@@ -6,10 +6,10 @@ from dataclasses import dataclass, field
 
 from actors import limits
 from actors.backends.logs.output_files import OutputFiles
+from actors.core.disk.ports import DiskUsage, StoredLog
 from actors.core.files.kept import FolderSize, KeptFolder, WrittenFile
 from actors.core.files.listing import Summary
 from actors.core.files.port import ChunkUsage
-from actors.core.storage.ports import DiskUsage, StoredLog
 from actors.model import keys
 
 ARTIFACT, UNNAMED, SAVE = "model.pt", "results.csv", "state.pt"

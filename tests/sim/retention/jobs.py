@@ -9,11 +9,11 @@ from typing import Literal
 from msgspec.structs import replace
 
 from actors.core import job as decisions
+from actors.core.disk.ports import StoredLog
 from actors.core.files.kept import job_folder
 from actors.core.job.attempt import launch
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.kept_files.artifacts import Collected, is_uncollected, with_artifacts
-from actors.core.storage.ports import StoredLog
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.model import keys
 from actors.model.cause import Cause

@@ -10,9 +10,9 @@ from actors import addresses, limits
 from actors.core.cluster import session
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.cluster.peers import Peers
+from actors.core.disk.disk_users import Disks
 from actors.core.retention.folder_limits import FolderAge
 from actors.core.retention.uptime import HOUR_MS, add_hours
-from actors.core.storage.disk_users import Disks
 from actors.errors import ReadOnly, TooLarge
 from actors.execution.disks.disk_cleaner import DiskCleaner
 from actors.execution.folder_service.attempts import AttemptFolders

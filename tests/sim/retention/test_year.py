@@ -7,13 +7,13 @@ from functools import partial
 import pytest
 
 from actors.core.attention import lost_results
+from actors.core.disk import cleaning
 from actors.core.files import holders
 from actors.core.files.kept import KeptFolder
 from actors.core.files.port import ChunkUsage
 from actors.core.records.retention_policy import default_policy
 from actors.core.retention import artifacts, folder_limits, sole_copies
 from actors.core.retention.room import DeletionRules
-from actors.core.storage import cleaning
 from actors.core.worth import beyond, in_order
 from actors.execution.folder_service import attempts
 from actors.execution.results import kept_outputs

@@ -12,7 +12,7 @@ import pytest
 from actors import addresses, limits
 from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.state_memory import MemoryStateStore
-from actors.core.storage.ports import EventPage
+from actors.core.disk.ports import EventPage
 from actors.model.event import Event
 from actors.runtime import Context, Effects, LoopActor, SimHost, Tell, handles
 from actors.store.event_bus import EventBus

@@ -13,7 +13,7 @@ from actors.cluster.peer_door import PeerEvents, ReadPeerEvents
 from actors.controllers.event_reader import _PAGE
 from actors.controllers.triggers import Triggers
 from actors.core.cluster.peers import Peers
-from actors.core.storage.ports import EventPage
+from actors.core.disk.ports import EventPage
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.errors import ActorUnavailable

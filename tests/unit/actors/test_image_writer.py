@@ -11,8 +11,8 @@ from actors import addresses, limits
 from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.state_memory import MemoryStateStore
 from actors.core.consensus.group import Imaged
+from actors.core.disk.ports import Row
 from actors.core.history.history_port import CatchUp
-from actors.core.storage.ports import Row
 from actors.model.event import Event
 from actors.runtime import Context, Effects, LoopActor, SimHost, Tell, handles
 from actors.store.image_writer import (

@@ -14,13 +14,13 @@ from actors.backends.logs.job_logs import JobLogs
 from actors.backends.logs.output_files import OutputFiles
 from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
+from actors.core.disk.ports import DiskUsage
+from actors.core.disk.voter_copies import RUNNING_LOG, Original, ReadOutputCopy
 from actors.core.gpu.measurement import Process, Reading
 from actors.core.gpu.meter import GpuMeter
 from actors.core.gpu.owner import Running
 from actors.core.metrics.summary import ReadMetrics
 from actors.core.metrics.usage import UsageSampled
-from actors.core.storage.ports import DiskUsage
-from actors.core.storage.voter_copies import RUNNING_LOG, Original, ReadOutputCopy
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.core.supervisor.attempt_mark import mark_of

@@ -14,7 +14,7 @@ from actors.backends.replica.segment_log import SegmentLog
 from actors.core.consensus.command import encode_batch
 from actors.core.consensus.records import PROPOSE, Known, encode_record
 from actors.core.consensus.recovery_of_log import found
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from actors.core.store.txn import Txn
 from actors.errors import Conflict
 from actors.model.codec import encode

@@ -9,10 +9,10 @@ from actors.backends.history.file import HistoryFile
 from actors.backends.history.records import HistoryReading
 from actors.backends.history.store import HistoryStore
 from actors.core import job
+from actors.core.disk.ports import EventPage
 from actors.core.history.deadline import wait_ms
 from actors.core.history.history import Batch, NodeSample, Position
 from actors.core.history.history_port import CatchUp, HistoryLost, ReadRange, Stored, Where, Write
-from actors.core.storage.ports import EventPage
 from actors.core.store.txn import Txn
 from actors.history import recorder
 from actors.history.store import HistoryWriter

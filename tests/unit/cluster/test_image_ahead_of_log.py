@@ -22,7 +22,7 @@ from actors.core.consensus.messages import CommandId
 from actors.core.consensus.position import Position, encode_position
 from actors.core.consensus.records import EXECUTE, Executed, encode_record
 from actors.core.consensus.recovery_of_log import found
-from actors.core.storage.ports import LogEntry, StateStore
+from actors.core.disk.ports import LogEntry, StateStore
 from actors.core.store.txn import Txn
 from actors.errors import Corrupt
 from actors.model.epoch import Epoch, Member

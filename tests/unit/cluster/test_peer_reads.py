@@ -18,7 +18,7 @@ from actors.cluster.peer_door import (
     ReadPeerEvents,
     ReadPeerLog,
 )
-from actors.core.storage.ports import EventPage, LogPage
+from actors.core.disk.ports import EventPage, LogPage
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.core.supervisor.log_record import STDOUT, LogRecord

@@ -17,8 +17,8 @@ from actors.backends.replica.segment_log import SegmentLog
 from actors.backends.replica.state_sqlite import SqliteStateStore
 from actors.core.consensus.group import Sending
 from actors.core.consensus.position import Position, decode_position, encode_position
+from actors.core.disk.ports import Row, StateStore
 from actors.core.snapshot import Arrived, NextRows, OpenSnapshot, placed
-from actors.core.storage.ports import Row, StateStore
 from actors.errors import StorageFailed, Unavailable
 from actors.model.epoch import Epoch, Member
 from actors.runtime import Context, Effect, Effects, Fail, LoopActor, SimHost, handles

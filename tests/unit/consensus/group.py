@@ -21,7 +21,7 @@ from actors.core.consensus.group import (
 )
 from actors.core.consensus.messages import Packet
 from actors.core.consensus.recovery_of_log import Recovery, found
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Result, Txn
 from actors.errors import JobdError

@@ -13,7 +13,7 @@ from actors.core.consensus.messages import Commit, Fetch, Fetched, Packet
 from actors.core.consensus.packing import parts
 from actors.core.consensus.position import Position, encode_position
 from actors.core.consensus.recovery_of_log import Recovery
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 from actors.errors import Corrupt
 from tests.unit.consensus.group import CLUSTER, epoch_of, put
 from tests.unit.tables import Fails, cases, outcome

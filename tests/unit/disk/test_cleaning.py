@@ -13,8 +13,8 @@ from actors.backends.disk_users.engine import EngineData
 from actors.core.attention.lost_results import bulky_results
 from actors.core.cluster.disk_conditions import disk_conditions, overdue_text
 from actors.core.cluster.peers import Peers
-from actors.core.storage.disk_users import DiskItem, Disks
-from actors.core.storage.ports import DiskUsage
+from actors.core.disk.disk_users import DiskItem, Disks
+from actors.core.disk.ports import DiskUsage
 from actors.core.store.state import State
 from actors.core.worth import Result
 from actors.errors import AskTimeout, Busy, Conflict

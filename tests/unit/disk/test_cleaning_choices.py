@@ -1,6 +1,6 @@
 """What a node deletes or suggests, on disks of 1,000 bytes: low at 150, and without room at 60."""
 
-from actors.core.storage.cleaning import (
+from actors.core.disk.cleaning import (
     bulky_overdue,
     can_make_room,
     deletable,
@@ -11,8 +11,8 @@ from actors.core.storage.cleaning import (
     results_to_delete,
     surplus_builds,
 )
-from actors.core.storage.disk_users import BUILD_CACHE, DiskItem, Disks
-from actors.core.storage.ports import DiskUsage
+from actors.core.disk.disk_users import BUILD_CACHE, DiskItem, Disks
+from actors.core.disk.ports import DiskUsage
 from actors.core.worth import Result
 from tests.support.tables import table
 from tests.unit.retention.records import HOUR

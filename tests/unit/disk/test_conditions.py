@@ -4,10 +4,10 @@ import pytest
 from msgspec.structs import replace
 
 from actors import addresses
+from actors.core.disk.disk_users import Disks
+from actors.core.disk.ports import DiskUsage
 from actors.core.scheduling.explain import forecast
 from actors.core.scheduling.room import Room
-from actors.core.storage.disk_users import Disks
-from actors.core.storage.ports import DiskUsage
 from actors.execution.scheduler import DisksMeasured
 from jobd.api.gateway.node_view import condition_details, other_view
 from tests.unit.jobs.capacities import two_nodes

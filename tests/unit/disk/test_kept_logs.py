@@ -9,11 +9,11 @@ from msgspec.structs import replace
 from actors import limits
 from actors.backends.logs.job_logs import JobLogs
 from actors.backends.logs.output_files import OutputFiles
+from actors.core.disk.disk_users import Disks
+from actors.core.disk.ports import DiskUsage
 from actors.core.job.keeping import why_deleted
 from actors.core.job.work import put
 from actors.core.records.retention_policy import default_policy
-from actors.core.storage.disk_users import Disks
-from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
 from actors.execution.disks.disk_cleaner import DiskCleaner
 from actors.execution.folder_service.kept import Membership

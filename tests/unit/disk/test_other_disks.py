@@ -11,8 +11,8 @@ from actors.backends.disk_users.engine import with_engine
 from actors.backends.disks.disk import check_room, disk_usage
 from actors.backends.engines import container_engine
 from actors.core.cluster.disk_conditions import disk_conditions
-from actors.core.storage.cleaning import next_deletion, results_to_delete
-from actors.core.storage.disk_users import DiskItem, Disks
+from actors.core.disk.cleaning import next_deletion, results_to_delete
+from actors.core.disk.disk_users import DiskItem, Disks
 from actors.core.worth import Result
 from actors.errors import ReadOnly
 from actors.folders import windows_drive

@@ -15,9 +15,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from actors.core.disk.ports import DiskUsage
 from actors.core.placement import PoolRoom
 from actors.core.scheduling.pool_report import PoolReport
-from actors.core.storage.ports import DiskUsage
 from actors.errors import ConfigError
 from jobd import config as configuration
 from jobd.api.views.node_views import Condition

@@ -12,8 +12,8 @@ import pytest
 
 from actors import limits
 from actors.backends.directories.tree_directories import TreeDirectories
+from actors.core.disk.ports import DiskUsage
 from actors.core.files import holders, references
-from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
 from actors.errors import Busy, Conflict, Corrupt, InvalidInput, NodeUnreachable, NotFound, TooLarge
 from actors.execution.inputs.trees import Trees

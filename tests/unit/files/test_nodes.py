@@ -14,10 +14,10 @@ from msgspec.structs import replace
 
 from actors import addresses, limits
 from actors.backends.chunk_store import DiskChunks, store
+from actors.core.disk.ports import DiskUsage
 from actors.core.files import references
 from actors.core.files.bundle import bundle
 from actors.core.files.listing import FileEntry, digest_of
-from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
 from actors.errors import (
     Cancelled,

@@ -13,9 +13,9 @@ from actors.backends.folder_store.contents import FolderContents
 from actors.backends.folder_store.kept import KeptDirectories
 from actors.backends.folder_store.workspaces import WorkspaceDirectories
 from actors.backends.job_files.secret_files import write_secret_files
+from actors.core.disk.workspace_paths import PathDeletion, how_to_free
 from actors.core.files.kept import KeptFolder, Selection, workspace_folder
 from actors.core.retention.folder_limits import FolderAge
-from actors.core.storage.workspace_paths import PathDeletion, how_to_free
 from actors.core.store.txn import Committed
 from actors.errors import Busy, Conflict
 from actors.execution.folder_service import workspace_paths

@@ -10,9 +10,9 @@ import pytest
 from hypothesis import strategies as st
 
 from actors import limits
+from actors.core.disk.ports import LogPage
 from actors.core.metrics.line_index import LineIndex
 from actors.core.metrics.summary import LogSummary
-from actors.core.storage.ports import LogPage
 from actors.core.supervisor.log_record import PARTIAL, STDERR, STDOUT, LogRecord
 from jobd.api.jobs import log_search
 from jobd.api.jobs.line_numbers import line_numbers

@@ -9,13 +9,13 @@ import pytest
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.disk.ports import StoredLog
 from actors.core.job.keeping import record_deletion, why_deleted
 from actors.core.records.retention_policy import default_policy
 from actors.core.retention.kept import Kept
 from actors.core.retention.logs import log_result
 from actors.core.retention.unit import Unit, has_costly_files, measure_job
 from actors.core.retention.uptime import HOUR_MS, add_hours
-from actors.core.storage.ports import StoredLog
 from actors.core.store.txn import Txn
 from actors.core.worth import Result, Worth, in_order, worth_of
 from actors.model import keys

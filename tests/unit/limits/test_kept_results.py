@@ -10,9 +10,9 @@ import pytest
 from actors import addresses, limits
 from actors.controllers.expiry import ExpiryHome
 from actors.core.cluster.disk_conditions import disk_conditions
+from actors.core.disk.disk_users import Disks
+from actors.core.disk.ports import DiskUsage
 from actors.core.records.retention_policy import stays_when_overdue
-from actors.core.storage.disk_users import Disks
-from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
 from actors.errors import ReadOnly
 from actors.execution.disks.disk_cleaner import DiskCleaner

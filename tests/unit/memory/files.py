@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from actors.backends.logs.job_logs import _counted, _page
-from actors.core.storage.ports import LogPage, StoredLog
+from actors.core.disk.ports import LogPage, StoredLog
 from actors.core.supervisor.log_record import LogRecord, encode_record, line_count
 from actors.errors import JobdError, NotFound
 

@@ -23,6 +23,8 @@ from actors.controllers.evictor import Evictor
 from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
 from actors.core.consensus.group import GroupStatus
+from actors.core.disk.ports import EventPage
+from actors.core.disk.voter_copies import ReadOutputCopy
 from actors.core.gpu.admission import card_rooms, choose
 from actors.core.gpu.meter import GpuMeter
 from actors.core.job import Ending, claim, finish
@@ -36,8 +38,6 @@ from actors.core.scheduling.pool_report import report_pools
 from actors.core.scheduling.waiting import WaitingWork
 from actors.core.security.sealing import Vault
 from actors.core.sso.port import ProviderPort
-from actors.core.storage.ports import EventPage
-from actors.core.storage.voter_copies import ReadOutputCopy
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
 from actors.core.supervisor.log_record import STDERR, STDOUT, LogRecord

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.dag.reuses import Reuses
+from actors.core.disk.ports import StoredLog
 from actors.core.python.tags import FILE
 from actors.core.retention.artifacts import deletion, expire, expiry_of, result_of, trimming
 from actors.core.retention.backed_up import lacked_by, lacked_text
@@ -19,7 +20,6 @@ from actors.core.retention.new_ages import changed_policy, doomed_by, doomed_on
 from actors.core.retention.other_limits import limits_on
 from actors.core.retention.outputs import results_of_task
 from actors.core.retention.uptime import add_hours, away_ms, postponed_ms
-from actors.core.storage.ports import StoredLog
 from actors.core.worth import Result, Worth, worth_of
 from actors.errors import Conflict
 from actors.model import keys

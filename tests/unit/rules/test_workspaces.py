@@ -15,6 +15,9 @@ from actors import limits
 from actors.core import job
 from actors.core.cluster import node_state, session
 from actors.core.cluster.disk_conditions import disk_conditions
+from actors.core.disk.disk_users import DiskItem, Disks
+from actors.core.disk.ports import DiskUsage
+from actors.core.disk.workspace_paths import PathSize, WorkspaceUsage
 from actors.core.job import steering
 from actors.core.job.apps.isolated_children import as_isolated_child
 from actors.core.job.files import moves, workspace_life
@@ -22,9 +25,6 @@ from actors.core.job.files.checkpoint_wait import bound_to
 from actors.core.job.files.workspace import node_name_of
 from actors.core.retention.sole_copies import SoleCopy, of_task, of_workspace, takers, why_unfit
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.storage.disk_users import DiskItem, Disks
-from actors.core.storage.ports import DiskUsage
-from actors.core.storage.workspace_paths import PathSize, WorkspaceUsage
 from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, Forbidden, NotFound

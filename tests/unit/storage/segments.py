@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from actors.core.storage.log_format import SegmentHeader, encode_group, encode_slot
-from actors.core.storage.log_recovery import recover
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.log_format import SegmentHeader, encode_group, encode_slot
+from actors.core.disk.log_recovery import recover
+from actors.core.disk.ports import LogEntry
 
 HEADER = SegmentHeader(first=11, salt=99, size=64 * 1024, slot_bytes=8 * 1024)
 

@@ -3,8 +3,8 @@
 import pytest
 
 from actors.backends.replica.state_memory import MemoryStateStore
-from actors.core.storage.image import Mark, checked_row, decode_mark, encode_mark, row_check
-from actors.core.storage.ports import Row
+from actors.core.disk.image import Mark, checked_row, decode_mark, encode_mark, row_check
+from actors.core.disk.ports import Row
 from actors.errors import Corrupt, DataDirectory
 from tests.support.tables import table
 
@@ -71,7 +71,7 @@ def test_a_damaged_record_of_the_last_write_is_refused(data):
 
 def test_a_later_format_is_not_taken_for_damage(monkeypatch):
     with monkeypatch.context() as later:
-        later.setattr("actors.core.storage.image.FORMAT", 2)
+        later.setattr("actors.core.disk.image.FORMAT", 2)
         data = encode_mark(MARK)
     with pytest.raises(DataDirectory, match="format 2"):
         decode_mark(data)

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from hypothesis import strategies as st
 
-from actors.core.storage.log_format import records
-from actors.core.storage.log_recovery import recover
+from actors.core.disk.log_format import records
+from actors.core.disk.log_recovery import recover
 from tests.support.properties import examples, given
 from tests.unit.storage.segments import Image
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.core.storage.log_format import (
+from actors.core.disk.log_format import (
     KIND_MAX,
     PAGE,
     RECORD_OVERHEAD,
@@ -19,8 +19,8 @@ from actors.core.storage.log_format import (
     group_bytes,
     records,
 )
-from actors.core.storage.log_recovery import DECISIONS, Action, check_name
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.log_recovery import DECISIONS, Action, check_name
+from actors.core.disk.ports import LogEntry
 from actors.errors import Corrupt, DataDirectory
 from tests.support.tables import table
 from tests.unit.storage.segments import HEADER, Image, entry

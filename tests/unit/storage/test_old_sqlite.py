@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from actors.backends.replica.state_sqlite import SqliteStateStore
-from actors.core.storage.ports import Row
+from actors.core.disk.ports import Row
 from actors.errors import ConfigError
 
 

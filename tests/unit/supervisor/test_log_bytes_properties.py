@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.spool import logged_seq
 from actors.backends.logs.job_logs import JobLogs
-from actors.core.storage.ports import LogPage
+from actors.core.disk.ports import LogPage
 from actors.core.supervisor.log_record import (
     PARTIAL,
     STDERR,

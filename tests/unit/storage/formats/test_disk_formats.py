@@ -8,15 +8,15 @@ from pathlib import Path
 from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.state_copy import export_ndjson, import_ndjson
 from actors.backends.replica.state_memory import MemoryStateStore
-from actors.core.storage.image import decode_mark, encode_mark
-from actors.core.storage.log_format import (
+from actors.core.disk.image import decode_mark, encode_mark
+from actors.core.disk.log_format import (
     SegmentHeader,
     decode_header,
     encode_group,
     encode_slot,
     record_at,
 )
-from actors.core.storage.ports import LogEntry, Row
+from actors.core.disk.ports import LogEntry, Row
 from actors.model.event import Event
 
 GOLDEN = Path(__file__).with_name("disk_formats.txt")

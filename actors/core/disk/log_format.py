@@ -32,7 +32,7 @@ from typing import Final, NamedTuple
 
 import google_crc32c
 
-from actors.core.storage.ports import LogEntry
+from actors.core.disk.ports import LogEntry
 
 VERSION: Final = 1
 SCHEMA: Final = 1

@@ -22,7 +22,7 @@ from typing import Final, NamedTuple
 import google_crc32c
 import msgspec
 
-from actors.core.storage.ports import Row, StoredState
+from actors.core.disk.ports import Row, StoredState
 from actors.errors import Corrupt, DataDirectory
 
 FORMAT: Final = 1

@@ -21,7 +21,7 @@ import re
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from actors.core.storage.log_format import (
+from actors.core.disk.log_format import (
     PAGE,
     SegmentHeader,
     Slot,

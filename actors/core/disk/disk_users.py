@@ -7,8 +7,8 @@ from typing import Final, NamedTuple, Protocol
 
 import msgspec
 
-from actors.core.storage.ports import DiskUsage
-from actors.core.storage.workspace_paths import WorkspaceUsage
+from actors.core.disk.ports import DiskUsage
+from actors.core.disk.workspace_paths import WorkspaceUsage
 from actors.core.worth import Result
 from actors.model.keeping import Reason
 from actors.model.spec import JobSpec

@@ -1,0 +1,1 @@
+"""The formats, recovery and cleaning of a node's disks, and the ports of backends."""

@@ -1,1 +1,0 @@
-"""Storage formats and recovery, and the ports that backends implement."""
