@@ -1,6 +1,6 @@
 """The same shell command as a job of JobD, Nomad, Temporal and Prefect.
 
-Run: scripts/bench orchestrators [PEER...] [--rounds N] [--seconds S], as root and with micromamba.
+Run: scripts/bench orchestrators [PEER...] [--rounds N] [--jobs N], as root and with micromamba.
 The peers are installed first. Then one system after the other runs in a network namespace that has
 only loopback. Temporal is its development server. docs/reference/performance.md has the method.
 """
@@ -9,11 +9,10 @@ from __future__ import annotations
 
 import argparse
 import os
-import subprocess
 import sys
-import tempfile
 import threading
 import time
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -22,17 +21,13 @@ from typing import Final, NamedTuple
 
 from jobd.system.process_tree import below, kill_below
 from tests.bench.driver import Driver
-from tests.bench.orchestrators import SYSTEMS, Site
+from tests.bench.namespaces import check_inside, run_inside
+from tests.bench.orchestrators import FULL_JOBD, SYSTEMS, Site, System
 from tests.bench.peer.drive import Timing
 from tests.bench.peer.ledger_jobs import AT_ONCE
 from tests.bench.processes import cpu_s, pss_mib
 from tests.bench.report import Report
 
-# As process 1, the benchmark adopts every daemon, so that none escapes the count or outlives it.
-# Nomad's mounts vanish with the mount namespace.
-_UNSHARE: Final = ("unshare", "--net", "--pid", "--mount-proc", "--kill-child")
-_DYING_WITH_US: Final = ("setpriv", "--pdeathsig=KILL")
-_WITH_LOOPBACK: Final = ("sh", "-ec", 'ip link set lo up; exec "$@"', "sh")
 _DELAY_S: Final = 1.2  # the peers record jobs just after their end
 _SAMPLE_S: Final = 0.5
 _PEERS: Final = [name for name in SYSTEMS if name != "JobD"]
@@ -45,6 +40,7 @@ class _Measure(NamedTuple):
     goal: float | None = None  # for the ratio of JobD to the best peer
 
 
+_Figures = dict[_Measure, float]
 _LATENCY: Final = _Measure("one job", "ms", goal=1 / 5)
 _RATE: Final = _Measure(f"{AT_ONCE} at a time", "jobs/s", max)
 _CPU: Final = _Measure("CPU time of a job", "ms", goal=1 / 10)
@@ -112,44 +108,44 @@ def _memory_samples() -> Iterator[list[float]]:
         thread.join()
 
 
-def _measure(name: str, site: Site, asked: argparse.Namespace) -> dict[_Measure, float]:
-    install, start = SYSTEMS[name]
-    with start(site, *install()) as unchecked:
+def _speed(system: System, site: Site, asked: argparse.Namespace) -> _Figures:
+    with system.start(site, *system.install()) as unchecked:
         client = _checked(unchecked, site.ledger)
         client.measure(AT_ONCE)  # until all of its processes have started
         latency_s = _latency_s(client, asked.seconds)
-        with _memory_samples() as samples:
-            rate, spent_s, jobs = _rounds(client, asked.rounds, asked.seconds)
+        rate, spent_s, jobs = _rounds(client, asked.rounds, asked.seconds)
+    before_s = cpu_s(below(os.getpid()))
+    unchecked.record()
+    spent_s += cpu_s(below(os.getpid())) - before_s
+    return {_LATENCY: latency_s * 1e3, _RATE: rate, _CPU: spent_s / jobs * 1e3}
+
+
+def _memory(system: System, site: Site, asked: argparse.Namespace) -> _Figures:
+    """Run the same number of jobs on each system, because it may keep them in memory."""
+    with system.start(site, *system.install()) as client, _memory_samples() as samples:
+        _checked(client, site.ledger).measure(asked.jobs)
     time.sleep(asked.rest)
     at_rest_mib = _memory_mib()
-    before_s = cpu_s(below(os.getpid()))
-    unchecked.record()  # only now, because a query keeps JobD's history process for minutes
-    spent_s += cpu_s(below(os.getpid())) - before_s
-    return {
-        _LATENCY: latency_s * 1e3,
-        _RATE: rate,
-        _CPU: spent_s / jobs * 1e3,
-        _PEAK: max(*samples, _memory_mib()),
-        _MEMORY: at_rest_mib,
-    }
+    return {_PEAK: max([*samples, at_rest_mib]), _MEMORY: at_rest_mib}
 
 
 def _compare(directory: Path, peers: list[str], asked: argparse.Namespace) -> None:
-    routes = Path("/proc/net/route").read_text().splitlines()[1:]
-    assert (os.getpid(), routes) == (1, []), "the peers may run only in the namespaces"
-    report, found = Report("orchestrators", directory), {}
-    for name in ("JobD", *peers):
+    check_inside()
+    report, found = Report("orchestrators", directory), defaultdict[str, _Figures](dict)
+    runs = [(name, SYSTEMS[name], part) for name in ("JobD", *peers) for part in (_speed, _memory)]
+    for number, (name, system, part) in enumerate([("JobD, full", FULL_JOBD, _memory), *runs]):
         began = time.monotonic()
-        with Site(directory / name) as site:
+        with Site(directory / str(number)) as site:
             try:
-                found[name] = _measure(name, site, asked)
+                figures = part(system, site, asked)
             except Exception as error:
                 error.add_note(f"{name}'s log ends:\n{Path(site.log.name).read_text()[-3000:]}")
                 raise
             finally:
                 kill_below()
         print(f"{name} took {time.monotonic() - began:.0f} s", file=sys.stderr)
-        for measure, value in found[name].items():
+        found[name] |= figures
+        for measure, value in figures.items():
             report.add(f"{measure.title}: {name}", value, measure.unit)
     for measure, ours in found["JobD"].items():
         theirs = {peer: found[peer][measure] for peer in peers}
@@ -167,6 +163,7 @@ def main() -> None:
     parser.add_argument("peers", nargs="*", metavar="PEER", help=f"of {', '.join(_PEERS)}")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=4, help="of each round")
+    parser.add_argument("--jobs", type=int, default=100, help="before memory is measured")
     parser.add_argument("--rest", type=float, default=60, help="seconds after the last job")
     parser.add_argument("--dir", help="where the data lies; its disk is what is measured")
     parser.add_argument("--inside", type=Path, help=argparse.SUPPRESS)
@@ -181,9 +178,7 @@ def main() -> None:
         sys.exit("Run this benchmark as root, which Nomad's client and the namespaces need.")
     for peer in peers:
         SYSTEMS[peer].install()
-    with tempfile.TemporaryDirectory(dir=asked.dir) as directory:
-        again = [sys.executable, "-m", __spec__.name, *sys.argv[1:], f"--inside={directory}"]
-        sys.exit(subprocess.call([*_DYING_WITH_US, *_UNSHARE, *_WITH_LOOPBACK, *again]))
+    run_inside(__spec__.name, asked.dir)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """Install and start JobD, Nomad, Temporal and Prefect, each with its state on disk.
 
-Start them only in the namespaces of `bench_orchestrators`, where the default ports are free,
+Start them only in the namespaces of `namespaces.py`, where the default ports are free,
 nothing can call home, and the caller ends all processes.
 """
 
@@ -23,6 +23,7 @@ from tests.bench import flows
 from tests.bench.driver import Driver, driver, record_history
 from tests.bench.environments import interpreter
 from tests.bench.peer.ledger_jobs import AT_ONCE, WAIT_S
+from tests.bench.python.full_node import fill
 from tests.environments.install.mirror import conda_package
 from tests.integration.node_process import running, until
 
@@ -80,10 +81,10 @@ class Site(ExitStack):
         self.environment["TMPDIR"] = str(directory)
         self.log = self.enter_context((directory / "log").open("wb"))
 
-    def start(self, *command: str | Path) -> None:
-        """Start a server or a worker."""
+    def start(self, *command: str | Path) -> int:
+        """Start a server or a worker, and return its process id."""
         output = {"stdout": self.log, "stderr": self.log}
-        subprocess.Popen(command, cwd=self.directory, env=self.environment, **output)
+        return subprocess.Popen(command, cwd=self.directory, env=self.environment, **output).pid
 
     def client(self, python: str, module: str) -> AbstractContextManager[Driver]:
         """Run a client. Its costs are those of all processes below the benchmark."""
@@ -99,8 +100,12 @@ class System(NamedTuple):
 
 
 @contextmanager
-def _jobd(site: Site) -> Iterator[Driver]:
+def _jobd(site: Site, *, is_full: bool = False) -> Iterator[Driver]:
     node = site.enter_context(running(site.directory / "n", f"--slots={AT_ONCE}"))
+    if is_full:
+        command = f"echo 0 >>{site.directory / 'sample'}"
+        node.ended(node.submit(name="shell", type="command", cmd="/bin/sh", args=["-c", command]))
+        fill(node)
     site.environment |= {"JOBD_DATA": str(node.data), "JOBD_TOKEN": node.token}
     with site.client(sys.executable, "jobd_shell") as client:
         yield client._replace(record=partial(record_history, node))
@@ -141,6 +146,7 @@ def _prefect(site: Site, python: str) -> AbstractContextManager[Driver]:
     return site.client(python, "prefect_shell")
 
 
+FULL_JOBD: Final = System(tuple, partial(_jobd, is_full=True))  # its retention
 SYSTEMS: Final = {
     "JobD": System(tuple, _jobd),
     "Nomad": System(lambda: (f"{conda_package('nomad', '1.11.3')}/bin/nomad",), _nomad),
