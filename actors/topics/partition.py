@@ -21,7 +21,7 @@ For example, a client appends a batch to a partition with three copies:
 
 1. The owner takes `Produce`, and gives the records their offsets.
 2. It sends `Persist` to its journal, and `AppendBatches` to both followers.
-3. Once the batch is durable on two of the three nodes, the owner responds with `Produced`.
+3. The owner responds with `Produced` once the batch is durable on a majority that includes itself.
 4. Only now are the records visible, so a `Fetch` that was waiting for them gets its response.
 
 Rules of this file:
