@@ -20,13 +20,16 @@ It sends:
 - `Begin` to a slot for a new attempt, and `Look` when the store has news about that attempt.
 - `Serve` and `MakeRoom` to the servers' actor, and `Wake` and `Dismiss` to job supervisors' links.
 
-For example, a job is waiting while the node's only slot is in use:
+For example, a job is waiting in a cluster while this node's only slot is in use:
 
 1. The slot's attempt ends, and the slot sends `SlotFree`.
 2. `decide` places the job on this node, reserves the slot, and submits the claim.
 3. The claim commits, which creates the attempt and makes the job `running`. After a conflict, the
    slot would be free for the next job instead.
 4. The feed shows the attempt, and the scheduler sends `Begin` to the slot, which starts it.
+
+A single node usually claims sooner: right behind the finish, which arrives in an `ExtendTxn`. The
+new attempt then gets another slot actor, while the old one cleans up (`scheduling/claimer.py`).
 
 This file routes the messages, and `decide` lists the steps. The parts in `scheduling/` do the work.
 """

@@ -27,6 +27,9 @@ For example, a job prints a line and exits:
     HeldNow: exited             Archive, the finish       recording
     the responses to both                                 releasing
     Look: the attempt is gone   Ack, SlotFree             free
+
+The release needs the log to be archived, if there is one, and the attempt to be gone from the
+store. It doesn't wait for the response to the finish.
 """
 
 from __future__ import annotations
