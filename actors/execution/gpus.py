@@ -17,7 +17,8 @@ It sends:
 
 For example, the machine's owner starts a game while GPU jobs are queued:
 
-1. `Measured` shows that another program keeps the GPU busy, so the card becomes `yielding`.
+1. Measurements show that another program keeps the GPU busy, so the card becomes `yielding`.
+   `actors/core/gpu/foreign.py` has the thresholds and the delays.
 2. The gate sends `CardsChanged` and emits `jobd:gpu:yielding`. The queued jobs wait.
 3. Some time after the game has ended, a measurement makes the card `ok` again.
 4. The gate sends `CardsChanged` and emits `jobd:gpu:ready`. The scheduler claims the next job.

@@ -5,6 +5,7 @@ the change feed, computes a placement across all nodes, and claims the work plac
 It claims work placed on another node only if that node doesn't. A claim is a transaction, so if two
 nodes claim the same work, the store gives one of them a conflict. After a restart, the scheduler
 reads its queue and its attempts from the store again (see `docs/internals/job-lifecycle.md`).
+`actors/core/placement.py` ranks the nodes that have room for a job.
 
 It takes:
 - `Nudge`, `Answered` and `Failed` from the replica: the feed has changes, or a claim has a result.

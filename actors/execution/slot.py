@@ -6,7 +6,11 @@ attempt changes in the store or at the job supervisor, the slot compares the two
 step: start, watch, kill, finish, report as lost, or release. `slot_action` decides which.
 
 So a slot keeps nothing that must survive a restart. It gets `Begin` again, and finds the attempt
-still running, or its exit record. The parts of an attempt are in `actors/execution/attempt`.
+still running, or its exit record. After a long absence, however, the other nodes may have given the
+attempt up, and the node's agent stops it. The parts of an attempt are in `attempt/`.
+
+A cancel only flags the job in the store. The scheduler sees that and sends `Look`, the slot sends
+`Kill`, and the exit record leads to the finish as usual.
 
 It takes:
 - `Begin`, `Look`, `CutOff` and `MachineStops` from the scheduler.
