@@ -19,7 +19,7 @@ process, the job supervisor, run it. The slot's last transaction ends the job or
 If the job was a step, its pipeline run then starts the steps that needed it.
 
 The actors mostly pass messages. Their decisions are pure functions in `core`, and `addresses.py`
-names all other actors. `docs/internals/job-path.md` follows a job through the code in detail.
+names a node's other actors. `docs/internals/job-path.md` follows a job through the code in detail.
 
 This module is also the public API for writing your own actors and calling them from any process
 (see `docs/guides/actors.md`):

@@ -1,6 +1,6 @@
 """The replica: the actor that commits a node's transactions, and keeps its copy of the store.
 
-Each node has one, at `/replica`, and all of the node's transactions pass through it. Consensus
+Each node has one, at `/replica`, to which the node's other actors submit transactions. Consensus
 (`actors/core/consensus`) puts the transactions of all nodes in one order, and every replica applies
 them in that order. A transaction commits only if the keys that it checks are still as its author
 saw them. The replica stamps each with the node's session and a sequence number, so that a repeat is
