@@ -54,7 +54,7 @@ def unpinned_warnings(view: View, key: str) -> list[SpecWarning]:
 def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     if spec.placement.pool is None:
         found = _gpu_warnings(gateway, spec) + _project_warnings(gateway.view, spec)
-        return found + list(_checkpoint_warnings(gateway.view, spec))
+        return found + list(_node_warnings(gateway.view, spec))
     return [
         _waiting("$.placement.pool", reason["message"], "choose another pool, or set this one up")
         for reason in pool_reasons(gateway.view, list(gateway.rooms()), spec)
@@ -62,14 +62,13 @@ def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     ]
 
 
-def _checkpoint_warnings(view: View, spec: JobSpec) -> Iterator[SpecWarning]:
-    """Yield the warnings about a job whose machine may vanish, or has."""
-    if spec.checkpoint is None:
-        return
+def _node_warnings(view: View, spec: JobSpec) -> Iterator[SpecWarning]:
+    """Yield the warnings about a job whose machine is unknown, or may vanish."""
     if (node := spec.placement.node) and not is_known(view, node):
         remedy = "`jobctl job update --node` moves it"
         yield _waiting("$.placement.node", f"there is no node {node}", remedy)
-    if spec.is_resumable and spec.checkpoint.copy_every_ms and spec.artifacts is None:
+    has_copies = spec.checkpoint is not None and spec.checkpoint.copy_every_ms
+    if spec.is_resumable and has_copies and spec.artifacts is None:
         notice = Notice(
             "unnamed_results",
             "when the job succeeds, its copies are deleted and only its node has its files",

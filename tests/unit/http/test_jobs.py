@@ -313,8 +313,9 @@ def test_a_job_with_copies_is_told_that_its_result_needs_artifacts(served: Facad
     assert not served.api("POST", "/jobs", job | {"artifacts": ["model"]}).json.get("warnings")
 
 
-def test_a_job_with_a_checkpoint_is_told_if_its_node_is_gone(served: Facade) -> None:
-    job = SPEC | {"checkpoint": {}, "placement": {"node": "spot"}}
+@pytest.mark.parametrize("more", [{}, {"checkpoint": {}}])
+def test_a_job_is_told_if_its_node_is_unknown(served: Facade, more) -> None:
+    job = SPEC | more | {"placement": {"node": "spot"}}
     (warning,) = served.api("POST", "/jobs", job).json["warnings"]
     assert "there is no node spot" in warning["message"]
     served.do(served.node.commit, Txn((), ((keys.node("n7"), encode(NodeRecord("spot"))),)))
