@@ -1,4 +1,4 @@
-"""JobD's actor system. Every stateful component of JobD is an actor.
+"""JobD's actor system. Most of a node's stateful components are actors.
 
 Six actors do the main work. Each one's file begins with its messages and an example.
 

@@ -4,7 +4,12 @@ Each node has one, at `/gpus`. A separate process, the probe, measures the GPUs.
 measurement into a `Card` for each GPU (`actors/core/gpu/cards.py`), and applies the owner's pause
 on top. A card is `ok`, `yielding` to other programs, `cordoned` or `lost`, and only an `ok` card
 gets new work. The gate grants nothing itself: the scheduler chooses among the cards, and its claim
-records the grant. Schedulers and heartbeats read `cards` directly, and never wait for the probe.
+records the grant. The node's scheduler, slots and heartbeats read `cards` directly, and never wait
+for the probe.
+
+The gate stops no job either. A pause makes the cards `yielding`, and after `CardsChanged` the
+scheduler sends `Look` to the slots that hold GPUs. Each of them has its job supervisor kill the
+attempt, and the job returns to the queue without using a retry.
 
 It takes:
 - `Measured` from the probe, or `Unmeasured` if the GPUs couldn't be read.

@@ -3,9 +3,13 @@
 Each node has one, at `/scheduler`, and none of them leads. Every scheduler sees all pending work in
 the change feed, computes a placement across all nodes, and claims the work placed on its own node.
 It claims work placed on another node only if that node doesn't. A claim is a transaction, so if two
-nodes claim the same work, the store gives one of them a conflict. After a restart, the scheduler
-reads its queue and its attempts from the store again (see `docs/internals/job-lifecycle.md`).
-`actors/core/placement.py` ranks the nodes that have room for a job.
+nodes claim the same work, the store gives one of them a conflict. `actors/core/placement.py` ranks
+the nodes that have room for a job.
+
+If the scheduler crashes, the slots, the links to job supervisors and the node's agent restart with
+it (`parent.py`), while running jobs continue. The agent opens a new session, so no earlier claim
+can still commit. The scheduler reads its queue and its attempts from the store again, and sends
+`Begin` for each attempt (see `docs/internals/job-lifecycle.md`).
 
 It takes:
 - `Nudge`, `Answered` and `Failed` from the replica: the feed has changes, or a claim has a result.

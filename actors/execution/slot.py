@@ -9,8 +9,13 @@ So a slot keeps nothing that must survive a restart. It gets `Begin` again, and 
 still running, or its exit record. After a long absence, however, the other nodes may have given the
 attempt up, and the node's agent stops it. The parts of an attempt are in `attempt/`.
 
-A cancel only flags the job in the store. The scheduler sees that and sends `Look`, the slot sends
-`Kill`, and the exit record leads to the finish as usual.
+A cancel flags the running job in the store. The scheduler sees that and sends `Look`, the slot
+sends `Kill`, and the exit record leads to the finish as usual. A node that is cut off starts
+nothing, but still kills attempts: for a cancel, to give up a GPU, or for `on_isolation: stop`. Such
+a node can't commit, so `local_stop_keeper.py` keeps a cancel or a GPU pause and records it later.
+
+If a failed job has retries left, the finish makes it `scheduled` and sets a due time. At that time,
+the controller for jobs (`actors/controllers/jobs.py`) puts the job back in the schedulers' queues.
 
 It takes:
 - `Begin`, `Look`, `CutOff` and `MachineStops` from the scheduler.
