@@ -32,7 +32,7 @@ _REMARKS: Final[dict[str, Notice | str]] = {
         "dependencies_skipped",
         "the dependencies in pyproject.toml or setup.py can't be installed, so the job may have "
         "only the packages in requirements.txt",
-        "to see why, run `uv pip install .` in your project",
+        "to see why, run `uv run --isolated --no-project --with . true` in your project",
     ),
     SETTINGS: Notice(
         "uv_settings_ignored",

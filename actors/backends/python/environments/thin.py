@@ -154,7 +154,8 @@ def _build(folder: Path, thin: Path, cached: Path) -> dict[str, str]:
             "the project's own package can't be built, so the job can import its modules, but "
             "lacks its entry points and compiled extensions"
         )
-        report(Notice("project_not_built", text, "to see why, run `uv pip install -e .` in it"))
+        remedy = "to see why, run `uv run --isolated --no-project --with-editable . true` in it"
+        report(Notice("project_not_built", text, remedy))
         return {}
     added = set(thin.glob("lib/*/site-packages/*.dist-info")) - before
     if has_written or len(added) != 1:
