@@ -53,7 +53,7 @@ class WatchedFiles(SentFiles):
         names = ", ".join(repr(e.removeprefix(f"{self._folders[0]}/")) for e in paths[:_NAMED])
         more = f" and {len(paths) - _NAMED} more" if len(paths) > _NAMED else ""
         text = f"the call wrote {names}{more} into a sent folder, which is deleted with its worker"
-        remedy = "to keep such files, return a jobd.File or use `artifacts`"
+        remedy = "to keep such files, name them in `artifacts`"
         report(Notice("files_left_in_worker", text, remedy))
 
     def _suspects(self) -> Iterable[str]:
