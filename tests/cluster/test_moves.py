@@ -266,10 +266,12 @@ def test_a_job_survives_its_machine_and_a_damaged_copy(home):
     home.tell("pc", "uncordon")
     ended = cloud.ended(job)
     assert "started from the last copy" in ended["warning"]
+    assert [notice["code"] for notice in ended["notices"]] == ["fresh_start"]
     assert ended["exit_code"] == 3 and "from second-save" in home.log(job)
 
     job = home.jobctl("job", "retry", job, "--resume", "--older-copy", code=0).both.split()[0]
     assert cloud.ended(job)["exit_code"] == 3 and "from first-save" in home.log(job)
+    assert not cloud.job(job)["notices"]
 
     digest = digest_of(bytes(999999))
     (cloud.data / "files/chunks" / digest[:2] / digest).write_bytes(b"x" * 999999)

@@ -7,9 +7,11 @@ import os
 import re
 import subprocess
 from pathlib import Path
+from types import MappingProxyType
 
 import pytest
 
+from actors.core.supervisor.pools.ray_memory import KILLED_WITH_OTHERS
 from tests.environments.pools.engine import started
 from tests.environments.pools.pool_node import pool_node
 from tests.environments.pools.ray_engine import SCRIPT, Ray
@@ -22,6 +24,7 @@ pytestmark = pytest.mark.timeout(900)
 LIMIT_BYTES, THRESHOLD = 4 * 2**30, 0.7
 CGROUPS = Path("/sys/fs/cgroup/memory")
 GATEWAY = b"-m\0actors.backends.ray_gateway"
+HOLDS = "import time; held = b'x' * {}; print('ready', flush=True); time.sleep(600)"
 GREEDY = (
     "import time; held = [(b'x' * 10**7, time.sleep(0.01)) for _ in range(300)]; time.sleep(600)"
 )
@@ -57,6 +60,8 @@ open("ends", "w").write(" ".join([first, *map(end_of, neighbors)]))
 class SmallRay(Ray):
     """A head with CPUs, which sees its cgroup as a container's."""
 
+    config = MappingProxyType({"memory_usage_threshold": THRESHOLD})
+
     def start(self) -> None:
         own = re.search(r":memory:/(.*)", Path("/proc/self/cgroup").read_text())
         need("cgroup", bool(own) and os.access(CGROUPS, os.W_OK), "a memory cgroup of version 1")
@@ -81,7 +86,7 @@ class SmallRay(Ray):
     def script(self, command: str, *arguments: str) -> str:
         if command != "start":
             return super().script(command, *arguments)
-        config = "--system-config", json.dumps({"memory_usage_threshold": THRESHOLD})
+        config = "--system-config", json.dumps(dict(self.config))
         words = self.inside(SCRIPT, command, self.directory, *arguments, *config)
         return subprocess.check_output(words, text=True)
 
@@ -120,16 +125,34 @@ def test_only_the_greedy_job_fails_as_with_plain_tasks(ray, node):
     assert [len(node.attempts(job)) for job in neighbors] == [1, 1, 1]
 
 
+def test_the_advised_policy_spares_the_neighbor(tmp_path):
+    # `scripts/ray` passes on no variables, and Ray reads the setting NAME from RAY_NAME.
+    name, value = KILLED_WITH_OTHERS.remedy.partition(" RAY_")[2].split("=")
+    advised = SmallRay(cpus=4)
+    advised.config = advised.config | {name: json.loads(value)}
+    with started(advised) as ray, pool_node(tmp_path / "data", ray) as node:
+        node.await_line(small := node.run(waits_for(ray.shared / "go")), b"ready")
+        node.await_line(large := node.run(f'python -c "{HOLDS.format(2 * 10**8)}"'), b"ready")
+        stranger = HOLDS.format(ray.spare_bytes() + 10**8)
+        with subprocess.Popen(ray.inside("python3", "-c", stranger)) as process:
+            try:
+                assert node.ended(large)["reason"] == "oom"
+            finally:
+                process.kill()
+        (ray.shared / "go").touch()
+        job = node.job(succeeded(node, small))
+        assert (job["attempt"], job["notices"]) == (1, [])
+
+
 def test_the_gateway_and_a_small_jobs_save_survive_when_ray_kills_everything(ray, node):
     (ray.shared / "go").unlink(missing_ok=True)
     saves = f"[ -e model ] || echo $JOBD_ATTEMPT >model; {waits_for(ray.shared / 'go')}"
     small = node.run(saves, checkpoint={"folder": True}, artifacts=["model"], idempotent=True)
-    holds = "import time; held = b'x' * {}; print('ready', flush=True); time.sleep(600)"
-    large = node.run(f'python -c "{holds.format(2 * 10**8)}"')
+    large = node.run(f'python -c "{HOLDS.format(2 * 10**8)}"')
     for job in (small, large):
         node.await_line(job, b"ready")
     gateways = ray.processes("cmdline", GATEWAY)
-    stranger = holds.format(ray.spare_bytes() + 10**8)  # no keeper kills a job to spare it
+    stranger = HOLDS.format(ray.spare_bytes() + 10**8)  # no keeper kills a job to spare it
     with subprocess.Popen(ray.inside("python3", "-c", stranger)) as process:
         try:
             until(lambda: node.attempts(small)[-1]["reason"] or node.job(small)["attempt"] > 1, 120)

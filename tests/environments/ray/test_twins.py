@@ -61,6 +61,9 @@ def test_the_script_of_the_guide_uses_the_whole_cluster(ray, node, tmp_path):
         (tmp_path / name).write_text(text)
     plain = ray.submit("sh", "-c", f"cd {tmp_path} && python tune.py")
     _, *words = shlex.split(example(GUIDE, "--env RAY_ADDRESS=auto"))
+    holder = node.run("true", environment={"RAY_ADDRESS": "auto"}, resources={"gpu": 1})
+    (notice,) = node.ended(holder)["notices"]
+    assert "leave out --gpu" in notice["remedy"] and "`num_gpus`" in notice["remedy"]
     ran = Laptop(node, tmp_path)(*words, code=0)
     results = [re.findall(r"(?m)^best.*", output) for output in (plain, ran.out.decode())]
     assert results[0] == results[1] != []
@@ -113,6 +116,11 @@ def test_a_gateway_of_0_8_0_finishes_its_jobs(ray, tmp_path, keeps_supervisor):
             assert len(node.attempts(job)) == 1
         notices = node.job(succeeded(node, unnamed))["notices"]
         assert [each["code"] for each in notices] == ["files_left_in_pool"]
+        assert "use --get or --resumable" in notices[0]["remedy"]
+        for advised, read in ({"artifacts": ["model"]}, artifacts), (RESUMABLE, kept_files):
+            job = node.run(script, files=keys["files"], **{"resources": {"gpu": 1}} | advised)
+            assert read(node, succeeded(node, job))["model"] == b"weights"
+            assert not node.job(job)["notices"]
         assert gateway_of(ray, node) == gateway
     finally:
         node.end()

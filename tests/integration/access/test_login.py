@@ -210,3 +210,8 @@ def test_a_token_in_clear_to_another_machine_gets_one_warning(cloud, jobctl, mon
     monkeypatch.setattr(http_connection, "is_loopback", lambda host: host == "127.0.0.1")
     assert jobctl(*given, "run", "--", "true").err.count("[unencrypted_token]") == 1
     assert "unencrypted" not in jobctl(*given[:2], "status").err
+
+    invite = jobctl("--data", str(cloud.data), "invite", "remote", code=0).text.strip()
+    monkeypatch.setattr(http_connection, "is_loopback", lambda host: False)
+    assert "warning" not in jobctl("login", invite, code=0).err
+    assert "warning" not in jobctl("run", "--", "true", code=0).err

@@ -5,6 +5,7 @@ from __future__ import annotations
 import http.client
 import json
 import os
+import re
 import urllib.request
 from contextlib import closing
 from pathlib import Path
@@ -22,6 +23,7 @@ from tests.integration.access.conftest import public_node, public_url
 from tests.integration.node_process import until
 from tests.support.glewlwyd import SECRET, glewlwyd
 from tests.support.identity_providers import RULES, ScriptedProvider, independent_provider
+from tests.support.jobctl import Jobctl
 
 # oidc-provider-mock uses deprecated parts of Authlib.
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")
@@ -146,6 +148,25 @@ def test_a_ci_system_signs_in_and_is_revoked_with_its_tokens(cloud, owner, jobct
     jobctl("token", "create", "leftover", "--scope", "read", code=0)
     assert "(leftover: read) revoked" in owner("sso", "revoke", "ci:dev", "--recursive")
     assert "ci:" not in owner("token", "list")
+    assert "jobctl login --sso" in jobctl("status").err
+
+
+def test_a_doubtful_sign_in_keeps_its_access_until_it_is_revoked(cloud, owner, jobctl):
+    def put(*rules):
+        Path("ci.json").write_text(
+            json.dumps({"issuer": idp.issuer, "audience": "ci", "rules": rules})
+        )
+        return " ".join(Jobctl(cloud.data)("sso", "put", "ci", "ci.json", code=0).both.split())
+
+    wide = {"claims": {"sub": "dev"}, "scopes": ["admin"]}
+    with ScriptedProvider() as idp:
+        put(wide)
+        Path("id-token").write_text(idp.id_token())
+        jobctl("login", "--sso", cloud.url, "--id-token", "id-token", code=0)
+        said = put({"claims": {"groups": "interns"}, "scopes": ["read"]}, wide)
+    name = re.search(r"to tell: (\S+); .* `jobctl sso revoke` \[doubtful_sign_ins\]", said)[1]
+    jobctl("token", "list", code=0)
+    owner("sso", "revoke", name)
     assert "jobctl login --sso" in jobctl("status").err
 
 

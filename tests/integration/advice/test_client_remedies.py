@@ -14,6 +14,8 @@ import pytest
 import yaml
 
 from actors.model import keys
+from jobd.client import Client
+from jobd.functions.log_echo import LogEcho
 from tests.integration.advice.notice_steps import adding, done, editing, follow, typing, writing
 from tests.integration.advice.quick_reader import (
     ABOUT,
@@ -33,9 +35,10 @@ from tests.integration.advice.quick_reader import (
     spec,
     spec_of_newest,
 )
-from tests.integration.advice.reader import command, flags, setting
+from tests.integration.advice.reader import Screen, command, flags, setting
 from tests.unit.cli.conftest import jobctl, served
 from tests.unit.rules import scenes
+from tests.unit.rules.test_job_notices import cannot_move
 
 __all__ = ["desk", "follow", "jobctl", "reader", "served", "spec"]
 
@@ -245,3 +248,19 @@ def test_log_expired(desk, follow):
 def test_newline_in_secret(desk, follow):
     line = line_of(scenes.newline_in_secret, desk)
     follow(line, typing("`printf %s`", f"printf %s hush >value && {line}"))
+
+
+def test_unmoved_checkpoint(reader, desk):
+    job_id = desk.submit(checkpoint={})
+    desk.served.do(lambda: cannot_move(desk.node, desk.node.start(job_id)))
+    screen = reader.type(f"jobctl get {job_id}")
+    assert screen.warnings == {"unmoved_checkpoint"}
+    assert "its disk is full" in done(reader, screen.advice("jobctl").replace("ID", job_id))
+
+
+def test_incomplete_log(reader, desk, caplog):
+    job_id = desk.fail()
+    with Client(desk.served.url, token="revoked") as client, LogEcho(client, job_id) as echo:
+        echo.finish()
+    assert "[incomplete_log]" in caplog.text
+    assert "warning" not in done(reader, Screen("", 0, caplog.text).advice("jobctl"))

@@ -7,13 +7,20 @@ from __future__ import annotations
 
 import re
 import shutil
+from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 
+from actors.errors import Unavailable
+from actors.folders.uv_program import find_uv
+from jobd.client.troubles import Troubles
 from tests.integration.advice.notice_steps import adding, done, editing, follow, typing, writing
-from tests.integration.advice.reader import command, flags, setting
+from tests.integration.advice.reader import Screen, command, edit, flags, setting
 from tests.integration.hooks.receiver import receiving
-from tests.integration.node_process import running
+from tests.integration.node_process import NodeProcess, running, until
+from tests.integration.python.conftest import write_wheel
+from tests.integration.python.project_kinds import dynamic_package, package
 from tests.support.jobctl import SCRIPT
 
 __all__ = ["follow"]
@@ -24,6 +31,24 @@ IN_WORKSPACE = "jobctl run --workspace ."
 
 def read(reader, path):
     return (reader.folder / path).read_text()
+
+
+@contextmanager
+def own_node(reader, **limits):
+    """Give the reader another node, which has lower limits."""
+    node = NodeProcess(reader.folder.parent / "data", "--name=own").lower(**limits)
+    try:
+        reader.variables["JOBD_DATA"] = str(node.start().data)
+        yield node
+    finally:
+        node.end()
+
+
+def warned(reader, line, code):
+    """Type a line whose warning has a remedy that explains or avoids it, but can't end it."""
+    screen = reader.type(line)
+    assert screen.warnings == {code}, screen
+    return screen
 
 
 # Commands
@@ -176,6 +201,61 @@ def test_restore_without_hold(reader, follow):
     follow(line, typing("--hold", line.replace(" | cat", " --hold")))
 
 
+def test_ignored_shebang(reader, follow):
+    script = '"#!/bin/bash\\necho in ${BASH:-sh}"'
+    old = f"cmd: /bin/sh\nargs: [-c, {script}]"
+    reader.write({"job.yaml": f"name: shebang\n{old}"})
+    assert "in /bin/bash" in follow(RUN, editing("as its `shell`", old, f"shell: {script}")).text
+
+
+def test_file_times_lost(reader):
+    reader.write({"Makefile": "m: source\n\tcp source m", "m": "old"})
+    reader.write({"source": "new"})
+    with own_node(reader, FILE_TIMES=0):
+        screen = warned(reader, "jobctl run --send . -- true", "file_times_lost")
+        line = f"jobctl run --send . --get m -- {screen.advice('make -')}"
+        warned(reader, line, "file_times_lost")
+    assert read(reader, "m") == "new"
+
+
+def test_stranded_artifacts(reader, follow):
+    def download_and_resume(reader, screen):
+        assert command(then="test -e out/1")(reader, screen).status == 0
+        done(reader, "rm -r out")
+        return adding("--resumable")(reader, screen)
+
+    reader.write({"a.sh": "mkdir -p out; touch out/$JOBD_ATTEMPT; test -e out/2"})
+    retry = "--set 'retry={max_attempts: 2, delay: 1ms}'"
+    follow(f"jobctl run --checkpoint --send a.sh --get out {retry} -- sh a.sh", download_and_resume)
+    done(reader, "test -e out/1 && test -e out/2")
+
+
+def test_unsaved_interruptions(reader):
+    def shown_after_interruptions(grace):
+        line = f"jobctl run -d --send a.sh --resumable --set kill_grace={grace} -- sh a.sh"
+        job = done(reader, f"{line} 2>/dev/null | cat").strip()
+        for attempt in (1, 2, 3):
+            until(lambda n=attempt: f"ready {n}" in str(node.logs(job)))
+            node.call("POST", "/nodes/own/drain", {"mode": "requeue"})
+            until(lambda: node.job(job)["state"] != "running")
+            node.call("POST", "/nodes/own/uncordon")
+        return done(reader, f"jobctl get {job} && jobctl cancel {job}")
+
+    save = "trap 'sleep 1; echo $JOBD_ATTEMPT >model.pt; exit' TERM"
+    reader.write({"a.sh": f"{save}; echo ready $JOBD_ATTEMPT; while :; do sleep 0.1; done"})
+    with own_node(reader) as node:
+        assert "`kill_grace` [unsaved_interruptions]" in shown_after_interruptions("10ms")
+        assert "\n! " not in shown_after_interruptions("30s")
+
+
+def test_cluster_unavailable(reader, caplog):
+    with own_node(reader) as node:
+        node.kill()
+        Troubles().outlasting(Unavailable("no node responds"), 60, ())
+        said = command()(reader, Screen("", 0, caplog.text)).text
+    assert "(connection refused)" in said and "`jobd start`" in said, said
+
+
 # Pipelines
 
 PIPELINE = "jobctl apply --adopt -f job.yaml && jobctl start flow --wait"
@@ -245,6 +325,22 @@ def test_workspace_left_behind(reader, follow):
     done(reader, f"{IN_WORKSPACE} -- touch model && rm -r .jobd-workspace")
     line = f"{IN_WORKSPACE} -- test ! -e model"
     follow(f"{line} 2>&1 | cat", command("jobctl workspace delete 0", then=line))
+
+
+def test_workspace_keeps_files(reader, follow):
+    reader.write({"draft": "", "a": ""})
+    done(reader, f"{IN_WORKSPACE} -- true && rm -r draft .jobd-workspace")
+    agree = "echo y | COLUMNS=1000 python -c 'import pty, sys; pty.spawn(sys.argv[1:])'"
+    line = f"{agree} {IN_WORKSPACE} -- test -e draft | tr -d '\\r'"
+    follow(line, command(then=f"{IN_WORKSPACE} -- test ! -e draft"))
+
+
+def test_workspace_artifacts_lost(reader, follow):
+    with own_node(reader, FILE_SET_ENTRIES=4):
+        too_many = f"{IN_WORKSPACE} --get out -- sh -c 'mkdir out; cd out; touch 1 2 3 4 5 6'"
+        assert reader.type(too_many).status
+        follow(f"{IN_WORKSPACE} -- true", adding("--get", "--get out/1"))
+    assert (reader.folder / "out/1").exists()
 
 
 # JavaScript
@@ -332,6 +428,91 @@ def test_uv_settings_ignored(reader, follow):
     follow("jobctl run --project . -e UV_NO_CONFIG=1 -- true", step)
 
 
+def with_uv(reader, line):
+    """Run a line with uv, on a machine that has only the node's packages, and no environment."""
+    assert line.startswith("uv ")
+    top = Path(reader.variables["JOBD_DATA"]).parent
+    variables = f"UV_OFFLINE=1 UV_PYTHON_DOWNLOADS=never UV_FIND_LINKS={top}"
+    return reader.type(f"unset VIRTUAL_ENV; PATH=/usr/bin:/bin {variables} {find_uv()}{line[2:]}")
+
+
+IN_PROJECT = "jobctl run --project . -- true"
+
+
+def test_requirements_conflict(reader, node):
+    for version in ("1.0", "2.0"):
+        write_wheel(node.data.parent, "cv", code="", version=version)
+    reader.write(package("app", ["cv<2"]) | {"requirements.txt": "cv==2.0"})
+    advice = warned(reader, IN_PROJECT, "requirements_conflict").advice("uv")
+    said = with_uv(reader, f"{advice} pyproject.toml requirements.txt").text
+    assert "cv<2" in said and "cv==2.0" in said, said
+
+
+def test_dependencies_skipped(reader):
+    reader.write(dynamic_package("app", ["absent"]) | {"requirements.txt": "greeting"})
+    advice = warned(reader, IN_PROJECT, "dependencies_skipped").advice("uv")
+    assert "absent was not found" in with_uv(reader, advice).text
+
+
+def test_project_not_built(reader):
+    broken = {"./backend.py": "raise SystemExit('no compiler')", "requirements.txt": ""}
+    reader.write(package("app", []) | broken)
+    advice = warned(reader, IN_PROJECT, "project_not_built").advice("uv")
+    assert "no compiler" in with_uv(reader, advice).text
+
+
+def test_other_python_version(reader):
+    local = {".venv/.gitignore": "*", ".venv/pyvenv.cfg": "version_info = 3.99.0"}
+    reader.write(local | {"requirements.txt": ""})
+    screen = warned(reader, IN_PROJECT, "other_python_version")
+    refused = writing("put 3.99 in .python-version", {".python-version": "3.99"})(reader, screen)
+    assert refused.status and not refused.warnings and "3.99" in refused.text, refused
+
+
+@pytest.mark.parametrize("step", ["delete it at the start", "use --project"])
+def test_moved_environment(reader, follow, step):
+    create = "python3 -m venv --without-pip"
+    script = f"test -e env && exit; {create} old; mv old env; exit 1"
+    reader.write({"requirements.txt": "", "a.sh": script})
+    assert reader.type("jobctl run --name moved --resumable --send . -- sh a.sh").status
+    resume = "jobctl run --resume moved"
+    if "delete" in step:  # the node looks at the folder before the job starts
+        line = f"echo 'rm -r env; {create} env' >a.sh && {resume} --send a.sh"
+        follow(resume, typing(step, line), typing(step, resume))
+    else:
+        follow(resume, typing(step, "jobctl run --name moved --resumable --project . -- true"))
+
+
+DEPLOY = "jobctl app deploy tasks.py"
+
+
+def deployed(reader, name, body="pass"):
+    code = f"import jobd\napp = jobd.App('{name}')\n@app.job()\ndef work():\n    {body}\n"
+    reader.write({"tasks.py": code, "requirements.txt": ""})
+
+
+def test_missing_import(reader, follow):
+    deployed(reader, "importer", "if time.time() < 0: import greeting")
+    follow(DEPLOY, editing("`dependencies`", "job()", "job(dependencies=['greeting'])", "tasks.py"))
+
+
+def test_other_python(reader):
+    deployed(reader, "versioned")
+    # This machine may have only one Python, so the deployer pretends to have another.
+    pretend = "import jobd.functions.app_version as it; it.OWN_PYTHON = '3.99'\n"
+    reader.write({"tasks.py": pretend + read(reader, "tasks.py")})
+    require = editing('python="3.99"', "'versioned'", "'versioned', python='3.99'", "tasks.py")
+    refused = require(reader, warned(reader, DEPLOY, "other_python"))
+    assert refused.status and not refused.warnings and "3.99" in refused.text, refused
+
+
+def test_expiring_token(reader, node, follow):
+    deployed(reader, "expiring")
+    token = "jobctl token create deployer --scope admin --ttl 1d 2>/dev/null"
+    line = f"jobctl --url {node.url} --token $({token}) app deploy tasks.py"
+    follow(line, edit("a token that has no --ttl", " --ttl 1d", ""))
+
+
 APP = """
 import logging, jobd
 from tasks import work
@@ -367,3 +548,11 @@ def test_module_not_sent(reader, follow):
     reader.write({"tasks.py": tasks, "helper.py": "N = 5", ".gitignore": "helper.py"})
     step = writing("`!NAME` to a .jobdignore", {".jobdignore": "!helper.py"})
     assert "5\n" in follow(CALL, step).text
+
+
+def test_files_left_in_worker(reader, follow):
+    write = "open('data/model', 'w').write('weights')"
+    functions(reader, write, "files=['data'], reuse=True, checkpoint={}, name='writer'")
+    reader.write({"data/a": ""})
+    follow(CALL, editing("`artifacts`", "reuse=", "artifacts=['data/model'], reuse=", "tasks.py"))
+    done(reader, "jobctl job download writer --to got && grep weights got/data/model")

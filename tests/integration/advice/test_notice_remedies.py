@@ -20,22 +20,60 @@ COMMAND_OR_SETTING = re.compile(r"`|(?<!\w)--?[a-zA-Z]|\bjobctl\b|\$[A-Z]")
 
 # These tests need a container engine, several nodes or another costly scene.
 FOLLOWED_ELSEWHERE = {
+    "backup_lacks_results": "integration/job_files/test_worker_results.py::"
+    "test_a_backup_names_a_kept_output_until_an_evacuation_brings_it",
     "bytes_as_base64": "integration/python/test_deployed.py::"
     "test_a_result_has_one_form_at_any_size",
+    "damaged_records": "integration/consumers/test_damage.py::"
+    "test_damage_that_stops_compaction_is_shown",
+    "doubtful_sign_ins": "integration/access/test_single_sign_on.py::"
+    "test_a_doubtful_sign_in_keeps_its_access_until_it_is_revoked",
+    "files_left_in_container": "integration/containers/test_like_docker_cp.py::"
+    "test_containerd_keeps_the_files_that_follow_its_advice",
+    "files_left_in_pool": "environments/ray/test_twins.py::"
+    "test_a_gateway_of_0_8_0_finishes_its_jobs",
+    "fresh_start": "cluster/test_moves.py::test_a_job_survives_its_machine_and_a_damaged_copy",
+    "image_files_not_updated": "integration/containers/test_directories.py::"
+    "test_sending_the_images_version_ends_the_warning",
+    "killed_for_neighbor": "environments/ray/test_memory.py::"
+    "test_the_advised_policy_spares_the_neighbor",
     "left_by_clone": "unit/cli/test_apply_clones.py::"
     "test_they_are_named_until_the_printed_line_has_deleted_them",
+    "left_usual_node": "unit/rules/test_places.py::"
+    "test_work_that_does_not_fit_alerts_only_if_it_has_fitted",
+    "lost_membership": "integration/groups/test_consumers.py::"
+    "test_a_longer_timeout_outlasts_a_freeze",
+    "map_sends_local_code": "unit/python/test_handles.py::"
+    "test_a_map_that_sends_the_local_code_says_so_once",
+    "mixed_datasets": "unit/jobs/test_child_inputs.py::"
+    "test_descendants_get_the_contents_that_the_function_lists_or_it_gets_a_warning",
+    "moved_tag": "integration/containers/test_image_tags.py::"
+    "test_a_digest_keeps_the_code_of_a_queued_job",
+    "other_secret_key": "integration/python/test_deployed.py::"
+    "test_a_django_site_needs_only_a_narrow_token",
     "outdated_image": "integration/containers/test_image_tags.py::"
     "test_a_newer_latest_gets_a_warning_and_only_pull_always_fetches_it",
     "private_files_left_out": "unit/rules/test_client_notices.py::"
     "test_an_ordinary_sending_states_its_facts_without_a_warning",
+    "ray_driver_holds_gpu": "environments/ray/test_twins.py::"
+    "test_the_script_of_the_guide_uses_the_whole_cluster",
+    "redirected_terminal": "integration/tunnels/test_shells.py::"
+    "test_a_terminal_with_redirected_output_gets_a_warning",
     "resumed_as_other_user": "integration/containers/test_builds.py::"
     "test_a_resume_as_another_user_gets_a_warning_whose_remedy_works",
+    "server_unavailable": "integration/gpu/test_classes.py::"
+    "test_a_map_and_a_job_wait_through_a_pause_and_other_calls_do_not",
+    "undecoded_response": "unit/javascript/test_http.py::test_reading_a_binary_body_as_text_warns",
+    "unencrypted_token": "integration/access/test_login.py::"
+    "test_a_token_in_clear_to_another_machine_gets_one_warning",
     "unkept_cache": "integration/containers/test_kept_writes.py::"
     "test_the_advised_volume_saves_the_download",
     "unpinned": "cluster/test_placement_advice.py::test_yaml",
     "unpulled_image": "environments/kubernetes/test_twins.py::test_an_imported_image",
     "unsearched_folders": "unit/cli/test_apply_repository.py::"
     "test_subfolders_that_are_too_large_to_search_lose_no_definition",
+    "unused_gpu": "integration/gpu/test_use.py::"
+    "test_jobctl_warns_about_a_job_that_does_not_use_its_gpu",
     "written_to_old_path": "integration/job_files/test_old_paths.py::"
     "test_each_run_keeps_its_own_files_at_the_old_path",
 }
@@ -125,46 +163,7 @@ WITHOUT_COMMAND = [
 
 # No test follows these remedies yet. Add no code here: this list may only shrink.
 NOT_YET_FOLLOWED = [
-    "backup_lacks_results",
-    "cluster_unavailable",
-    "damaged_records",
-    "dependencies_skipped",
-    "doubtful_sign_ins",
-    "expiring_token",
-    "file_times_lost",
-    "files_left_in_container",
-    "files_left_in_pool",
-    "files_left_in_worker",
-    "fresh_start",
-    "ignored_shebang",
-    "image_files_not_updated",
-    "incomplete_log",
-    "killed_for_neighbor",
-    "left_usual_node",
-    "lost_membership",
-    "map_sends_local_code",
-    "memory_not_enforced",
-    "missing_import",
-    "mixed_datasets",
-    "moved_environment",
-    "moved_tag",
-    "other_python",
-    "other_python_version",
-    "other_secret_key",
-    "project_not_built",
-    "ray_driver_holds_gpu",
-    "redirected_terminal",
-    "requirements_conflict",
-    "server_unavailable",
-    "stranded_artifacts",
-    "undecoded_response",
-    "unencrypted_token",
-    "unmoved_checkpoint",
-    "unreused_worker",
-    "unsaved_interruptions",
-    "unused_gpu",
-    "workspace_artifacts_lost",
-    "workspace_keeps_files",
+    "memory_not_enforced",  # its remedy changes the kernel's command line, and needs a reboot
 ]
 
 

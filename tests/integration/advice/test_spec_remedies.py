@@ -9,6 +9,7 @@ import pytest
 
 from actors.core.dag.wait import skip_lost_events
 from actors.model import keys
+from jobd.client.work_notices import notices_of
 from tests.integration.advice.notice_steps import adding, done, editing, follow, typing, writing
 from tests.integration.advice.quick_reader import (
     APPLY,
@@ -31,6 +32,7 @@ from tests.integration.advice.quick_reader import (
 )
 from tests.integration.advice.reader import command, setting
 from tests.unit.cli.conftest import jobctl, served
+from tests.unit.deploys.shop import GPU, Shop
 from tests.unit.rules import scenes
 from tests.unit.rules.work import open_tasks, settle, start_pipeline
 
@@ -305,3 +307,15 @@ def test_useless_grant(reader, spec, follow):
     done(reader, APPLY)
     step = typing("grant job/a instead", "jobctl token create u --only job/a")
     follow("jobctl token create t --only trigger/a", step)
+
+
+@pytest.mark.parametrize("left_out", ["artifacts", "reuse"])
+def test_unreused_worker(left_out):
+    def notices(function):
+        (shop := Shop()).deploy("1", functions={"embed": function})
+        return [(each.code, each.remedy) for each in notices_of(shop.latest)]
+
+    function = GPU | {"reuse": True, "artifacts": ["out"]}
+    assert notices(function) == [("unreused_worker", "do without that, or remove `reuse`")]
+    del function[left_out]
+    assert not notices(function)

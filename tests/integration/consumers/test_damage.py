@@ -77,6 +77,7 @@ def test_damage_that_stops_compaction_is_shown(node: NodeProcess) -> None:
     assert node.call("GET", "/streams?prefix=compacted")["items"][0]["damaged"] == 1
     assert [(each["start"], each["end"]) for each in found] == [(40, 60)]
     jobctl = Jobctl(node.data)
+    assert "`jobctl stream get TOPIC`" in " ".join(jobctl("status").err.split())
     warning = jobctl("stream", "get", "compacted").err
     assert "offsets 40 to 59 of partition 0" in warning
     assert "is not being compacted" in warning

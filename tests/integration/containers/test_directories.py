@@ -181,6 +181,13 @@ class TestResume:
         (tmp_path / "sent").rename(tmp_path / "other")
         assert resume("--send", ".")[0] == expected | {"sent": "2", "other": "laptop"}
 
+    def test_sending_the_images_version_ends_the_warning(self, resume, tmp_path):
+        (tmp_path / "sent").write_text("laptop")
+        assert "--send replaces them [image_files_not_updated]" in resume("--send", "sent")[1]
+        (tmp_path / "sent").write_text("2\n")
+        files, log = resume("--send", "sent")
+        assert files["sent"] == "2" and "warning" not in log
+
     def test_an_interrupted_update_is_repeated(self, resume):
         sent = read_sent(self.folder)
         unfinished = replace(sent.image, id="", arriving=frozenset({"lib/code"}))

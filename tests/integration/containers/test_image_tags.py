@@ -88,6 +88,12 @@ def test_a_tag_that_moves_to_an_older_image_is_noticed(engine, node, outdated):
     assert "after the job was submitted" in job["warning"]
 
 
+def test_a_digest_keeps_the_code_of_a_queued_job(engine, node, outdated):
+    pinned = PULLED | {"image": engine.digest(APP)}
+    job = queued_during(node, lambda: engine.docker("pull", APP), **pinned)
+    assert (lines(node, job), job["warning"]) == (["1"], None)
+
+
 def test_a_newer_latest_gets_a_warning_and_only_pull_always_fetches_it(node, outdated):
     for image in (APP, f"{APP}:latest"):
         job = ended(node, **PULLED | {"image": image})

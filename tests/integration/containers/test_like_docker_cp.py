@@ -211,3 +211,15 @@ def test_containerd_says_what_it_does_not_keep(name, engine, costly_node, tmp_pa
     assert "containerd keeps no files outside" in str(pc.logs(job["id"]))
     is_warned = "files_left_in_container" in {each["code"] for each in job["notices"]}
     assert is_warned == (name != "sent")
+
+
+@pytest.mark.skipif(ENGINE != "containerd", reason="only CRI can't read a container")
+def test_containerd_keeps_the_files_that_follow_its_advice(costly_node, tmp_path):
+    def warnings(line, *flags):
+        words = "run", "--image", "busybox:test", "-w", "/tmp", *flags, line
+        return Laptop(costly_node, tmp_path)(*words, code=0).err
+
+    assert "write them to /jobd/work and name them with --get" in warnings("echo 1 >model")
+    said = warnings("echo 1 >/jobd/work/model", "--get", "/jobd/work/model")
+    assert said.count("warning") == 1, "the node still can't see whether the job wrote in /tmp"
+    assert [path.read_text() for path in tmp_path.rglob("model")] == ["1\n"]

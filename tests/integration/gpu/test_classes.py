@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import os
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import jobd
+from tests.docs.screens import on_screen
 from tests.integration.node_process import running, until
 from tests.integration.python.classes import Model
 from tests.integration.python.deploying import as_default
 from tests.integration.python.jobs import log_of, submit_code
+from tests.support.jobctl import SCRIPT
 from tests.support.nvml.machine import RTX_4090
 
 _CALLERS = (
@@ -41,6 +44,9 @@ def test_a_map_and_a_job_wait_through_a_pause_and_other_calls_do_not(machine, tm
             try:
                 until(lambda: "map is waiting" in caplog.text)
                 assert "[server_unavailable]" in caplog.text
+                assert "`jobctl get NAME`" in caplog.text
+                look = [*SCRIPT, "--data", str(node.data), "get", "model"]
+                until(lambda: "paused until" in on_screen(look, tmp_path, os.environ, 1000)[1])
                 until(lambda: all("the call is waiting" in log_of(node, each) for each in jobs))
             finally:
                 node.call("POST", f"/nodes/{card['node']}/gpus/resume")

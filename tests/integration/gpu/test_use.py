@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 from contextlib import ExitStack
 from pathlib import Path
@@ -72,6 +73,10 @@ def test_jobctl_warns_about_a_job_that_does_not_use_its_gpu(
         with Jobctl(node.data).start("run", "--gpu=1", "--timeout=60s", line) as run:
             assert any(b"warning: the job holds a GPU, but hasn't" in said for said in run.stderr)
             (tmp_path / "end").touch()
-            assert b"warning: the job held a GPU, but never used it" in run.stderr.read()
+            said = " ".join(run.stderr.read().decode().split())
+        assert "warning: the job held a GPU, but never used it" in said
+        assert "`jobctl node doctor NODE`" in said
+        doctor = Jobctl(node.data)("node", "doctor", node.call("GET", "/status")["name"])
+        assert re.search(r"RTX 4090 .*, driver \d+\.\d", doctor.both), doctor.both
     finally:
         node.end()

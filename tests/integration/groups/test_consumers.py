@@ -30,8 +30,9 @@ import sys
 from actors.errors import Conflict
 from jobd.client import Client, Consumer
 
+limit = int(sys.argv[4])
 with Client(sys.argv[1], token=sys.argv[2]) as client:
-    with Consumer(client, sys.argv[3], "g", start_from="earliest", timeout_s=2) as consumer:
+    with Consumer(client, sys.argv[3], "g", start_from="earliest", timeout_s=limit) as consumer:
         next(iter(consumer))
         print("busy", flush=True)
         sys.stdin.read()
@@ -43,8 +44,8 @@ with Client(sys.argv[1], token=sys.argv[2]) as client:
 
 
 @contextmanager
-def busy(node: NodeProcess, topic: Topic) -> Iterator[subprocess.Popen[str]]:
-    command = [sys.executable, "-c", BUSY, cluster_of(node), node.token, topic.name]
+def busy(node: NodeProcess, topic: Topic, timeout_s: int = 2) -> Iterator[subprocess.Popen[str]]:
+    command = [sys.executable, "-c", BUSY, cluster_of(node), node.token, topic.name, str(timeout_s)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as run:
         try:
             assert run.stdout is not None and run.stdout.readline() == "busy\n"
@@ -140,6 +141,16 @@ def test_a_slow_consumer_keeps_its_partitions_until_it_is_killed(
         assert consumer.partitions == [0, 1]
         assert topic.told("rebalanced")[-1]["reason"] == "expired"
     Progress(node, topic.name, "g").check()
+
+
+def test_a_longer_timeout_outlasts_a_freeze(topic: Topic, node: NodeProcess, capfd) -> None:
+    topic.produce(1)
+    with busy(node, topic, timeout_s=60) as frozen:
+        frozen.send_signal(signal.SIGSTOP)
+        time.sleep(3)  # the timeout of the next test would pass
+        frozen.send_signal(signal.SIGCONT)
+        assert frozen.communicate(timeout=60)[0] == ""
+    assert "[lost_membership]" not in capfd.readouterr().err
 
 
 def test_a_consumer_that_was_frozen_is_fenced(

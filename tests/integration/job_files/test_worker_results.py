@@ -30,6 +30,8 @@ def test_a_backup_names_a_kept_output_until_an_evacuation_brings_it(tmp_path):
             assert "lacks 1 costly or kept result (195" in told and "the output of job" in told
             assert "[backup_lacks_results]" in told
             assert "lacks" not in says("backup", "create", tmp_path / "small", "--without-files")
+            assert "`jobctl job output`" in told and "0" * DIGITS in says("job", "output", job)
+            says("node", "prune", "cloud")
 
             says("node", "drain", "pc", "--evacuate")
         assert "output_kept on cloud until you delete the job" in says("job", "get", job)

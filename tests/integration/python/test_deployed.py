@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import re
 import subprocess
 import sys
 from base64 import b64decode
@@ -299,7 +300,12 @@ def test_a_django_site_needs_only_a_narrow_token(admin, node, tmp_path):
         assert "TypeError" in admin.wait(job_id).detail, "a committed task is never refused"
     tasks = tmp_path / "orders/tasks.py"
     tasks.write_text(tasks.read_text().replace("number", "amount"))
-    run(node.token, "-m", "jobd.cli", "app", "deploy", "mall.settings")
+    assert "key in the backend's `environment`" in " ".join(said.split())
+    admin.secrets.put("site-key", b"real")
+    with (tmp_path / "mall/settings.py").open("a") as settings:
+        settings.write('OPTIONS["environment"] = {"KEY": {"secret": "site-key"}}')
+    said = run(node.token, "-m", "jobd.cli", "app", "deploy", "mall.settings").stderr
+    assert re.findall(r"\[(\w+)\]", said) == ["missing_import"]
     assert jobd.Call(admin.retry(renamed), admin).result(60) == 2
     misfit = admin.wait(admin.retry(extra))
     assert (

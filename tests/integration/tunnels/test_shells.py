@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import signal
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -187,6 +188,8 @@ def test_a_terminal_with_redirected_output_gets_a_warning(jobctl, job):
     os.close(device)
     assert (out, b"< /dev/null" in err) == (b"a\r\n", True)
     assert "[redirected_terminal]" in err.decode()
+    with jobctl.start("job", "exec", job, "echo a", stdin=subprocess.DEVNULL) as process:
+        assert process.communicate(timeout=WAIT_S) == (b"a\n", b"")
 
 
 def test_an_interactive_script_has_its_arguments_and_leaves_its_files(node, tmp_path: Path):

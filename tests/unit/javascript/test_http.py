@@ -182,6 +182,9 @@ def test_reading_a_binary_body_as_text_warns(server):
     result = run(server, "return (await get(url)).body", "jobd.http.fetch")
     assert result.output == "a\ufffd"
     assert "`bytes()` instead [undecoded_response]" in result.log
+    assert output(server, "return [...await (await get(url)).bytes()]", "jobd.http.fetch") == [
+        *b"a\xff"
+    ]
 
 
 @pytest.mark.parametrize("charset", ["utf-8", "shift_jis"])

@@ -123,6 +123,7 @@ def test_descendants_get_the_contents_that_the_function_lists_or_it_gets_a_warni
     detail = flows.job(flows.run(*steps, **FLOW, **listed)).detail
     assert seen == wanted
     assert ("different contents of the dataset d" in detail) == (not listed)
+    assert ("list the dataset in the function's own `files`" in detail) == (not listed)
     assert flows.miss(**listed)
 
 

@@ -135,6 +135,22 @@ def test_a_map_that_sends_the_local_code_says_so_once(shop, caplog, monkeypatch)
     assert caplog.text.count('jobd.get_function("site", "zeros").map') == 1
     assert "[map_sends_local_code]" in caplog.text
 
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    caplog.clear()
+    monkeypatch.setattr(jobd.Call, "result", interrupt)
+    function = {"name": "f", "type": "python", "code": "deployed = 1", "function": "f"}
+    body = {"bases": [function], "functions": {"zeros": {"parameters": ["count"]}}}
+    shop.call("PUT", "/apps/site", body)
+    before = set(shop.stored("job"))
+    with Client(shop.url, token=shop.token) as admin:
+        with pytest.raises(KeyboardInterrupt):
+            list(jobd.get_function("site", "zeros").options(client=admin).map([1]))
+        (job_id,) = set(shop.stored("job")) - before
+        assert admin.get_job(job_id).spec["app_call"]["function"] == "zeros"
+    assert not caplog.text
+
 
 def test_a_refused_option_is_followed_by_those_of_a_call():
     with pytest.raises(TypeError, match="countdown; a call takes only delay, "):

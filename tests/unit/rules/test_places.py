@@ -725,6 +725,8 @@ def test_work_that_does_not_fit_alerts_only_if_it_has_fitted(make, kind, has_fit
     assert run_once(cluster, kind) == ({"pc"}, 0, has_fitted, has_fitted)
     assert run_once(cluster, kind) == ({"pc"}, 0, has_fitted, 0)
     assert bool(cluster.attention()) == has_fitted
+    save(cluster, LARGE | {"placement": {"node": "pc"}})  # as the warning advises
+    assert run_once(cluster, kind) == ({"pc"}, 0, False, 0)
 
 
 @pytest.mark.slow
