@@ -38,7 +38,7 @@ from tests.integration.advice.quick_reader import (
 from tests.integration.advice.reader import Screen, command, flags, setting
 from tests.unit.cli.conftest import jobctl, served
 from tests.unit.rules import scenes
-from tests.unit.rules.test_job_notices import cannot_move
+from tests.unit.rules.work import cannot_move
 
 __all__ = ["desk", "follow", "jobctl", "reader", "served", "spec"]
 

@@ -45,6 +45,7 @@ from tests.unit.rules.work import (
     JOB,
     KINDS,
     Work,
+    cannot_move,
     change,
     in_python,
     on_terminal,
@@ -152,12 +153,6 @@ def is_interrupted_unsaved(node, attempt):
 def starts_over(node, attempt):
     job = keys.job(keys.attempt_parts(attempt)[0])
     change(node, job, started_over=StartedOver(0, 1, "epoch", 1, 15))
-
-
-def cannot_move(node, attempt):
-    node.end(
-        attempt, Ending("preempted", "interrupted", detail="its disk is full", cause="unmoved")
-    )
 
 
 def cannot_copy(node, attempt):

@@ -9,7 +9,7 @@ from unittest.mock import patch
 from msgspec.structs import replace
 
 from actors.core import broadcast, dag
-from actors.core.job import task_set
+from actors.core.job import Ending, task_set
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode
@@ -121,3 +121,9 @@ def on_terminal(jobctl, *words, code=None):
     """Return what jobctl shows on a terminal, without its line breaks."""
     with patch("jobd.cli.base.stdio._Outlet.isatty", lambda _: True):
         return " ".join(jobctl(*words, code=code).both.split())
+
+
+def cannot_move(node, attempt):
+    node.end(
+        attempt, Ending("preempted", "interrupted", detail="its disk is full", cause="unmoved")
+    )
