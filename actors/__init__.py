@@ -16,7 +16,8 @@ change feed on every node. A scheduler with enough room claims the job in anothe
 which creates an attempt, and grants GPUs only if the gate admits them. If two nodes claim the same
 job, the store accepts one claim. The scheduler gives the attempt to a slot, which has a separate
 process, the job supervisor, run it. The slot's last transaction ends the job or schedules a retry.
-If the job was a step, its pipeline run then starts the steps that needed it.
+If the job was a step, its pipeline run then starts the steps that needed it. A finished job is
+copied to the history, and `controllers/evictor.py` deletes it from the store after its retention.
 
 The actors mostly pass messages. Their decisions are pure functions in `core`, and `addresses.py`
 names a node's other actors. `docs/internals/job-path.md` follows a job through the code in detail.

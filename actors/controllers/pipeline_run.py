@@ -6,6 +6,9 @@ transaction from `actors/core/dag`, so a step starts only once, even if two node
 runs nothing itself: it creates a step's job, which a scheduler claims like any other job. It only
 caches the store, so after a restart it reads the steps again and continues.
 
+If a step fails, the steps that need it are `omitted`. The other steps and `finally` still run, and
+then the run fails. `continue_on_failure` and `depends` change this (`actors/core/dag/graph.py`).
+
 It takes:
 - `Advance` from `/runs` (`runs.py`) when the run or a step changes, a job ends or a timer is due.
 - `ExtendTxn` from a slot on a single node, or `HandOver` from a slot in a cluster. Both carry the

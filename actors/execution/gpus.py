@@ -11,6 +11,10 @@ The gate stops no job either. A pause makes the cards `yielding`, and after `Car
 scheduler sends `Look` to the slots that hold GPUs. Each of them has its job supervisor kill the
 attempt, and the job returns to the queue without using a retry.
 
+A grant is part of the attempt's record, so it ends with the attempt at the latest, and survives a
+restart of the gate. A restarted gate has no cards until the next measurement. If the probe fails,
+the cards are `cordoned`, and running jobs continue.
+
 It takes:
 - `Measured` from the probe, or `Unmeasured` if the GPUs couldn't be read.
 - `Report` from anyone who wants to know each card's state and holders.

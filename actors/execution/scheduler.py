@@ -4,7 +4,8 @@ Each node has one, at `/scheduler`, and none of them leads. Every scheduler sees
 the change feed, computes a placement across all nodes, and claims the work placed on its own node.
 It claims work placed on another node only if that node doesn't. A claim is a transaction, so if two
 nodes claim the same work, the store gives one of them a conflict. `actors/core/placement.py` ranks
-the nodes that have room for a job.
+the nodes that have room for a job. Jobs go by priority, which rises as they wait, and then in the
+order of submission (`actors/core/scheduling/pending.py`). A job that fits no node is skipped.
 
 If the scheduler crashes, the slots, the links to job supervisors and the node's agent restart with
 it (`parent.py`), while running jobs continue. The agent opens a new session, so no earlier claim

@@ -6,16 +6,21 @@ attempt changes in the store or at the job supervisor, the slot compares the two
 step: start, watch, kill, finish, report as lost, or release. `slot_action` decides which.
 
 So a slot keeps nothing that must survive a restart. It gets `Begin` again, and finds the attempt
-still running, or its exit record. After a long absence, however, the other nodes may have given the
-attempt up, and the node's agent stops it. The parts of an attempt are in `attempt/`.
+still running, or its exit record. The parts of an attempt are in `attempt/`.
+
+If the node is lost, another node's controller for jobs gives the attempt up after `node_lost.wait`.
+By default, that requeues an idempotent job and counts as a failure of any other. If the node
+returns later, its agent stops the attempt.
 
 A cancel flags the running job in the store. The scheduler sees that and sends `Look`, the slot
 sends `Kill`, and the exit record leads to the finish as usual. A node that is cut off starts
 nothing, but still kills attempts: for a cancel, to give up a GPU, or for `on_isolation: stop`. Such
 a node can't commit, so `local_stop_keeper.py` keeps a cancel or a GPU pause and records it later.
 
-If a failed job has retries left, the finish makes it `scheduled` and sets a due time. At that time,
-the controller for jobs (`actors/controllers/jobs.py`) puts the job back in the schedulers' queues.
+If a failed job has retries left and its policy covers the failure, the finish makes it `scheduled`
+and sets a due time. By default, the policy covers timeouts too, and the delay grows exponentially.
+Some failures, such as invalid input, are never retried (`actors/core/job/waiting/retry.py`). At the
+due time, the controller for jobs (`actors/controllers/jobs.py`) queues the job again.
 
 It takes:
 - `Begin`, `Look`, `CutOff` and `MachineStops` from the scheduler.

@@ -6,6 +6,10 @@ them in that order. A transaction commits only if the keys that it checks are st
 saw them. The replica stamps each with the node's session and a sequence number, so that a repeat is
 applied only once. Other actors read the applied state directly, without a message.
 
+While too few voters are reachable, transactions wait, and a node that is cut off rejects the API's
+writes. The replica is never restarted alone: its crash ends the node's process, and the next start
+recovers from the on-disk state and the log.
+
 It takes:
 - `SubmitTxn` from the API and other actors. It responds once the transaction is durable and
   applied, with `Committed`, `Conflict`, or `Stale` if the node's session has ended.

@@ -4,7 +4,11 @@ A partition is an ordered log of records. Each node with a copy has this actor, 
 `/partition/<id>`. One of them is the owner, which serves requests, and the others follow its log.
 The records bypass the store, which holds only the grant: the owner, its epoch and the nodes with
 copies. If the owner's node fails, another copy takes over by committing a grant with a new epoch.
-The actor starts no jobs. A consumer (`actors/controllers/consumers.py`) fetches records for that.
+
+The actor starts no jobs. A consumer (`actors/controllers/consumers.py`) fetches records for that,
+and keeps a cursor in the store. The cursor passes records once their job has succeeded or committed
+them, so a record may be processed twice. A failed batch is halved until the bad record is alone,
+which by default then becomes a dead letter (`actors/core/consumer/advance.py`).
 
 It takes:
 - `Produce`, `Fetch`, `Describe` and `OffsetAt` from a topic router, which finds the owner.
