@@ -84,6 +84,12 @@ class Parts(Given):
     def read_store(self) -> None:
         list(self.dispatcher.rescan())
 
+    def follow(self, step):
+        """Return the result of a step, and the dispatcher's effects for its changes."""
+        before = self.state.revision
+        result, changes = step(), self.state.changes(before, 100, ())
+        return result, [effect for change in changes for effect in self.dispatcher.changed(change)]
+
     def commit_all(self, effects) -> None:
         for effect in list(effects):
             self.commit(effect.message.txn)
@@ -118,17 +124,12 @@ def test_readiness_names_the_gravest_obstacle():
 
 
 def test_the_dispatcher_queues_a_job_and_hands_its_attempt_to_a_slot(node):
-    def follow(step):
-        before = node.state.revision
-        result, changes = step(), node.state.changes(before, 100, ())
-        return result, [effect for change in changes for effect in node.dispatcher.changed(change)]
-
-    job_id, _ = follow(node.accept)
+    job_id, _ = node.follow(node.accept)
     assert list(node.waiting.backlog) == [(job_id, 0)]
-    attempt, effects = follow(lambda: node.claim(job_id, slot=1))
+    attempt, effects = node.follow(lambda: node.claim(job_id, slot=1))
     assert Tell(addresses.slot(1), Begin(attempt, node.state.revision)) in effects
     assert (len(node.waiting), node.slots.holders) == (0, [None, attempt])
-    _, effects = follow(lambda: node.finish(attempt))
+    _, effects = node.follow(lambda: node.finish(attempt))
     assert effects == [Tell(addresses.slot(1), Look())]
 
 
@@ -164,6 +165,26 @@ def test_the_claimer_holds_a_slot_until_the_claim_is_released(node):
     assert (node.slots.holders, len(node.waiting)) == ([keys.job(job_id)], 0)
     node.claimer.release(keys.job(job_id))
     assert (node.slots.holders, len(node.waiting)) == ([None], 1)
+
+
+def test_the_claimer_keeps_a_job_waiting_whose_permit_has_just_been_taken(node):
+    holder, late = (node.accept(concurrency=(Concurrency("db", 1),)) for _ in range(2))
+    node.read_store()
+    attempt = node.claim(holder)
+    assert not list(node.claimer.claim(late, 0))
+    node.follow(lambda: node.finish(attempt))
+    assert list(node.waiting.backlog) == [(late, 0)]
+
+
+def test_the_claimer_passes_on_the_permit_of_a_job_that_can_no_longer_start(node):
+    holder, first, second = (node.accept(concurrency=(Concurrency("db", 1),)) for _ in range(3))
+    attempt = node.claim(holder)
+    node.read_store()
+    node.follow(lambda: node.finish(attempt))
+    assert list(node.waiting.backlog) == [(first, 0)]
+    node.put_job(first, cancel_ms=node.now)
+    assert not list(node.claimer.claim(first, 0))
+    assert list(node.waiting.backlog) == [(second, 0)]
 
 
 def test_the_claimer_wakes_a_dormant_supervisor_first(node):

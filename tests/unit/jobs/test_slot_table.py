@@ -39,6 +39,13 @@ def test_a_freed_holder_leaves_nothing_behind():
     assert (list(table), table.attempts_of("job"), table.free_for("xab")) == ([], {}, 6)
 
 
+def test_a_pool_may_report_the_start_of_an_attempt_that_has_ended():
+    table = _table(one="x", two="a")
+    table.free("one")
+    table.started("one")
+    assert list(table) == ["two"]
+
+
 def test_a_slot_actor_has_one_holder():
     with pytest.raises(AssertionError, match="one attempt"):
         _table(one="x").take(0, "two", Taken(Resources()))
