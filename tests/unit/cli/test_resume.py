@@ -10,6 +10,7 @@ import pytest
 from actors.core.job import Ending
 from actors.model.codec import SCHEMA
 from actors.model.leftovers import LeftFiles, Leftovers
+from jobd.client.endpoints import Ops
 from jobd.client.spec_changes import changed
 from tests.unit.cli.jobs import newest, spec_of
 from tests.unit.rules.work import set_level
@@ -226,6 +227,23 @@ def test_a_whole_spec_names_the_keys_that_it_drops(run, whole):
     spec, said = run(f"--resume ls {whole}")
     assert "of the old job: artifacts, environment.LR; " in said
     assert "artifacts" not in spec
+
+
+def test_a_resume_names_no_edit_that_it_sends(run):
+    run("--name j --resumable --send . ls")
+    Path("t.py").write_text(SCRIPT % 2)
+    assert "[edited_files]" not in run("--resume j --send t.py")[1]
+
+
+@pytest.mark.parametrize("has_saved", [False, True])
+def test_a_job_that_has_saved_its_work_has_found_its_script(run, jobctl, monkeypatch, has_saved):
+    def fail(client, job_id, **_):
+        saved = {"has_saved": has_saved, "checkpoints": [{"node": "pc"}]}
+        return client.call(Ops.get_job(job_id)) | {"state": "failed", "reason": "exit"} | saved
+
+    monkeypatch.setattr("jobd.cli.jobs.starting.follow_log", fail)
+    said = jobctl("run", "--checkpoint", "--", "python3", "t.py").err
+    assert ("Try:\n  jobctl run --send t.py" in said) != has_saved, said
 
 
 def test_a_file_can_t_make_a_resumable_job_start_from_scratch(run):

@@ -103,6 +103,14 @@ def test_each_kind_runs_with_changes_and_is_retried_after_a_fix(jobctl, served, 
     assert spec_of(served, again)["input"] == {"a": 8} | added
 
 
+def test_latest_with_another_input_runs_the_current_spec(jobctl, served):
+    save(served, args=["old"])
+    old = failed(served, started(jobctl, "trigger", "run", "ship", "--input", "a=7"))
+    save(served, args=["new"])
+    spec = spec_of(served, started(jobctl, "retry", old, "--latest", "--input", "a=8"))
+    assert (spec["argv"], spec["input"]) == (["echo", "new"], {"a": 8})
+
+
 def test_latest_gives_a_webhooks_request_to_a_job_that_has_become_manual(jobctl, served):
     save(served, trigger={"webhook": OPEN})
     old = failed(served, served.api("POST", "/webhooks/in", {"order": 7}).json["job_id"])

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from jobd.client.job_names import sweep_label
 from tests.unit.cli.jobs import spec_of
 
 
@@ -39,6 +40,19 @@ def test_the_job_list_tells_the_runs_apart(jobctl, sweep):
     sweep("--sweep lr=1e-5,2e-5 -- train {lr}")
     rows = jobctl("ps").text.splitlines()
     assert sorted(row.split()[2] for row in rows[1:]) == ["lr=1e-5", "lr=2e-5"]
+
+
+@pytest.mark.parametrize(
+    ("labels", "expected"),
+    [
+        ({"sweep": "s", "sweep.lr": "1"}, "sweep=s"),
+        ({"sweep": "mine", "sweep.lr": "1", "jobd.sweep": "s"}, "jobd.sweep=s"),
+        ({"sweep": "s", "jobd.sweep": "s"}, "sweep=s"),  # a copy that has changed every value
+        ({"sweep": "mine"}, ""),
+    ],
+)
+def test_the_label_that_selects_a_job_s_sweep(labels, expected):
+    assert sweep_label({"labels": labels}) == expected
 
 
 def test_other_braces_and_quoted_commas_are_kept(sweep):

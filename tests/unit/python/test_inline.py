@@ -201,6 +201,16 @@ def test_a_map_refuses_one_key_for_all_items(function):
         function.options(idempotency_key="evt_1").map([1, 2])
 
 
+@jobd.job(idempotency={"key": "stamp-${input.parcel}"})
+def stamp(parcel: int):
+    return parcel
+
+
+def test_only_a_map_by_name_takes_a_key_from_the_decorator():
+    with pytest.raises(TypeError, match="can't be mapped"):
+        stamp.map([1, 2])
+
+
 def test_other_functions_share_their_keys():
     first = extend.options(idempotency_key="evt_1").submit([])
     assert checkout.options(idempotency_key="evt_1").submit("").id == first.id
