@@ -17,14 +17,13 @@ from tests.bench.environments import interpreter
 
 _ROOT: Final = Path(__file__).parents[2]
 _BEGUN_S: Final = 120
-# With SQLAlchemy 2.1, Prefect's background tasks get no state.
-_PACKAGES: Final = {"prefect": ("prefect==3.10.0", "sqlalchemy<2.1"), "dagster": ("dagster",)}
+_PACKAGES: Final = {"prefect": "prefect==3.10.0", "dagster": "dagster"}
 Chain = Callable[[int, int], float]  # (steps, the n that each reckons fibo of) → seconds
 
 
 def installed(name: str) -> str:
     """Return the interpreter of a peer's own environment."""
-    return interpreter(name, _PACKAGES[name])
+    return interpreter(name, (_PACKAGES[name],))
 
 
 def environment_of(python: str, directory: Path) -> dict[str, str]:

@@ -7,6 +7,7 @@ of a deployed flow would wait for a poll, and start a new Python.
 from __future__ import annotations
 
 import subprocess
+import time
 
 from prefect import task
 from prefect.task_worker import serve
@@ -24,7 +25,14 @@ def connect() -> Run:
     """Prefect's library connects at the first call."""
 
     def run(command: str) -> None:
-        shell.delay(command).result(timeout=WAIT_S)
+        future, deadline = shell.delay(command), time.monotonic() + WAIT_S
+        while True:
+            try:
+                return future.result(timeout=WAIT_S)
+            except RuntimeError as error:  # the server may not have recorded the submission yet
+                if "has no state" not in str(error) or time.monotonic() > deadline:
+                    raise
+                time.sleep(0.01)
 
     return run
 
