@@ -57,7 +57,7 @@ PARTS: Final = {
         _main(_best("A shell job, from submission to end", "one job", 0.2)),
         _main(_best("CPU time of a shell job in all processes", "CPU time of a job", 0.1)),
         _main(_best("Shell jobs, eight at a time", "8 at a time")),
-        _main(_best("Memory of all processes a minute after these jobs", "memory at rest")),
+        _main(_best("Memory of all processes a minute after 100 shell jobs", "memory at rest")),
         _best("Peak memory of all processes during the shell jobs", "peak memory"),
     ),
     "start": Part(
