@@ -118,8 +118,11 @@ class WaitingWork:
                 self.update(key)
             elif is_queued(job) and not job.is_held and key not in self._claiming:
                 spec = peek_spec(state, key)
-                is_long = len(self.backlog) + len(self.blocked) >= limits.PLACED_AGAIN
-                binds_later = is_long and spec.checkpoint is None and may_be_tied(job, spec)
+                binds_later = (
+                    may_be_tied(job, spec)
+                    and spec.checkpoint is None
+                    and len(self.backlog) + len(self.blocked) >= limits.PLACED_AGAIN
+                )
                 self._add(key, job, job, spec, binds_later=binds_later)
                 if binds_later:
                     unbound.append(key)
