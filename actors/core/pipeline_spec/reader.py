@@ -43,7 +43,7 @@ from actors.core.pipeline_spec.unfilled import shell_lines, unfilled_problems, w
 from actors.core.pipeline_spec.unsatisfiable import constant_comparisons, missing_input
 from actors.core.spec.document import Document, read_document
 from actors.core.spec.event_warnings import trigger_warnings
-from actors.core.spec.foreign_keys import PIPELINE_HINTS
+from actors.core.spec.foreign_keys import PIPELINE_HINTS, PROGRAM_HINTS
 from actors.core.spec.form import AS_WRITTEN, PROGRAM_KEYS
 from actors.core.spec.hidden_failures import hidden_failures
 from actors.core.spec.ignored_codes import unknown_codes
@@ -75,6 +75,7 @@ from actors.model.trigger import WebhookSource
 Values = dict[str, Any]
 
 _SHOWN_STEPS: Final = 8
+_NO_WORK: Final = "a step needs shell, cmd, type, pipeline or gate; for example, `shell: date`"
 _OWN_STEP: Final = "put the gate into a step of its own, and name that step in `needs`"
 # `${input.x}` is their own: the job's input, JavaScript's
 _OWN: Final = ("concurrency", "code", "modules")
@@ -351,9 +352,8 @@ class _Reader:
                 self._warn(path, job_warnings(policy))
             self._warn(path, unknown_codes(job))
             return
-        if "type" not in job:
-            problems.add((*path, "type"), "a step needs shell, cmd, type, pipeline or gate")
-            return
+        if not job.keys() & {"type", "image", *PROGRAM_HINTS}:  # those get a closer hint
+            problems.add((*path, "type"), _NO_WORK)
         self._check_job(step, path)
 
     def _check_job(self, step: StepSpec, path: Path) -> None:

@@ -31,7 +31,7 @@ from actors.core.spec.document import read_document
 from actors.core.spec.entry_parameters import parameter_warnings
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.files import check_files
-from actors.core.spec.foreign_keys import JOB_HINTS
+from actors.core.spec.foreign_keys import JOB_HINTS, PROGRAM_HINTS
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, UNREAD_ENV_FILE, SecretName
 from actors.core.spec.gpu_warnings import gpu_variable_warnings
 from actors.core.spec.hidden_failures import hidden_failures
@@ -98,6 +98,9 @@ _NOT_OF_BATCHES: Final = {
     "idempotency": "each batch is a separate job",
 }
 _AT_ONCE: Final = Trigger()
+_ADD_CONTAINER: Final = "to run the image, add `type: container`"
+_ADD_SHELL: Final = "for a command line, write `shell: python train.py`"
+_LIST_IN_CMD: Final = "expected a program, got a list; write `cmd: python` and `args: [train.py]`"
 _LINE_IN_CMD: Final = Notice(
     "line_in_cmd",
     "`cmd` takes only a program, so the job will look for a program with this whole name",
@@ -307,13 +310,15 @@ def _read_values(
     type_ = ALSO.get(type_, type_) if type(type_) is str else ""
     if type_ not in JOB_TYPES:
         type_ = ""  # of another type nothing is known: any key may be right
-    values = read_fields(
-        _KEYS.get(type_, _ALL), obj, (), problems, _ELSEWHERE.get(type_, JOB_HINTS)
-    )
+    if type_ == "command" and type(obj.get("cmd")) is list:
+        problems.add(("cmd",), _LIST_IN_CMD)
+    likely_type = type_ or ("container" if "image" in obj else "")
+    hints = _ELSEWHERE.get(likely_type, JOB_HINTS)
+    values = read_fields(_KEYS.get(type_, _ALL), obj, (), problems, hints)
     if obj.get("name") is None:
         problems.add(("name",), "name is missing")
-    if obj.get("type") is None:
-        problems.add(("type",), "type is missing; put a command line in `shell`, or add a `type`")
+    if obj.get("type") is None and obj.keys().isdisjoint(PROGRAM_HINTS):
+        problems.add(("type",), f"type is missing; {_ADD_CONTAINER if likely_type else _ADD_SHELL}")
     if type_:
         take_pool(obj, values, type_, problems)
         _take_own(obj, values, JOB_TYPES[type_], problems)

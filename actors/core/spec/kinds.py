@@ -13,11 +13,12 @@ import json
 import math
 import re
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from actors.core.spec.json_text import INTEGERS
 from actors.core.spec.key_examples import EXAMPLES, as_written
-from actors.core.spec.problems import Path, Problems, shown
+from actors.core.spec.problems import Path, Problems, TooManyProblemsError, shown
 from actors.core.spec.quantity import (
     DURATION_PATTERN,
     MOMENT_PATTERN,
@@ -26,7 +27,7 @@ from actors.core.spec.quantity import (
     moment_ms,
     size,
 )
-from actors.core.text.spelling import did_you_mean
+from actors.core.text.spelling import closest, did_you_mean
 from actors.limits import DURATION_MS, SPEC_DEPTH
 from actors.model.ids import NAME_RE
 
@@ -353,7 +354,7 @@ def read_fields(
         here = (*path, str(key))
         field = fields.get(key)
         if field is None:
-            problems.add(here, _unknown(str(key), fields, elsewhere or {}))
+            problems.add(here, _unknown(str(key), item, fields, elsewhere or {}))
             continue
         if item is None:
             continue
@@ -372,20 +373,32 @@ def read_fields(
 def _example(key: str, kind: Kind) -> str:
     """Return the key with a value that is valid in this place, or ""."""
     for example in EXAMPLES.get(key, ()):
-        kind.read(example, (key,), wrong := Problems())
-        if not wrong:
+        if _takes(kind, key, example):
             return as_written(key, example)
     return ""
 
 
-def _unknown(key: str, fields: Mapping[str, Field], elsewhere: Mapping[str, str]) -> str:
+def _takes(kind: Kind, key: str, value: Any) -> bool:
+    wrong = Problems()
+    with suppress(TooManyProblemsError):
+        kind.read(value, (key,), wrong)
+    return not wrong
+
+
+def _unknown(
+    key: str, value: Any, fields: Mapping[str, Field], elsewhere: Mapping[str, str]
+) -> str:
     if key in elsewhere:
         return elsewhere[key]
-    if len(fields) > _KNOWN_LISTED:
-        hint = did_you_mean(key, fields)
-    else:  # the list is better than a far-fetched word: gpu is not a slip for cpu
-        hint = did_you_mean(key, fields, 0.7) or f"; known here: {', '.join(sorted(fields))}"
-    return f"unknown key {shown(key)}{hint}"
+    cause = f"unknown key {shown(key)}"
+    is_short = len(fields) <= _KNOWN_LISTED
+    # The list is better than a far-fetched word: gpu is not a slip for cpu.
+    if not (meant := closest(key, fields, 0.7 if is_short else 0.6)):
+        return f"{cause}; known here: {', '.join(sorted(fields))}" if is_short else cause
+    kind = fields[meant].kind
+    if (example := _example(meant, kind)) and not _takes(kind, meant, value):
+        return f"{cause}; did you mean `{example}`?"  # renaming alone would fail again
+    return f"{cause}; did you mean {meant}?"
 
 
 def _quote_hint(value: Any) -> str:

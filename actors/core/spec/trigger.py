@@ -36,7 +36,8 @@ _SOURCES: Final = {
 }
 _KINDS: Final = ("event", "webhook", "stream", "serve")
 _WORD: Final = choice("manual")
-_MAPPING: Final = record({**_ONCE, **SCHEDULE, **_SOURCES}, dict)
+TRIGGER_HINTS: Final = {"schedule": 'unknown key "schedule"; write `trigger: {cron: "0 2 * * *"}`'}
+_MAPPING: Final = record({**_ONCE, **SCHEDULE, **_SOURCES}, dict, elsewhere=TRIGGER_HINTS)
 
 
 def _read(value: Any, path: Path, problems: Problems) -> Trigger | None:

@@ -16,7 +16,13 @@ def did_you_mean(word: str, known: Iterable[str], least: float = 0.6) -> str:
 
 
 def suggestion(word: str, known: Iterable[str], least: float = 0.6) -> str:
-    """Return `did you mean X?` when a known word is close, else nothing.
+    """Return `did you mean X?` when a known word is close, else nothing."""
+    meant = closest(word, known, least)
+    return f"did you mean {meant}?" if meant else ""
+
+
+def closest(word: str, known: Iterable[str], least: float = 0.6) -> str:
+    """Return the known word that is close to a word, or "".
 
     Close is the same letters in another order, a difflib ratio of at least `least`, or else a word
     that begins so: env.
@@ -29,7 +35,7 @@ def suggestion(word: str, known: Iterable[str], least: float = 0.6) -> str:
     close = [other for other in words if sorted(other) == sorted(slip)]
     close = close or difflib.get_close_matches(slip, words, 1, least)
     close = close or [other for other in words if len(slip) > 2 and other.startswith(slip)]
-    return f"did you mean {words[close[0]]}?" if close else ""
+    return words[close[0]] if close else ""
 
 
 def one_of(word: str, known: Collection[str]) -> str:

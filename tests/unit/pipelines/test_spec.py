@@ -98,7 +98,12 @@ _TOLD = [
     ),
     (9, 24, "$.jobs.f.cmd", "cmd applies only to jobs, but this step is a pipeline"),
     (9, 32, "$.jobs.f.input", "item is only available in steps with `map`"),
-    (10, 3, "$.jobs.g.type", "a step needs shell, cmd, type, pipeline or gate"),
+    (
+        10,
+        3,
+        "$.jobs.g.type",
+        "a step needs shell, cmd, type, pipeline or gate; for example, `shell: date`",
+    ),
     (10, 15, "$.jobs.g.needs[0]", "g names itself"),
     (12, 3, "$.finally.a", "a step named a is already defined under jobs"),
     (

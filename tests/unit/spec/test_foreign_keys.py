@@ -18,7 +18,7 @@ JOB = {"type": "command", "cmd": "true"}
         ("timezone", "under `trigger`"),
         ("env_file", "`environment`"),
         ("working-directory", "`cwd`"),
-        ("script", "`shell`"),
+        ("script", "`shell: "),
         ("needs", "steps of a pipeline"),
     ],
 )

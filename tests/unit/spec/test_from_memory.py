@@ -104,15 +104,60 @@ def test_a_whole_line_in_cmd_gets_a_warning(keys, warns):
 
 def test_a_job_without_a_type_is_told_of_shell():
     [message] = messages(job_from_mapping, {"name": "a", "command": "python x.py"}, now_ms=0)
-    assert "`shell`" in message
+    assert "`shell: " in message
 
 
 @pytest.mark.parametrize("key", ["steps", "stages"])
 def test_a_pipeline_with_another_word_for_jobs_gets_an_example(key):
-    found = messages(job_from_mapping, {"name": "a", key: [{"run": "date"}]}, now_ms=0)
-    [message] = [each for each in found if key in each]
+    [message] = messages(job_from_mapping, {"name": "a", key: [{"run": "date"}]}, now_ms=0)
     example = parsed(message.split("`")[-2])
     assert pipeline_from_mapping({"name": "a"} | example, now_ms=0).spec.steps
+
+
+HABITS = {
+    "shell: date\nenv: [A=1]": "environment",
+    "shell: date\nenviroment: [A=1]": "environment",
+    "shell: date\nvariables: {A: b}": "environment",
+    "shell: date\ncpus: 2": "resources",
+    "shell: date\ngpus: 1": "resources",
+    "shell: date\nmemory: 4G": "resources",
+    "shell: date\ntags: [a]": "labels",
+    "shell: date\noutputs: [a]": "artifacts",
+    "shell: date\nbackoffLimit: 3": "retry",
+    "shell: date\nnodeSelector: {a: b}": "placement",
+    "shell: date\ntimeout-minutes: 5": "timeout",
+    "shell: date\ntrigger: {schedule: '0 2 * * *'}": "trigger",
+    "script: [date, date]": "shell",
+    "run: date": "shell",
+    "cmd: [echo, hello]": "args",
+    "image: alpine": "type",
+}
+
+
+@pytest.mark.parametrize(("text", "key"), HABITS.items())
+def test_the_only_error_about_a_habit_shows_the_whole_right_form(text, key):
+    spec = {"name": "a"} | parsed(text)
+    [message] = messages(job_from_mapping, spec, now_ms=0)
+    shown = parsed("\n".join(message.split("`")[1::2]))
+    kept = {each: spec[each] for each in spec.keys() & {"name", "shell", "image"}}
+    assert key in shown
+    job_from_mapping(kept | shown, now_ms=0)
+
+
+def test_a_container_without_a_type_learns_of_its_other_mistakes():
+    spec = {"name": "a", "image": "alpine", "mem_limit": "1g"}
+    assert "Docker Compose" in " ".join(messages(job_from_mapping, spec, now_ms=0))
+
+
+def test_a_step_without_a_type_learns_of_its_other_mistakes():
+    found = " ".join(messages(step, {"command": "date", "env": ["A=1"], "depends_on": "b"}))
+    assert all(each in found for each in ("`shell: ", "`environment: ", "`needs"))
+
+
+@pytest.mark.parametrize("keys", [{"runs-on": "ubuntu-latest"}, {"apiVersion": "batch/v1"}])
+def test_another_tools_file_is_pointed_to_the_importer(keys):
+    [message] = messages(step, keys | {"shell": "date"})
+    assert "`jobctl import " in message
 
 
 def test_a_gate_beside_a_command_is_told_where_to_go():

@@ -279,7 +279,7 @@ def test_normal_form(given: dict[str, Any], field: str, expected: Any) -> None:
             {"resources": {"disk": 1}},
             '$.resources.disk unknown key "disk"; known here: cpu, gpu, memory',
         ),
-        ({"trigger": {"corn": "5m"}}, '$.trigger.corn unknown key "corn"; did you mean cron?'),
+        ({"trigger": {"corn": "@daily"}}, '$.trigger.corn unknown key "corn"; did you mean cron?'),
         (
             {"trigger": {"at": "2026-12-01T09:00:00"}},
             "$.trigger.at expected a timestamp with a time zone",
