@@ -1,4 +1,4 @@
-"""A call belongs to the job that awaits or holds it, however either was started.
+"""Cancelling a job cancels the calls that it still needs, however either was started.
 
 `tests/integration/python/test_children.py` has real processes and their signals.
 """

@@ -1,5 +1,5 @@
-"""A path means your files as they are now. A definition keeps its copy until you apply it again,
-and JobD says when yours differ.
+"""Work runs your files as they were when you sent them. A definition keeps its copy until you apply
+it again, and JobD says when yours differ.
 
 The oracle knows only that rule: which version of `main.py` the cluster has, and whether jobctl
 has named that file. Clients compare the files, so a job's node, a drain or a reboot can't matter.
