@@ -13,11 +13,13 @@ Six actors do the main work. Each one's file begins with its messages and an exa
 A job begins as a transaction, which the API submits for a user, a pipeline run for a step, or a
 consumer for a partition's records. The replica commits the transaction, and the job appears in the
 change feed on every node. A scheduler with enough room claims the job in another transaction,
-which creates an attempt, and grants GPUs only if the gate admits them. If two nodes claim the same
-job, the store accepts one claim. The scheduler gives the attempt to a slot, which has a separate
-process, the job supervisor, run it. The slot's last transaction ends the job or schedules a retry.
-If the job was a step, its pipeline run then starts the steps that needed it. A finished job is
-copied to the history, and `controllers/evictor.py` deletes it from the store after its retention.
+which creates an attempt. If two nodes claim the same job, the store accepts one claim. For a GPU
+job, the scheduler chooses among the GPUs that the gate currently lists as usable.
+
+The scheduler gives the attempt to a slot. A separate process, the job supervisor, runs the attempt
+on the slot's behalf. The slot's last transaction ends the job or schedules a retry. If the job was
+a step, its pipeline run then starts the steps that needed it. A finished job is copied to the
+history, and `controllers/evictor.py` deletes it from the store after its retention.
 
 The actors mostly pass messages. Their decisions are pure functions in `core`, and `addresses.py`
 names a node's other actors. `docs/internals/job-path.md` follows a job through the code in detail.
@@ -118,7 +120,7 @@ _PLACES: Final = {
 }
 
 
-if not TYPE_CHECKING:  # else a type checker would take any name for one of these
+if not TYPE_CHECKING:  # otherwise a type checker would accept any name as an attribute
 
     def __getattr__(name: str) -> Any:
         if name not in __all__:

@@ -1,10 +1,12 @@
 """The pipeline run: the actor that starts and stops the steps of one run, and finishes the run.
 
-Every voter has one for each open run, at `/run/<id>`. The one on the run's owner node decides at
-once, and the others only if the run makes no progress (see `entity.py`). Each decision is a
-transaction from `actors/core/dag`, so a step starts only once, even if two nodes decide. The actor
-runs nothing itself: it creates a step's job, which a scheduler claims like any other job. It only
-caches the store, so after a restart it reads the steps again and continues.
+The nodes that vote on the store's transactions are *voters*. Each has this actor for every open
+run, at `/run/<id>`. A hash of the run's key makes one live voter the run's *owner node*. Its actor
+decides at once, and the others decide only if the run makes no progress (see `entity.py`).
+
+Each decision is a transaction from `actors/core/dag`, so a step starts only once, even if two nodes
+decide. The actor runs nothing itself: it creates a step's job, which a scheduler claims like any
+other job. It only caches the store, so after a restart it reads the steps again and continues.
 
 If a step fails, the steps that need it are `omitted`. The other steps and `finally` still run, and
 then the run fails. `continue_on_failure` and `depends` change this (`actors/core/dag/graph.py`).
@@ -12,8 +14,8 @@ then the run fails. `continue_on_failure` and `depends` change this (`actors/cor
 It takes:
 - `Advance` from `/runs` (`runs.py`) when the run or a step changes, a job ends or a timer is due.
 - `ExtendTxn` from a slot on a single node, or `HandOver` from a slot in a cluster. Both carry the
-  finish of a step's job, to which the actor adds its next decision. That only saves commits: a
-  finish that goes straight to the replica leads to `Advance`.
+  *finish*, the transaction that ends a step's job, and the actor adds its next decision to it. That
+  only saves commits: a finish that goes straight to the replica leads to `Advance`.
 - `Reconsider` from `/runs`, which periodically checks that no change was missed.
 - `Report` from anyone who wants to know the open steps.
 
@@ -54,21 +56,21 @@ from actors.store.replica_messages import ExtendTxn, HandOver, SubmitTxn
 
 
 class Reconsider(msgspec.Struct, frozen=True):
-    """Decide from the state alone; the sender has passed on all changes up to this revision."""
+    """Read the run anew, and decide. The sender has passed on all changes up to `revision`."""
 
     revision: int
 
 
 class Repaired(msgspec.Struct, frozen=True):
-    """To the home: something was due that no change had told."""
+    """To `/runs`, which counts these: `Reconsider` found a decision that had been missed."""
 
 
 class _GiveUp(msgspec.Struct, frozen=True):
-    """A timer: the hand-over may have been lost."""
+    """A timer: the `HandOver` to the scheduler may have been lost."""
 
 
 class PipelineRun(Entity[Step]):
-    """One per open run and node, at `/run/<id>`."""
+    """Advances one open run on one voter, at `/run/<id>`."""
 
     grows = True
 
@@ -78,11 +80,11 @@ class PipelineRun(Entity[Step]):
         self._handed_on: list[str] = []  # the attempts that the pending hand-over ends
 
     def read(self) -> None:
-        """Read where the run stands."""
+        """Read the run's steps from the store."""
         self._standing = dag.standing_of(self.view, self._run_id)
 
     def update(self, key: str, entry: Entry[Step]) -> None:
-        """Update what is kept of a step."""
+        """Update the cached state of a step."""
         self._standing.take(key, entry)
 
     def next(self, now_ms: int) -> Txn | None:
@@ -95,21 +97,21 @@ class PipelineRun(Entity[Step]):
         )
 
     def submit(self, txn: Txn) -> Effect:
-        """On a node alone, let the scheduler add the claim of a job that it makes."""
+        """Submit a decision. On a single node, let the scheduler add the claim of its new job."""
         if not is_alone(self.view):
             return super().submit(txn)
         return Ask(addresses.SCHEDULER, ExtendTxn(txn, grows=self.grows), None, timeout_s=None)
 
     @handles(ExtendTxn)
     def extend_txn(self, message: ExtendTxn, context: Context) -> Effects:
-        """Add what follows the end of a step's job, unless a decision is under way."""
+        """Add the next decision to a job's finish, unless another decision is pending."""
         both = self._extend(message.txn)
         if both is None:
             return [PassOn(addresses.SCHEDULER, message)]
         return [PassOn(addresses.SCHEDULER, ExtendTxn(both, self.grows, message.frees), "extended")]
 
     def _extend(self, finish: Txn) -> Txn | None:
-        """Return a finish together with the advance that follows it, which is then pending."""
+        """Return a finish combined with the next decision, and note that decision as pending."""
         after = ViewAfter(self.view, finish)
         advance = self._advance(after, self.clock.now_ms()) if self._submitted is None else None
         both = after.extend(advance) if advance is not None else None
@@ -119,7 +121,7 @@ class PipelineRun(Entity[Step]):
 
     @handles(HandOver)
     def handed_over(self, message: HandOver, context: Context) -> Effects:
-        """Add what follows the end of a step's job on any node, if this node owns the run."""
+        """Add the next decision to a job's finish from any node, if this node owns the run."""
         self._look_at_hand_over()
         is_owner = self._homes.rank(self._key) == 0
         may_extend = is_owner and hand_over.may_extend(self.view, message.txn, message.seen)
@@ -134,14 +136,14 @@ class PipelineRun(Entity[Step]):
         ]
 
     def in_turn(self) -> Effects:
-        """Decide in this node's turn. A hand-over that the view shows to be over doesn't block."""
+        """Decide when it is this node's turn, without waiting for a hand-over that has ended."""
         self._look_at_hand_over()
         return super().in_turn()
 
     def _look_at_hand_over(self) -> None:
         """End the wait for a hand-over once its attempt is gone: it has committed, or never will.
 
-        Its result wouldn't tell, because it can arrive before this node has applied the commit.
+        The response isn't enough, because it can arrive before this node has applied the commit.
         """
         if self._handed_on and not any(map(self.view.get, self._handed_on)):
             self._forget_hand_over()
@@ -186,7 +188,7 @@ class PipelineRun(Entity[Step]):
 
     @handles(Reconsider)
     def reconsider(self, message: Reconsider, context: Context) -> Iterator[Effect]:
-        """Decide from the state alone, and report what no change had told."""
+        """Read the run anew and decide. Tell `/runs` if that finds a missed decision."""
         self.read()
         is_news = message.revision == self.view.revision and self._submitted is None
         if self._homes.wait_ms(self._key) == 0:

@@ -7,9 +7,10 @@ gets new work. The gate grants nothing itself: the scheduler chooses among the c
 records the grant. The node's scheduler, slots and heartbeats read `cards` directly, and never wait
 for the probe.
 
-The gate stops no job either. A pause makes the cards `yielding`, and after `CardsChanged` the
-scheduler sends `Look` to the slots that hold GPUs. Each of them has its job supervisor kill the
-attempt, and the job returns to the queue without using a retry.
+By default, a game only keeps new jobs off a card, and running jobs continue. They must leave only
+if the card is `lost`, or `evicts` them because of a pause or the setting `foreign: evict`. The gate
+doesn't stop them itself. After `CardsChanged`, the scheduler sends `Look` to the slots that hold
+GPUs, and those kill their attempts. An evicted job returns to the queue without using a retry.
 
 A grant is part of the attempt's record, so it ends with the attempt at the latest, and survives a
 restart of the gate. A restarted gate has no cards until the next measurement. If the probe fails,
@@ -28,7 +29,8 @@ For example, the machine's owner starts a game while GPU jobs are queued:
 
 1. Measurements show that another program keeps the GPU busy, so the card becomes `yielding`.
    `actors/core/gpu/foreign.py` has the thresholds and the delays.
-2. The gate sends `CardsChanged` and emits `jobd:gpu:yielding`. The queued jobs wait.
+2. The gate sends `CardsChanged` and emits `jobd:gpu:yielding`. The queued jobs wait, and a job
+   that is already running continues.
 3. Some time after the game has ended, a measurement makes the card `ok` again.
 4. The gate sends `CardsChanged` and emits `jobd:gpu:ready`. The scheduler claims the next job.
 """
@@ -83,7 +85,7 @@ _CLOCK_STEP_S: Final = 60.0
 
 
 class _Look(msgspec.Struct, frozen=True):
-    """No measurement has come, but a pause may have begun or ended."""
+    """A timer: a pause may have begun or ended, even if no measurement has come."""
 
 
 class _Told(msgspec.Struct, frozen=True):
@@ -96,17 +98,17 @@ class _Recorded(msgspec.Struct, frozen=True):
 
 
 def _event_of(card: Card) -> str:
-    """Return the type of the event that says how a card is now."""
+    """Return the type of the event that announces a card's present state."""
     if card.state == "ok":
         return "jobd:gpu:unreturned" if card.reason else _READY
     return f"jobd:gpu:{card.state}"
 
 
 class Gpus(LoopActor):
-    """One per node. `cards` decides what a measurement means.
+    """A node's GPU gate. `cards` decides what a measurement means.
 
-    During an outage, an attempt stays in the view after it `has_ended`. `workers` returns the
-    node's GPU workers, each with its call.
+    `has_ended` says whether an attempt has exited, because during an outage it stays in the view.
+    `workers` returns the node's reused Python processes that hold a GPU, each with its call.
     """
 
     def __init__(
@@ -131,7 +133,7 @@ class Gpus(LoopActor):
         self._unused = UnusedGpus()
         self._recording: set[str] = set()  # the jobs with an undecided transaction
         self._workers = workers
-        self._told: dict[str, str] = {}  # the last event of each, empty: not taken
+        self._told: dict[str, str] = {}  # each card's last event, or "" if that didn't commit
         self._announced: tuple[Card, ...] = ()
         self._measured_offset_s: float | None = None
         self._measured_s: float | None = None
@@ -139,7 +141,7 @@ class Gpus(LoopActor):
 
     @property
     def cards(self) -> tuple[Card, ...]:
-        """The cards, as they were measured last; none where there is no GPU."""
+        """The cards as of the last measurement, with the pause applied. Empty without a GPU."""
         present = self._cards.present
         if present and self._has_slept:  # CUDA may be broken now, and overdue jobs start at once
             doubted = in_doubt if self._gained_s > _CLOCK_STEP_S else under_check
@@ -172,13 +174,13 @@ class Gpus(LoopActor):
         return gpu_load(mark_of(attempt), readings, self._running() if readings else {})
 
     def on_start(self) -> Effects:
-        """Have them measured."""
+        """Start the probe that measures the GPUs."""
         self._probe.open()
         return None
 
     @handles(Measured)
     def measured(self, message: Measured, context: Context) -> Effects:
-        """Take a measurement."""
+        """Update the cards from a new measurement."""
         if self._has_slept:
             self._announced = ()
         running, self._measured_offset_s = self._running(), self._clock_offset_s
@@ -192,7 +194,7 @@ class Gpus(LoopActor):
 
     @handles(Unmeasured)
     def unmeasured(self, message: Unmeasured, context: Context) -> Effects:
-        """Note that nobody can say how they are."""
+        """Cordon the cards, because the probe couldn't read the GPUs."""
         self._measured_offset_s = None
         self.meter.read((), {})
         self._unused.interrupt()
@@ -201,12 +203,12 @@ class Gpus(LoopActor):
 
     @handles(_Look)
     def look(self, message: _Look, context: Context) -> Effects:
-        """Follow the pause while the driver is silent."""
+        """Announce the start or the end of a pause, even while the driver doesn't respond."""
         return self._changed()
 
     @handles(Report)
     def report(self, message: Report, context: Context) -> Effects:
-        """Say how each card is, who holds it, and how old the measurement is."""
+        """Report each card's state and holders, and the age of the measurement."""
         cards, limit, since_s = self.cards, message.limit, self._measured_s
         report = GpusReport(
             cards=tuple([self._report_on(card, limit) for card in cards[:limit]]),
@@ -232,7 +234,10 @@ class Gpus(LoopActor):
         )
 
     def _holders_of(self, uuid: str) -> Iterator[CardHolder]:
-        """An idle worker is named by its last call, and measured under its own key."""
+        """Yield the attempts and the idle workers that hold a GPU.
+
+        An idle worker appears as its last call, but its use is measured under its own key.
+        """
         attempts = self._view.scan(keys.ATTEMPTS)
         held = [(k, k, e.record.gpus) for k, e in attempts if e.record.node == self._node]
         idle = [
@@ -246,7 +251,7 @@ class Gpus(LoopActor):
                 yield CardHolder(job_id, task, n, grant.memory_bytes, user != attempt, use)
 
     def _running(self) -> dict[int, Running]:
-        """Return the attempts of this node by their marks."""
+        """Return this node's running attempts, by the mark that identifies their processes."""
         found = {}
         for key, entry in self._view.scan(keys.ATTEMPTS):
             if entry.record.node == self._node and not self._has_ended(key):
@@ -299,13 +304,13 @@ class Gpus(LoopActor):
 
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Effects:
-        """See whether a transaction was committed."""
+        """Note whether a transaction has committed."""
         self._decided(message.tag, is_committed=isinstance(message.value, Committed))
         return None
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
-        """Tell it again with the next measurement."""
+        """Note that a transaction has failed, so that its event is emitted again."""
         self._decided(message.tag, is_committed=False)
         return None
 

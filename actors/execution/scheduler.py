@@ -4,8 +4,12 @@ Each node has one, at `/scheduler`, and none of them leads. Every scheduler sees
 the change feed, computes a placement across all nodes, and claims the work placed on its own node.
 It claims work placed on another node only if that node doesn't. A claim is a transaction, so if two
 nodes claim the same work, the store gives one of them a conflict. `actors/core/placement.py` ranks
-the nodes that have room for a job. Jobs go by priority, which rises as they wait, and then in the
-order of submission (`actors/core/scheduling/pending.py`). A job that fits no node is skipped.
+the nodes that have room for a job.
+
+Jobs start in order of priority, and then of submission (`actors/core/scheduling/pending.py`).
+Waiting raises a priority, but only up to 89. Later jobs pass a job that fits no node, but a GPU job
+that has waited for a minute begins to keep freed capacity for itself. A job may also displace idle
+servers or, with `preempt`, other jobs. It then records a reservation of their room in the store.
 
 If the scheduler crashes, the slots, the links to job supervisors and the node's agent restart with
 it (`parent.py`), while running jobs continue. The agent opens a new session, so no earlier claim
@@ -24,18 +28,20 @@ It takes:
 It sends:
 - `SubmitTxn` to the replica, with a claim or a reservation.
 - `Begin` to a slot for a new attempt, and `Look` when the store has news about that attempt.
-- `Serve` and `MakeRoom` to the servers' actor, and `Wake` and `Dismiss` to job supervisors' links.
+- `Serve` and `MakeRoom` to the actor that watches and stops this node's servers (`servers.py`).
+- `Wake` and `Dismiss` to the links to job supervisors, to start a supervisor or end an idle worker.
 
 For example, a job is waiting in a cluster while this node's only slot is in use:
 
 1. The slot's attempt ends, and the slot sends `SlotFree`.
-2. `decide` places the job on this node, reserves the slot, and submits the claim.
+2. `decide` places the job on this node, marks the slot as taken, and submits the claim.
 3. The claim commits, which creates the attempt and makes the job `running`. After a conflict, the
    slot would be free for the next job instead.
 4. The feed shows the attempt, and the scheduler sends `Begin` to the slot, which starts it.
 
-A single node usually claims sooner: right behind the finish, which arrives in an `ExtendTxn`. The
-new attempt then gets another slot actor, while the old one cleans up (`scheduling/claimer.py`).
+A single node usually doesn't wait for `SlotFree`. The transaction that ends an attempt passes
+through the scheduler in an `ExtendTxn`, and the next claim follows it at once. A spare slot actor
+takes the new attempt while the old actor cleans up (`scheduling/claimer.py`).
 
 This file routes the messages, and `decide` lists the steps. The parts in `scheduling/` do the work.
 """
@@ -112,7 +118,7 @@ class DisksMeasured(msgspec.Struct, frozen=True):
 
 
 class AttemptsWait(msgspec.Struct, frozen=True):
-    """The complete set of scripts that lend their slots while they wait for a job or broadcast."""
+    """All JavaScript attempts that lend their slots while they wait for a job or a broadcast."""
 
     attempts: frozenset[str]
 
@@ -134,7 +140,7 @@ class _LookAtWaits(msgspec.Struct, frozen=True):
 
 
 class _Turn(msgspec.Struct, frozen=True):
-    """A timer: other nodes' turn to claim has passed, or a reservation or a wait has ended."""
+    """A timer: another node has missed its turn to claim, or a reservation or a wait has ended."""
 
 
 def _decide_in(delay_s: float, key: str) -> Effect:
@@ -142,15 +148,17 @@ def _decide_in(delay_s: float, key: str) -> Effect:
 
 
 class Scheduler(StoreActor):
-    """The node has `total`, and the slots that executors offer beside it.
+    """Claims work for one node.
 
-    There are `slots` slot actors, and `add_slot` starts another with the given number. The other
-    functions read what the node's other actors know (see `assembly.py`).
+    `total` is the node's capacity, and `offers` has the further slots that only one executor's jobs
+    can use. There are `slots` slot actors, and `add_slot` starts another with the given number. The
+    other functions read what the node's other actors know (see `assembly.py`).
     """
 
-    mailbox_limit = 100_000  # more than the doors let wait: what a slot tells must not be dropped
+    # The API admits fewer requests than this, so they can't crowd out a slot's message.
+    mailbox_limit = 100_000
     is_urgent = True
-    grows = True  # an attempt writes a log and an output
+    grows = True  # claims need disk space, because an attempt writes a log and an output
     follows = FOLLOWED_KINDS
 
     def __init__(
@@ -198,7 +206,10 @@ class Scheduler(StoreActor):
     # -- the decision
 
     def decide(self, *, with_queue: bool = False) -> Iterator[Effect]:
-        """Claim whatever can start now. `with_queue` makes room for ordinary waiting jobs, too."""
+        """Claim whatever can start now.
+
+        With `with_queue`, also make room for ordinary waiting jobs, which is more expensive.
+        """
         if self.next_is(Answered) and not with_queue:
             return  # a commit answers many claims at once, and the last response decides for all
         yield from self._update_queue()
@@ -257,7 +268,7 @@ class Scheduler(StoreActor):
 
     def landed(self, entity: str) -> None:
         """Free the slot of a claim whose attempt was over before the feed showed it."""
-        if entity in self._slots:  # else the attempt has it
+        if entity in self._slots:  # otherwise the slot has passed from the claim to its attempt
             self.refused(entity)
 
     def refused(self, entity: str) -> None:
@@ -270,7 +281,7 @@ class Scheduler(StoreActor):
     @handles(SlotFree)
     def slot_free(self, message: SlotFree, context: Context) -> Effects:
         """Free a slot whose attempt has been cleaned up."""
-        if message.attempt in self._slots:  # else it is for an earlier instance of this actor
+        if message.attempt in self._slots:  # otherwise it was meant for a scheduler that crashed
             self._has_new_room |= message.attempt not in self._slots.ending
             self._slots.free(message.attempt)
         return self._use_new_room(SlotFree)
@@ -283,14 +294,14 @@ class Scheduler(StoreActor):
 
     @handles(LookAtSlots)
     def look_at_slots(self, message: LookAtSlots, context: Context) -> Effects:
-        """Ask all slots to compare again, because a drain or a cordon has changed."""
+        """Have all slots check their attempts again, because a drain or a cordon has changed."""
         return self._dispatcher.look_at_all()
 
-    # -- transactions of others
+    # -- other actors' transactions
 
     @handles(ExtendTxn)
     def extend_txn(self, message: ExtendTxn, context: Context) -> Iterator[Effect]:
-        """Add a claim of the job that a transaction creates, or claim behind the attempt it ends.
+        """Claim the job that a transaction creates, or the next job if it ends an attempt.
 
         Only a single node does this. In a cluster, all nodes have to place work from the same view.
         """
@@ -357,7 +368,7 @@ class Scheduler(StoreActor):
 
     @handles(CardsChanged)
     def cards_changed(self, message: CardsChanged, context: Context) -> Effects:
-        """Claim work that waited for a GPU, and ask the slots with GPUs whether they must yield."""
+        """Claim work that waited for a GPU, and have slots check whether they may keep theirs."""
         return [*self._dispatcher.look_at_gpu_holders(), *self.decide()]
 
     @handles(CardsWithheld)
@@ -387,7 +398,7 @@ class Scheduler(StoreActor):
 
     @handles(GpuWorkers)
     def workers_reported(self, message: GpuWorkers, context: Context) -> Iterator[Effect]:
-        """Take the list of GPU workers. Most lists only name a worker's next call."""
+        """Note the node's GPU workers, and plan again if one has come, is leaving or has gone."""
         workers = self._own.workers
         before = {(worker.key, worker.is_leaving) for worker in workers.listed}
         workers.report(message.workers)
@@ -396,14 +407,14 @@ class Scheduler(StoreActor):
 
     @handles(PoolOffered)
     def pool_offered(self, message: PoolOffered, context: Context) -> Iterator[Effect]:
-        """Note a pool's limits and state. With a new epoch, adopt the pool's attempts."""
+        """Note a pool's limits and state. If this node has taken it over, adopt its attempts."""
         self._slots.offer_pool(message.pool, message.room)
         yield from self._dispatcher.adopt(message.pool, message.epoch)
         yield from self.decide()
 
     @handles(StartedInPool)
     def started_in_pool(self, message: StartedInPool, context: Context) -> Effects:
-        """Hand over more attempts, since fewer wait in their pool."""
+        """Claim more work for a pool, because fewer attempts are now waiting in it."""
         for attempt in message.attempts:
             self._slots.started(attempt)
         return None if self.next_is(StartedInPool) else self.decide()
@@ -412,20 +423,20 @@ class Scheduler(StoreActor):
 
     @handles(AttemptsWait)
     def attempts_wait(self, message: AttemptsWait, context: Context) -> Effects:
-        """Claim for the slots that are lent now."""
+        """Claim work for the slots that waiting JavaScript attempts lend."""
         self._lender.scripts_wait(message.attempts)
         return self.decide()
 
     @handles(WaitsChanged)
     def waits_changed(self, message: WaitsChanged, context: Context) -> Iterator[Effect]:
-        """Claim for the slots that functions have lent. Most reports only follow a new poll."""
+        """Claim work for the slots that waiting functions lend, if their waits have changed."""
         if message.waits != self._slots.reported_waits:
             yield from self._lender.requests_wait(message.waits)
             yield from self.look_at_waits(_LookAtWaits(), context)
 
     @handles(_LookAtWaits)
     def look_at_waits(self, message: _LookAtWaits, context: Context) -> Iterator[Effect]:
-        """Look for borrowers, which is too expensive to do after every change."""
+        """Find jobs that may borrow a slot, which is too expensive to do after every change."""
         yield from self.read_feed()
         self._lender.look_for_borrowers()
         yield from self.decide()
@@ -434,7 +445,7 @@ class Scheduler(StoreActor):
 
     @handles(StallFound)
     def stall_found(self, message: StallFound, context: Context) -> Effects:
-        """Keep the queue from walking into the same stall again."""
+        """Let fewer calls of these functions run at once, so that they don't stall again."""
         self._calls.cap(message.functions)
         return self.decide()
 
@@ -448,7 +459,7 @@ class Scheduler(StoreActor):
 
     @handles(ReportAttempt)
     def report_attempt(self, message: ReportAttempt, context: Context) -> Effects:
-        """Let the attempt's slot respond. Its record may name another slot."""
+        """Pass the request to the attempt's slot, which may not be the one in its record."""
         if message.attempt not in self._slots:
             return [Fail(context.reply, NotFound("no slot holds this attempt"))]
         return [PassOn(addresses.slot(self._slots.slot_of(message.attempt)), Report())]

@@ -1,26 +1,28 @@
 """The executor slot: the actor that takes one attempt from its claim to its cleanup.
 
-The scheduler claims an attempt and gives it to a free slot. The slot has it run by the job
-supervisor, a separate process that outlives the node's, and records how it ended. Whenever the
-attempt changes in the store or at the job supervisor, the slot compares the two and takes the next
-step: start, watch, kill, finish, report as lost, or release. `slot_action` decides which.
+The scheduler claims an attempt and gives it to a free slot. The slot passes the attempt to the job
+supervisor, a separate process that keeps running when the node restarts. Whenever the attempt
+changes in the store or at the job supervisor, the slot compares the two and takes the next step:
+start, watch, kill, finish, report as lost, or release. `slot_action` decides which. The *finish* is
+the transaction that records how the attempt ended.
 
 So a slot keeps nothing that must survive a restart. It gets `Begin` again, and finds the attempt
 still running, or its exit record. The parts of an attempt are in `attempt/`.
 
-If the node is lost, another node's controller for jobs gives the attempt up after `node_lost.wait`.
-By default, that requeues an idempotent job and counts as a failure of any other. If the node
-returns later, its agent stops the attempt.
+If the node is lost, another node gives the attempt up after `node_lost.wait`. It may wait longer if
+the job has a checkpoint or fits no other node (`actors/core/cluster/absence.py`). By default, an
+idempotent job is then requeued, and any other job's attempt has failed. If the node returns later,
+its agent stops the attempt.
 
 A cancel flags the running job in the store. The scheduler sees that and sends `Look`, the slot
 sends `Kill`, and the exit record leads to the finish as usual. A node that is cut off starts
 nothing, but still kills attempts: for a cancel, to give up a GPU, or for `on_isolation: stop`. Such
 a node can't commit, so `local_stop_keeper.py` keeps a cancel or a GPU pause and records it later.
 
-If a failed job has retries left and its policy covers the failure, the finish makes it `scheduled`
-and sets a due time. By default, the policy covers timeouts too, and the delay grows exponentially.
-Some failures, such as invalid input, are never retried (`actors/core/job/waiting/retry.py`). At the
-due time, the controller for jobs (`actors/controllers/jobs.py`) queues the job again.
+By default, a job has no retries. If its `retry` policy allows another attempt after a failure or a
+timeout, the finish makes the job `scheduled`, and sets a due time. At that time, the controller for
+jobs (`actors/controllers/jobs.py`) queues the job again. Some failures, such as invalid input, are
+never retried (`actors/core/job/waiting/retry.py`).
 
 It takes:
 - `Begin`, `Look`, `CutOff` and `MachineStops` from the scheduler.
@@ -35,12 +37,13 @@ It sends:
 
 For example, a job prints a line and exits:
 
-    the slot takes              and sends                 its phase is then
-    Begin                       Follow                    connecting
-    HeldNow: unknown            Start                     starting, running
-    HeldNow: exited             Archive, the finish       recording
-    the responses to both                                 releasing
-    Look: the attempt is gone   Ack, SlotFree             free
+    the slot takes                    and sends              its phase is then
+    Begin                             Follow                 connecting
+    HeldNow: unknown                  Start                  starting, running
+    HeldNow: exited                   Archive, the finish    recording
+    Answered: the log is archived     nothing                recording
+    Answered: the finish committed    nothing                releasing
+    Look: the attempt is gone         Ack, SlotFree          free
 
 The release needs the log to be archived, if there is one, and the attempt to be gone from the
 store. It doesn't wait for the response to the finish.
@@ -107,13 +110,13 @@ class Begin(msgspec.Struct, frozen=True):
 
 
 class Look(msgspec.Struct, frozen=True):
-    """The attempt or its job has changed in the state."""
+    """The attempt or its job has changed in the store."""
 
     system_lane: ClassVar[bool] = True
 
 
 class CutOff(msgspec.Struct, frozen=True):
-    """Whether the node has been out of contact with a majority for long: it must start nothing."""
+    """Whether the node has long been unable to reach a majority, and so must start nothing."""
 
     system_lane: ClassVar[bool] = True
     is_cut_off: bool
@@ -181,12 +184,12 @@ class ExecutorSlot(LoopActor):
         self.attempt: SlotAttempt | None = None
 
     def on_start(self) -> Effects:
-        """Note since when the slot is free."""
+        """Note the time at which the slot became free."""
         self._free_since_s = self.clock.monotonic_s()
         return None
 
     def on_stop(self) -> None:
-        """Stop guarding the job folder. The next slot or the agent takes the attempt over."""
+        """Stop guarding the job folder. The restarted slot or the agent takes the attempt over."""
         if self.attempt is not None and self.attempt.files is not None:
             self.attempt.files.leave_slot()
 
@@ -287,7 +290,7 @@ class ExecutorSlot(LoopActor):
             free_s = round(now_s - self._free_since_s, 3)
             return [Reply(context.reply, SlotReport(phase="free", phase_s=free_s))]
         report = attempt.report(now_s)
-        # Only the link knows of the start, because a message about each would slow all jobs.
+        # Only the link knows whether the attempt has started. Telling the slot would slow all jobs.
         if attempt.phase in ("starting", "running"):
             return [PassOn(attempt.supervisor.address, ReportStart(attempt.key, report))]
         return [Reply(context.reply, report)]
@@ -377,7 +380,7 @@ class ExecutorSlot(LoopActor):
         except Unavailable:
             yield After(_RETRY_S, Look(), key="look")
             return
-        if supervisor.held is None and not adopts:  # else it may be running, with earlier values
+        if supervisor.held is None and not adopts:  # else it may be running with older secrets
             attempt.secrets.launched(launch)
         attempt.batch = None  # the launch has the records now
         yield supervisor.start(launch)
@@ -395,7 +398,7 @@ class ExecutorSlot(LoopActor):
                 launch = attempt.files.given_to(launch)
         except Unavailable:
             raise
-        except Exception as error:  # after a crash, the slot would be given the same attempt
+        except Exception as error:  # crashing wouldn't help: the slot would get this attempt again
             self.report_failure(attempt.key, error)
             launch = Launch(argv=("",), refusal=_NOT_PREPARED)
         if attempt.spec.placement.pool is None:
@@ -438,7 +441,7 @@ class ExecutorSlot(LoopActor):
         yield from self._end(attempt, ending)
 
     def _report_lost(self, attempt: SlotAttempt) -> Iterator[Effect]:
-        """End an attempt of a dead supervisor. One that was still fetching files starts again."""
+        """End an attempt whose supervisor has died. If it was still fetching files, requeue it."""
         files = attempt.files
         if files is not None and files.has_run == "unknown":
             yield from files.look()

@@ -3,18 +3,18 @@
 Each node has one, at `/replica`, to which the node's other actors submit transactions. Consensus
 (`actors/core/consensus`) puts the transactions of all nodes in one order, and every replica applies
 them in that order. A transaction commits only if the keys that it checks are still as its author
-saw them. The replica stamps each with the node's session and a sequence number, so that a repeat is
-applied only once. Other actors read the applied state directly, without a message.
+saw them. The replica stamps each transaction with the node's session and a sequence number, so that
+a repeat is applied only once. Other actors read the applied state directly, without a message.
 
-While too few voters are reachable, transactions wait, and a node that is cut off rejects the API's
-writes. The replica is never restarted alone: its crash ends the node's process, and the next start
-recovers from the on-disk state and the log.
+Only the nodes that are *voters* take part in consensus. Without a majority of them, transactions
+wait, and a node that is cut off rejects the API's writes. The replica is never restarted alone: its
+crash ends the node's process, and the next start recovers from the on-disk state and the log.
 
 It takes:
 - `SubmitTxn` from the API and other actors. It responds once the transaction is durable and
   applied, with `Committed`, `Conflict`, or `Stale` if the node's session has ended.
 - `Subscribe` from an actor that follows the change feed, and `Barrier` before a linearizable read.
-- `Packet` from other replicas, and `Forward` from a worker, which has no vote.
+- `Packet` from other replicas, and `Forward` from a worker, which is a node without a vote.
 - `Synced` or `NotSynced` from the log's writer, and `DiskRoom` from the actor that watches disks.
 - `ChangeEpoch` to change the membership, `Settle` before a clean stop, and `Report`.
 
@@ -101,7 +101,7 @@ from actors.store.replica_messages import (
 __all__ = ["ConsensusReplica", "Nudge", "Published", "Settle", "SubmitTxn", "Subscribe"]
 
 _log: Final = logging.getLogger(__name__)
-_IMAGE_EVERY_S: Final = 0.25  # a short job's changes become one row, its attempt none
+_IMAGE_EVERY_S: Final = 0.25  # so a short job is written once, and its attempt never
 _RETRY_S: Final = 1.0
 
 
@@ -110,7 +110,7 @@ class _WriteImageNow(msgspec.Struct, frozen=True):
 
 
 class _Waiter(msgspec.Struct, frozen=True):
-    """The caller that waits for a ticket. A remote caller also gets the revision."""
+    """The caller that waits for a numbered request. A remote caller also gets the revision."""
 
     reply: ReplyTo
     is_remote: bool = False
@@ -124,7 +124,7 @@ class ConsensusReplica(LoopActor):
     begins.
     """
 
-    mailbox_limit = 65_536  # the group's own queue is the bound that answers Busy
+    mailbox_limit = 65_536  # the group's queue is shorter, and responds with Busy when full
     is_urgent = True
 
     def __init__(
@@ -152,14 +152,14 @@ class ConsensusReplica(LoopActor):
         self._early: list[tuple[SubmitTxn, Context]] = []  # submitted before there is a session
         self._forwarding = Forwarding(node, is_linked)
         self._ignored: dict[str, int] = {}  # node → its incarnation that contradicted this replica
-        self._still_ignored: set[str] = set()  # no later process of these has been heard
+        self._still_ignored: set[str] = set()  # those that haven't restarted since
         self._subscribers = Subscribers()
         self._backlog = backlog
         self._write_is_due = False
         self._settling: list[ReplyTo] = []
         self._full_since: float | None = None
         self._has_room = True
-        self._tick_ms = 0  # how soon the armed tick comes, 0 while none is armed
+        self._tick_ms = 0  # the delay of the pending `Tick`, or 0 if there is none
 
     @property
     def read_only(self) -> str | None:
@@ -207,7 +207,7 @@ class ConsensusReplica(LoopActor):
 
     @handles(SubmitTxn)
     def submit(self, message: SubmitTxn, context: Context) -> Iterator[Effect]:
-        """Stamp and order a transaction."""
+        """Stamp a transaction with the session, and submit it to consensus."""
         assert context.reply is not None, "SubmitTxn is an ask"
         if self._session == 0 and not message.opens_session:
             if len(self._early) < limits.PENDING_TXNS:
@@ -251,7 +251,7 @@ class ConsensusReplica(LoopActor):
 
     @handles(ChangeEpoch)
     def change_epoch(self, message: ChangeEpoch, context: Context) -> Iterator[Effect]:
-        """Order a change of membership."""
+        """Submit a change of membership to consensus."""
         assert context.reply is not None, "ChangeEpoch is an ask"
         ticket = self._wait(context.reply)
         yield from self._step(Reconfigure(ticket, message.txn, message.epoch))
@@ -292,7 +292,7 @@ class ConsensusReplica(LoopActor):
 
     @handles(Forward)
     def forward(self, message: Forward, context: Context) -> Iterator[Effect]:
-        """Order a worker's transaction, or tell it the revision that its read must wait for."""
+        """Submit a worker's transaction, or tell the worker which revision a read must wait for."""
         assert context.reply is not None, "Forward is an ask"
         if message.txn is not None and (full := self._full(grows=False)):
             yield Fail(context.reply, full)
@@ -322,7 +322,7 @@ class ConsensusReplica(LoopActor):
         for ticket in self._forwarding.shown(self._state.revision):
             yield from self._answer(ticket, None)
 
-    # -- what the log, the detector and the clock say
+    # -- messages from the log, the failure detector and the clock
 
     @handles(Synced)
     def synced(self, message: Synced, context: Context) -> Iterator[Effect]:
@@ -428,10 +428,10 @@ class ConsensusReplica(LoopActor):
         self._subscribers.add(context.sender, message.kinds, self._state.revision)
         return [Tell(context.sender, Nudge())]
 
-    # -- the image, written behind
+    # -- the image, or on-disk state, which is written in the background
 
     def _image_soon(self) -> Iterator[Effect]:
-        # Armed once: commits that come faster than the timer must not put it off forever.
+        # The timer is set only once, so that a steady flow of commits can't postpone it forever.
         if not self._write_is_due and not self._backlog.is_writing and self._backlog:
             self._write_is_due = True
             yield After(_IMAGE_EVERY_S, _WriteImageNow(), key="image")

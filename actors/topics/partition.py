@@ -1,14 +1,16 @@
-"""The stream partition: the actor that keeps one replica (`copy`) of a partition of a topic.
+"""The stream partition: the actor that keeps one copy of a partition of a topic.
 
 A partition is an ordered log of records. Each node with a copy has this actor, at
 `/partition/<id>`. One of them is the owner, which serves requests, and the others follow its log.
-The records bypass the store, which holds only the grant: the owner, its epoch and the nodes with
-copies. If the owner's node fails, another copy takes over by committing a grant with a new epoch.
+The records bypass the store, which holds only the *grant*: the owner, the nodes with copies, and
+the *epoch*, a number that rises with each new owner. If the owner's node fails, another copy takes
+over by committing a new grant, and keeps every acknowledged record. Messages for users call a copy
+a replica, but it has nothing to do with the store's actor of that name.
 
 The actor starts no jobs. A consumer (`actors/controllers/consumers.py`) fetches records for that,
-and keeps a cursor in the store. The cursor passes records once their job has succeeded or committed
-them, so a record may be processed twice. A failed batch is halved until the bad record is alone,
-which by default then becomes a dead letter (`actors/core/consumer/advance.py`).
+and keeps a cursor in the store. The cursor moves past a record only once its job has succeeded or
+has reported the record as done, so a record may be processed twice. A failed batch is halved until
+the bad record is alone, and by default that record is then set aside as a dead letter.
 
 It takes:
 - `Produce`, `Fetch`, `Describe` and `OffsetAt` from a topic router, which finds the owner.
@@ -29,13 +31,13 @@ For example, a client appends a batch to a partition with three copies:
 4. Only now are the records visible, so a `Fetch` that was waiting for them gets its response.
 
 Rules of this file:
-- The actor does nothing until the node's session is in the view, and accepts only epochs that are
-  in the view. It therefore removes its replica only when no accepted epoch still relies on it.
-- A replica responds only with durable data, and only after all the writes requested before.
+- An outdated view of the store must never make the actor delete a copy that an owner relies on. So
+  the actor waits until its view has the node's session, and accepts no epoch that the view lacks.
+- A copy responds only with durable data, and only after all earlier writes have finished.
 - After a failed write, the actor discards its in-memory state, as if it had crashed.
-- A replica that finds damage keeps its files and repairs them from other replicas. Reads wait for
-  the first repair attempt. If that fails and another replica may have the batches, an owner hands
-  over its ownership.
+- A copy that finds damage keeps its files, and repairs them from other copies. Reads wait for the
+  first repair attempt. If that fails and another copy may have the batches, an owner hands over its
+  ownership.
 """
 
 from __future__ import annotations
@@ -95,7 +97,7 @@ class Look(msgspec.Struct, frozen=True):
 
 
 class _Retry(msgspec.Struct, frozen=True):
-    """Try again what failed: a write, a transaction, or the reading of ids."""
+    """A timer: repeat a failed request, such as a write or a transaction."""
 
     what: str
 
@@ -109,14 +111,14 @@ class _Upkeep(msgspec.Struct, frozen=True):
 
 
 class _Task(NamedTuple):
-    """The tag of the partition's own questions, of which each kind has one at a time."""
+    """The tag of a request that this actor has sent. Only one of each kind is open at a time."""
 
     what: str
     epoch: int = 0
 
 
 class Partition(LoopActor):
-    """An entity. Without a copy it has no timer, and goes when it is idle."""
+    """One partition on one node. Without a copy, the actor sets no timer, and stops when idle."""
 
     mailbox_limit = limits.TOPIC_REQUESTS
 
@@ -125,8 +127,8 @@ class Partition(LoopActor):
         self._local = local
         self._id = partition
         self._key = keys.partition(partition)
-        self._revision = -1  # of the grant
-        self._grant: Grant | None = None  # None also when this node is not one of its nodes
+        self._revision = -1  # the grant's revision in the store
+        self._grant: Grant | None = None  # also None if the grant doesn't name this node
         self._plan: grants.GrantPlan | None = None
         self._copy: Copy | None = None
         self._afresh = False  # the files are to be removed
@@ -136,7 +138,7 @@ class Partition(LoopActor):
         self._serving: Serving | None = None
         self._heir = ""
         self._tasks: set[str] = set()
-        self._answers: list[ReplyTo | None] = []  # that wait for the next write
+        self._answers: list[ReplyTo | None] = []  # the responses that wait for the next write
         self._answers_writing: list[ReplyTo | None] = []
         local.release(partition)
         local.note_damage(partition, ())
@@ -144,7 +146,7 @@ class Partition(LoopActor):
     # -- the store
 
     def on_start(self) -> Effects:
-        """Find out what the partition is to this node."""
+        """Find out whether this node is the owner, a follower or neither."""
         return [*self._follow(), *self._advance()]
 
     @handles(Look)
@@ -153,7 +155,7 @@ class Partition(LoopActor):
         return self.on_start()
 
     def _follow(self) -> Iterator[Effect]:
-        """Take what the view says."""
+        """Read the grant, and become the owner, resign or drop the copy accordingly."""
         local = self._local
         if self._revision < 0 and local.session is None:
             return
@@ -190,7 +192,7 @@ class Partition(LoopActor):
         self._local.release(self._id)
 
     def _forget(self) -> Iterator[Effect]:
-        """Drop all that is in memory of the copy."""
+        """Discard the copy's in-memory state, and fail the requests that wait for it."""
         yield from self._resign()
         error = Unavailable("the partition's replica is not available on this node")
         yield from [Fail(reply, error) for reply in (*self._answers_writing, *self._answers)]
@@ -200,7 +202,7 @@ class Partition(LoopActor):
     # -- every step ends here
 
     def _advance(self) -> Iterator[Effect]:
-        """Do all that is due now."""
+        """Acknowledge, replicate and write batches, and change the grant, as far as needed."""
         owner, copy = self._owner, self._copy
         self._local.note_damage(self._id, self._damage)
         if owner is not None and copy is not None and self._replication is not None:
@@ -217,7 +219,7 @@ class Partition(LoopActor):
         yield from self._change_grant()
 
     def _persist(self) -> Iterator[Effect]:
-        """Write what is to be written, or read the state of a copy that is not in memory."""
+        """Send the pending writes to the journal, or load a copy that is not in memory."""
         copy = self._copy
         if "write" in self._tasks:
             return
@@ -281,7 +283,7 @@ class Partition(LoopActor):
 
     @handles(Report)
     def report(self, message: Report, context: Context) -> Effects:
-        """Say how far this replica has got and, on the owner, how far the others have."""
+        """Say how far this copy has got and, on the owner, how far the others have."""
         entry, copy = self._local.view.get(self._key), self._copy
         if entry is None:
             return [Fail(context.reply, NotFound("its node doesn't know this partition"))]
@@ -307,7 +309,7 @@ class Partition(LoopActor):
 
     @handles(Seal, AppendBatches)
     def follow_owner(self, message: Seal | AppendBatches, context: Context) -> Iterator[Effect]:
-        """Promise or append, and answer once that is durable."""
+        """Accept the owner's epoch or append its batches, and respond once that is durable."""
         yield from self._catch_up()
         copy, grant = self._copy, self._grant
         if copy is None or grant is None or message.epoch > grant.epoch:
@@ -348,7 +350,7 @@ class Partition(LoopActor):
             yield from serving.produce(message, reply)
             self._local.count_unacknowledged(self._id, owner.tail_bytes)
             if self.next_is(Produce):
-                yield After(0, _Advance(), key="advance")  # in case the next has expired
+                yield After(0, _Advance(), key="advance")  # the next request may have expired
                 return
         yield from self._advance()
 
@@ -364,12 +366,12 @@ class Partition(LoopActor):
 
     @handles(WaitIsOver)
     def wait_is_over(self, message: WaitIsOver, context: Context) -> Effects:
-        """Answer a fetch without a record."""
+        """Respond to a `Fetch` whose wait has ended without new records."""
         return self._serving.give_up(message.number) if self._serving is not None else None
 
     @handles(PauseIsOver)
     def pause_is_over(self, message: PauseIsOver, context: Context) -> Iterator[Effect]:
-        """Ask a copy again."""
+        """Resume sending to a follower after a pause."""
         yield from self._catch_up()
         if self._replication is not None:
             self._replication.resume(message.node)
@@ -379,7 +381,7 @@ class Partition(LoopActor):
 
     @handles(_Upkeep)
     def upkeep(self, message: _Upkeep, context: Context) -> Iterator[Effect]:
-        """The owner applies retention for all; each copy mends and compacts its own log."""
+        """Repair or compact this copy's log. The owner also applies retention for all copies."""
         yield from self._catch_up()
         copy, owner, grant = self._copy, self._owner, self._grant
         if copy is not None and grant is not None:
@@ -398,7 +400,8 @@ class Partition(LoopActor):
 
     def _retain(self, owner: Owner, copy: Copy, topic: Topic, now_ms: int) -> Iterator[Effect]:
         for node in owner.grant.nodes if topic.compact or self._damage or owner.damaged else ():
-            owner.ask_again(node)  # it compacts and lends as far as it knows to be acknowledged
+            # A follower compacts and shares only the records that it knows to be acknowledged.
+            owner.ask_again(node)
         is_limited = topic.retention_ms or topic.retention_bytes
         if is_limited and (held := self._held(copy)) > copy.log.start:
             since_ms = now_ms - topic.retention_ms if topic.retention_ms else 0
@@ -406,16 +409,16 @@ class Partition(LoopActor):
             yield from self._begin("retain", addresses.TOPIC_READER, asked)
 
     def _held(self, copy: Copy) -> int:
-        """Return the first offset that must stay as it is: a job's, or one not acknowledged."""
+        """Return the first offset to keep, because a job needs it or it isn't acknowledged yet."""
         cursors = [entry.record for _, entry in self._local.view.scan(keys.cursor(self._id, ""))]
         in_jobs: list[int] = [cursor.offset for cursor in cursors if cursor.job]
         return min([copy.acknowledged, copy.durable.end, *in_jobs])
 
-    # -- answers
+    # -- responses
 
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Iterator[Effect]:
-        """Take an answer; one of an earlier epoch no longer counts."""
+        """Handle a response. A response from an earlier epoch no longer counts."""
         yield from self._catch_up()
         tag, value = message.tag, message.value
         if isinstance(tag, Mending | Lending):
@@ -456,7 +459,7 @@ class Partition(LoopActor):
 
     def _written(self, stored: LogState) -> Iterator[Effect]:
         if self._afresh or self._grant is None:
-            return  # it is the state of files that are to go
+            return  # this state describes files that are about to be removed
         if self._copy is not None:
             self._copy.durable = stored
             yield from self._report(self._answers_writing)
@@ -520,7 +523,7 @@ class Partition(LoopActor):
 
     @handles(_Retry, _Advance)
     def retry(self, message: _Retry | _Advance, context: Context) -> Iterator[Effect]:
-        """Do what had to wait."""
+        """Continue after a timer, and repeat the failed request if there is one."""
         if isinstance(message, _Retry):
             self._tasks.discard(message.what)
         yield from self._catch_up()
