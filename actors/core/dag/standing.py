@@ -10,7 +10,6 @@ from collections import Counter
 
 from actors.core.store.txn import ABSENT, Check
 from actors.core.store.view import Entry, View
-from actors.core.text.unmatched import unmatched_in
 from actors.model import keys
 from actors.model.cache import CACHED
 from actors.model.notice import StoredNotice
@@ -26,7 +25,6 @@ class Census:
         self.cached = 0
         self.warned = 0
         self.failed: tuple[int, Step] | None = None  # the first that was seen, to tell why
-        self.unmatched: tuple[int, str] | None = None  # the first that lacks an artifact
         self.warnings: tuple[int, tuple[StoredNotice, ...]] | None = None  # of the first with any
 
     def copy(self) -> Census:
@@ -34,7 +32,7 @@ class Census:
         other = Census()
         other.states, other.open = self.states.copy(), dict(self.open)
         other.warned, other.failed, other.cached = self.warned, self.failed, self.cached
-        other.unmatched, other.warnings = self.unmatched, self.warnings
+        other.warnings = self.warnings
         return other
 
     @property
@@ -51,9 +49,6 @@ class Census:
         self.cached += after.reason == CACHED
         if after.state == "failed" and self.failed is None:
             self.failed = index, after
-        if after.state == "succeeded" and (notes := unmatched_in(after.detail)):
-            found = index, notes[0]
-            self.unmatched = min(found, self.unmatched or found)
         if after.warnings and (self.warnings is None or index <= self.warnings[0]):
             self.warnings = index, after.warnings
         if after.state in STEP_TERMINAL:

@@ -12,13 +12,13 @@ from actors.core.dag.missing_values import bounded, prefixed
 from actors.core.dag.standing import Census
 from actors.core.dag.states import move_step
 from actors.core.dag.step_start import needed_of
+from actors.core.dag.unmatched_notes import note_of_job, note_of_map
 from actors.core.dag.verdict import why_it_ended
 from actors.core.dag.wait import awaited
 from actors.core.job.output import output_notice
 from actors.core.job.stopping.failure_text import failure_text
 from actors.core.job.work import brief
 from actors.core.store.view import View
-from actors.core.text.unmatched import unmatched_note
 from actors.model import keys
 from actors.model.cache import CACHED
 from actors.model.job import TERMINAL
@@ -46,15 +46,10 @@ def _by_job(view: View, step: Step, now_ms: int) -> Step | None:
     state: StepState = job.state if job.state in ("succeeded", "cancelled") else "failed"
     detail = failure_text(job) if state == "failed" else job.detail
     if state == "succeeded" and (job.tasks > 1 or job.reason == CACHED):  # no attempt's detail
-        detail = "; ".join(filter(None, (detail, _first_unmatched(view, step.job))))
+        detail = "; ".join(filter(None, (detail, note_of_job(view, step.job))))
     if warning := output_notice(view, step.job, job):
         step = replace(step, warnings=bounded(view, (*step.warnings, warning)))
     return _finish(step, state, now_ms, job.reason, detail)
-
-
-def _first_unmatched(view: View, job_id: str) -> str:
-    records = (entry.record for _, entry in view.scan(keys.artifacts_of(job_id)))
-    return next((unmatched_note(each.unmatched) for each in records if each.unmatched), "")
 
 
 def _by_run(view: View, step: Step, now_ms: int) -> Step | None:
@@ -129,9 +124,8 @@ def end_of_map(draft: Draft, name: str, step: Step, *, stopped: bool) -> Step | 
     if state == "failed" and census.failed is not None:
         index, first = census.failed
         detail = f"{detail}; item {index}: {why_it_ended(first)}"
-    if state == "succeeded" and census.unmatched is not None:
-        index, note = census.unmatched
-        detail = f"{detail}; item {index}: {note}"
+    if state == "succeeded" and (note := note_of_map(draft.view, draft.run_id, name)):
+        detail = f"{detail}; {note}"
     if census.warnings is not None:
         index, warnings = census.warnings
         of_item = (

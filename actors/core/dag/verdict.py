@@ -8,7 +8,6 @@ from actors.core.dag.definition import PipelinePlan
 from actors.core.dag.draft import Draft
 from actors.core.dag.stop import TIMEOUT
 from actors.core.spec.quantity import duration_text
-from actors.core.text.unmatched import unmatched_in
 from actors.model.run import RunState, Step
 
 _BROKEN = ("failed", "cancelled")
@@ -36,11 +35,9 @@ def verdict(draft: Draft, names: Iterable[str]) -> tuple[RunState, str, str]:
         first = steps[fatal]
         return "failed", "step", f"{fatal} {first.state} ({why_it_ended(first)})"
     warned = [name for name in names if steps[name].warned or steps[name].state in _BROKEN]
-    notes = [f"{name}: {note}" for name in names for note in unmatched_in(steps[name].detail)][:8]
     if warned:
-        ignored = f"failures ignored: {', '.join(warned[:8])}"
-        return "succeeded_with_warnings", "step", "; ".join((ignored, *notes))
-    return "succeeded", "", "; ".join(notes)
+        return "succeeded_with_warnings", "step", f"failures ignored: {', '.join(warned[:8])}"
+    return "succeeded", "", ""
 
 
 def fatal_step(plan: PipelinePlan, steps: Mapping[str, Step], names: Iterable[str]) -> str:

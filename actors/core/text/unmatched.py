@@ -12,8 +12,3 @@ CHECK_THE_PATH: Final = "check where the job writes, relative to its working dir
 def unmatched_note(patterns: Sequence[str]) -> str:
     """Return the note about these patterns."""
     return UNMATCHED + ", ".join(patterns)
-
-
-def unmatched_in(detail: str | None) -> list[str]:
-    """Return the parts of a detail that are such notes."""
-    return [part for part in detail.split("; ") if UNMATCHED in part] if detail else []
