@@ -123,21 +123,11 @@ def _download_notice(job: dict[str, Any], arrival: Arrival, listed: set[str]) ->
     has_succeeded = job["state"] == "succeeded"
     if arrival.error and not has_succeeded:  # after a success, that error ends the command
         return Notice("failed_download", arrival.error.message, arrival.error.remedy)
-    if arrival.fact and not has_succeeded and (unwritten := _unwritten_notice(job)):
-        return unwritten
     if not arrival.unmatched or listed & {"unmatched_artifacts", "unwritten_artifacts"}:
         return None
     if not (has_succeeded or arrival.fact):  # the failure explains that nothing has arrived
         return None
     return Notice("unmatched_artifacts", unmatched_note(arrival.unmatched), CHECK_THE_PATH)
-
-
-def _unwritten_notice(job: dict[str, Any]) -> Notice | None:
-    """Return the warning that only sent files came back. The node lists it only for a success."""
-    from actors.core.text.stored_notices import stored_notice
-
-    notices = map(stored_notice, job.get("file_warnings", ()))
-    return next((notice for notice in notices if notice.code == "unwritten_artifacts"), None)
 
 
 def _log_line(job: dict[str, Any], *, is_evident: bool) -> str:

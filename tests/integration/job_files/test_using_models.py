@@ -201,5 +201,14 @@ def test_the_previous_model_does_not_pass_for_that_of_a_failure(jobctl):
     jobctl(*train, "echo weights > w", code=0)
     failed = jobctl(*train, "false", code=1)
     assert "You already have" in failed.err and "Downloaded" not in failed.err
+    assert failed.err.count("[unwritten_artifacts]") == 1
     evaluated = jobctl("run", "--from-job=typo-after-model", "--send=.", "true", code=0)
     assert "wrote none of its artifacts" in evaluated.err
+
+
+def test_a_job_that_gets_no_file_from_another_has_a_warning(node, jobctl):
+    source = jobctl("run", "-d", "--get=w", "false", code=0).text.strip()
+    node.ended(source)
+    assert (
+        "its artifacts contain no file" in jobctl("run", "--from-job", source, "true", code=0).err
+    )

@@ -266,8 +266,8 @@ def test_the_sentence_of_a_job(parts, sentence):
     assert sentence_of(scene.state, "j", scene.jobs["j"].job, scene.jobs["j"].spec) == sentence
 
 
-def collected(index, *unmatched):
-    record = ArtifactRecord(set="", files=0, size_bytes=0, unmatched=unmatched)
+def collected(index, *unmatched, files=0):
+    record = ArtifactRecord(set="", files=files, size_bytes=0, unmatched=unmatched)
     return {keys.artifacts("j", index): record}
 
 
@@ -299,7 +299,16 @@ UNWRITTEN = left("unwritten_artifacts", "skipped_links")
     "an attempt's notices": (
         [job("j", "succeeded", left=UNWRITTEN)], False, ["skipped_links", "unwritten_artifacts"]
     ),
-    "a failed attempt's": ([job("j", "failed", left=UNWRITTEN)], False, ["skipped_links"]),
+    "a failure whose artifacts are only sent files": (
+        [job("j", "failed", left=UNWRITTEN), collected(0, files=1)], False,
+        ["skipped_links", "unwritten_artifacts"],
+    ),
+    "a failure whose artifacts are only empty folders": (
+        [job("j", "failed", left=UNWRITTEN), collected(0)], False, ["skipped_links"]
+    ),
+    "the next attempt may write them": (
+        [job("j", left=UNWRITTEN), collected(0, files=1)], False, ["skipped_links"]
+    ),
 })  # fmt: skip
 def test_which_notices_a_job_has(parts, reads_tasks, codes):
     scene = cluster(*parts)
@@ -312,6 +321,13 @@ def test_which_notices_a_job_has(parts, reads_tasks, codes):
     "a job that is gone": ([], []),
     "only those about artifacts": ([job("j", left=UNWRITTEN)], ["unwritten_artifacts"]),
     "a task's": ([ALL_DONE, task(0, "succeeded", left=UNWRITTEN)], ["unwritten_artifacts"]),
+    "a success without files": ([DONE, collected(0, "out")], ["unmatched_artifacts"]),
+    "a cancelled job without files": (
+        [job("j", "cancelled"), collected(0, "out")], ["unmatched_artifacts"]
+    ),
+    "a retry still has the files that have expired": ([DONE], []),
+    "one task has files": ([ALL_DONE, collected(0, "out"), collected(1, files=1)], []),
+    "one notice is enough": ([job("j", left=UNWRITTEN), collected(0)], ["unwritten_artifacts"]),
 })  # fmt: skip
 def test_which_notices_matter_to_a_user_of_the_artifacts(parts, codes):
     assert [notice.code for notice in artifact_notices(cluster(*parts).state, "j")] == codes

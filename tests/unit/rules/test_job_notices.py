@@ -450,11 +450,15 @@ def test_ignore_clears_the_attention_list_and_outdates_no_job(served, jobctl):
     assert not served.api("GET", f"/jobs/{keys.last(keys_of_jobs[0])}").json["outdated"]
 
 
-def test_a_failure_does_not_warn_that_it_wrote_no_artifacts(served):
+@pytest.mark.parametrize("sent_files", [0, 1])
+def test_a_failure_warns_of_unwritten_artifacts_only_if_they_have_files(served, sent_files):
     work = KINDS["job"](served, JOB)
-    crash = Ending("failed", "exit", 1, left=Leftovers(warnings=(leftovers.UNWRITTEN,)))
+    left = Leftovers(warnings=(leftovers.UNWRITTEN,))
+    record = ArtifactRecord(set=SET, files=sent_files, size_bytes=0)
+    crash = Ending("failed", "exit", 1, left=left, artifacts=record)
     finish(served, lambda node, attempt: node.end(attempt, crash))
-    assert listed(served, work) == []
+    remedies = [notice["remedy"] for notice in listed(served, work)]
+    assert remedies == ["don't take them for its results"] * sent_files
 
 
 def test_one_task_may_write_the_artifacts_of_a_fan_out(served):

@@ -41,13 +41,16 @@ _REMEDIES: Final = {
     "unwritten_artifacts": CHECK_THE_PATH,
 }
 _ABOUT_ARTIFACTS: Final = ("stranded_artifacts", "unwritten_artifacts")
+_NO_FILES: Final = Notice(
+    "unmatched_artifacts", "its artifacts contain no file", "name a job that has left files"
+)
 
 
 def job_notices(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> list[NoticeGroup]:
     """Return a job's notices. `reads_tasks` adds those of a fan-out, which is slow for a list."""
     own = list(_of_job(view, job_id, job, reads_tasks=reads_tasks))
     if job.tasks == 1:
-        own = _with_others(own, _of_attempts(_producer(view, job_id, job)))
+        own = _with_others(own, _of_attempts(view, job_id, 0, _producer(view, job_id, job)))
     groups = [NoticeGroup(with_remedy(notice)) for notice in own]
     if job.tasks > 1 and reads_tasks:
         groups += by_code(_of_tasks(view, job_id))
@@ -79,7 +82,9 @@ def artifact_notices(view: View, job_id: str) -> list[Notice]:
     records: tuple[Job | Task, ...] = (job.record, *tasks)
     stored = (each for task in records if task.left for each in task.left.warnings)
     by_its_code = {notice.code: notice for notice in map(stored_notice, stored)}
-    return [with_remedy(by_its_code[code]) for code in _ABOUT_ARTIFACTS if code in by_its_code]
+    notices = [with_remedy(by_its_code[code]) for code in _ABOUT_ARTIFACTS if code in by_its_code]
+    counts = {entry.record.files for _, entry in view.scan(keys.artifacts_of(job_id))}
+    return [_NO_FILES] if counts == {0} and not notices else notices
 
 
 def with_remedy(notice: Notice) -> Notice:
@@ -119,7 +124,8 @@ def _of_tasks(view: View, job_id: str) -> Iterator[NoticeGroup]:
     for key, entry in view.scan(keys.tasks_of(job_id)):
         index, task = int(keys.last(key)), entry.record
         truncation = truncation_notice(view, job_id, index)
-        notices = filter(None, (truncation, _image_notice(task), *_of_attempts(task)))
+        of_attempts = _of_attempts(view, job_id, index, task)
+        notices = filter(None, (truncation, _image_notice(task), *of_attempts))
         # The fan-out as a whole has this notice, if no task has matched a pattern.
         if groups := [
             NoticeGroup(with_remedy(notice))
@@ -137,17 +143,30 @@ def _producer(view: View, job_id: str, job: Job) -> Job:
     return origin.record if origin else job
 
 
-def _of_attempts(record: Job | Task) -> list[Notice]:
+def _of_attempts(view: View, job_id: str, index: int, record: Job | Task) -> list[Notice]:
     """Return the notices that the attempts of a task have left in its record."""
     notices = list(record.last[-1].notices) if record.last else []
     if record.left:
         of_folders = [stored_notice(each, notices) for each in record.left.warnings]
         notices = _with_others(notices, of_folders)
-    if record.state != "succeeded":  # its failure explains why it has written nothing
-        return [notice for notice in notices if notice.code != "unwritten_artifacts"]
+    if record.state != "succeeded":
+        return list(_without_success(view, job_id, index, record, notices))
     if not record.detail:
         return notices
     return _with_others(notices, list(notices_in_detail(record.detail)))
+
+
+def _without_success(
+    view: View, job_id: str, index: int, record: Job | Task, notices: list[Notice]
+) -> Iterator[Notice]:
+    """A failure explains why a task has written nothing, but sent files may pass for results."""
+    for notice in notices:
+        if notice.code != "unwritten_artifacts":
+            yield notice
+        elif record.state in TERMINAL:
+            artifacts = view.get(keys.artifacts(job_id, index))
+            if artifacts and artifacts.record.files:
+                yield notice._replace(remedy="don't take them for its results")
 
 
 def _image_notice(record: Job | Task) -> Notice | None:
