@@ -12,6 +12,7 @@ from contextvars import ContextVar
 from functools import lru_cache
 from typing import Final, TypeVar
 
+from actors.model.ids import short_id
 from actors.model.notice import Notice
 
 T = TypeVar("T")
@@ -34,8 +35,8 @@ def _log_fact(fact: str) -> None:
 
 
 class _Audience:
-    def __init__(self, show: Callable[[Notice], None]) -> None:
-        self.show = show
+    def __init__(self, show: Callable[[Notice], None], *, is_terminal: bool = False) -> None:
+        self.show, self.is_terminal = show, is_terminal
         self.show_once = lru_cache(maxsize=_REMEMBERED)(show)
 
 
@@ -70,6 +71,11 @@ def mention(fact: str) -> None:
     _MENTION.get()(fact)
 
 
+def mentioned_id(id_: str) -> str:
+    """Return an id for a fact or a notice. A log gets the full id, which never gets ambiguous."""
+    return short_id(id_) if _AUDIENCE.get().is_terminal else id_
+
+
 def ignored_by(spec: object) -> frozenset[str]:
     """Return the codes in a spec's `ignore`. The node refuses a malformed value."""
     if not isinstance(spec, Mapping):
@@ -86,9 +92,11 @@ def ignoring(spec: object) -> AbstractContextManager[None]:
     return _setting(_IGNORED, _IGNORED.get() | ignored_by(spec))
 
 
-def reporting_to(show: Callable[[Notice], None]) -> AbstractContextManager[None]:
+def reporting_to(
+    show: Callable[[Notice], None], *, is_terminal: bool = False
+) -> AbstractContextManager[None]:
     """Pass the notices to a function instead of logging them."""
-    return _setting(_AUDIENCE, _Audience(show))
+    return _setting(_AUDIENCE, _Audience(show, is_terminal=is_terminal))
 
 
 @contextmanager

@@ -67,7 +67,7 @@ def cli(
     from jobd.notices import reporting_to
 
     suggest_options(url=url, data=data, context=context)  # a token is never printed
-    ctx.with_resource(reporting_to(warn))
+    ctx.with_resource(reporting_to(warn, is_terminal=sys.stderr.isatty()))
     ctx.obj = Session(Given(url, token, data, context))
 
 

@@ -10,17 +10,15 @@ from typing import Any, Final
 import click
 
 from actors.errors import JobdError
-from actors.model.ids import ID_RE
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.display import legible
-from jobd.cli.base.drawing.words import as_sentence, capitalized, dim, mark, relative, short, when
+from jobd.cli.base.drawing.words import as_sentence, capitalized, dim, mark, relative, when
 from jobd.cli.base.output import note
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
 _KIND: Final = re.compile(r"^([a-z-]+)/")
-_SOURCE_JOB: Final = re.compile(rf"(?<=from job ){ID_RE.pattern}")
 
 
 def is_watched() -> bool:
@@ -32,11 +30,6 @@ def remark(text: str) -> None:
     """Print a dimmed line, on a terminal only."""
     if is_watched():
         note(dim(legible(text), err=True))
-
-
-def with_short_ids(fact: str) -> str:
-    """Shorten the ids of the jobs that files come from. An id in a path stays whole."""
-    return _SOURCE_JOB.sub(lambda found: short(found[0]), fact)
 
 
 def say_done(text: str, *, plain: str = "") -> None:

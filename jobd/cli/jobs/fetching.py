@@ -18,7 +18,7 @@ from jobd.cli.base.drawing.words import capitalized, joined
 from jobd.cli.base.ending import Advice
 from jobd.cli.base.failure import NOT_FOUND, of_error
 from jobd.cli.base.output import note
-from jobd.cli.base.remarks import is_watched, remark, with_short_ids
+from jobd.cli.base.remarks import is_watched, remark
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.jobs.job_ending import Arrival
 from jobd.cli.jobs.leaving import staying_for_artifacts
@@ -48,7 +48,7 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
     sentences = [f"{capitalized(fact)}." for fact in facts]
     if is_watched():  # they would push the outcome over several lines
         for sentence in sentences:
-            remark(with_short_ids(sentence))
+            remark(sentence)
         sentences = []
     return Arrival(joined(_arrived(done, before.paths), *sentences, by=" "), done.unmatched, step)
 

@@ -14,7 +14,7 @@ from actors.core.text.sizes import size_text
 from jobd.api.base.origin_header import origin_headers
 from jobd.cli.base.drawing.words import capitalized, dim
 from jobd.cli.base.output import is_attended
-from jobd.cli.base.remarks import is_watched, with_short_ids
+from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.cli.specs.file_notes import note_files
@@ -114,8 +114,7 @@ def _report(uploads: list[_Upload], facts: list[str], *, is_dry_run: bool) -> No
     if uploads and is_watched() and not is_dry_run:
         omissions = [text for sent in uploads for text in sent.prepared.omissions()]
         outcome = capitalized(_outcome(uploads, is_dry_run=False))
-        brief = map(with_short_ids, facts)
-        note_files(*(dim(line, err=True) for line in _fitted(outcome, [*brief, *omissions])))
+        note_files(*(dim(line, err=True) for line in _fitted(outcome, [*facts, *omissions])))
         return
     for sent in uploads:
         outcome = _outcome([sent], is_dry_run=is_dry_run)

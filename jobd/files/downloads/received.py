@@ -15,6 +15,7 @@ from actors import limits
 from actors.folders.resuming import Version, status_of, version_of
 from jobd.files.cache_files import cache_of, name_for, save
 from jobd.files.sizes import some_of
+from jobd.notices import mentioned_id
 
 
 class _Receipt(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -92,5 +93,6 @@ def with_jobs(jobs: Mapping[str, str]) -> str:
     """Name some downloads and their jobs, given the job of each path."""
     paths_by_job: dict[str, list[str]] = {}
     for path, job_id in jobs.items():
-        paths_by_job.setdefault(f"job {job_id}" if job_id else "an earlier job", []).append(path)
+        job = f"job {mentioned_id(job_id)}" if job_id else "an earlier job"
+        paths_by_job.setdefault(job, []).append(path)
     return some_of([f"{some_of(paths)} (from {job})" for job, paths in paths_by_job.items()])

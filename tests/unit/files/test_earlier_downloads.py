@@ -16,7 +16,7 @@ from jobd.files.downloads.received import Received
 from jobd.files.output_folders import OutputFolders
 from jobd.files.outputs import EarlierJobs, Outputs, with_outputs
 from jobd.files.sources import prepare, with_sets
-from jobd.notices import collecting_facts
+from jobd.notices import collecting_facts, reporting_to
 from tests.unit.files.local_files import write
 
 
@@ -153,6 +153,15 @@ def test_a_workspace_gets_no_empty_stand_in_for_the_folder_of_a_download(top):
     outputs = Outputs(folders=OutputFolders(("logs", "step-9")), in_workspace=("step-9/w",))
     selection = with_outputs(top, Selection([], {}, []), outputs)
     assert [entry.path for entry in selection.found] == ["logs"]
+
+
+@pytest.mark.parametrize(("is_terminal", "chars"), [(True, 6), (False, 26)])
+def test_a_terminal_gets_the_short_id_of_a_downloads_job(top, is_terminal, chars):
+    job_id = "01mbjtrjt2wh9x9rvvxc6qdjdp"
+    download(top, job_id, path := f"model/from job {job_id}", "data")
+    with reporting_to(print, is_terminal=is_terminal):
+        said = send(top, {"files": ["."], "artifacts": {"paths": ["model/"]}})[1]
+    assert path in said and f"(from job {job_id[-chars:]})" in said
 
 
 @pytest.mark.parametrize("source", [".", "model", "model/w"])
