@@ -221,5 +221,5 @@ def test_containerd_keeps_the_files_that_follow_its_advice(costly_node, tmp_path
 
     assert "write them to /jobd/work and name them with --get" in warnings("echo 1 >model")
     said = warnings("echo 1 >/jobd/work/model", "--get", "/jobd/work/model")
-    assert said.count("warning") == 1, "the node still can't see whether the job wrote in /tmp"
+    assert "warning" not in said
     assert [path.read_text() for path in tmp_path.rglob("model")] == ["1\n"]

@@ -90,10 +90,14 @@ def keep_container(directory: Path) -> bool:
 
 
 def tell_of_unread_files(log: Log, directory: Path) -> None:
-    """Say that containerd can't keep all of costly work. Warn if the job has worked elsewhere."""
+    """Say that containerd can't keep all of costly work.
+
+    Warn if the job has worked elsewhere, unless it expects its results in `WORK`.
+    """
     places = read_places(directory)
     text = f"containerd keeps no files outside {WORK}, the checkpoint and the job's volumes"
-    if places.job_folder or is_within(places.start, [WORK, *places.chosen_volumes]):
+    works_inside = places.job_folder or is_within(places.start, [WORK, *places.chosen_volumes])
+    if works_inside or any(is_within(pattern, [WORK]) for pattern in places.artifacts):
         log.note(text)
     else:
         text += f", so any files that the job wrote in {places.start} are gone"
