@@ -47,7 +47,7 @@ class SentFiles:
         notice = Notice(
             "discarded_changes",
             f"the function changed only a temporary copy of {', '.join(names[:_NAMED])}{more}",
-            "to keep changes, return a jobd.File or use `artifacts`",
+            "to keep changes, use `artifacts`",
         )
         report(notice)
         return f"{WARNING}{notice.message}"
