@@ -66,9 +66,8 @@ def _send_times(port: UploadPort, prepared: Prepared, stored: str | None) -> Non
             "the files lose their times, so `make` may miss a change; the cluster has older nodes "
             "or has reached FILE_TIMES, or your token has no scopes"
         )
-        prepared.notices.append(
-            Notice("file_times_lost", text, "use `make -B` to build everything")
-        )
+        remedy = "build with `make -B`, and add this warning's code to `ignore`"
+        prepared.notices.append(Notice("file_times_lost", text, remedy))
 
 
 def _send_missing(

@@ -213,8 +213,9 @@ def test_file_times_lost(reader):
     reader.write({"source": "new"})
     with own_node(reader, FILE_TIMES=0):
         screen = warned(reader, "jobctl run --send . -- true", "file_times_lost")
-        line = f"jobctl run --send . --get m -- {screen.advice('make -')}"
-        warned(reader, line, "file_times_lost")
+        ignore = f"--set '{screen.advice('ignore')}=[file_times_lost]'"
+        line = f"jobctl run --send . --get m {ignore} -- {screen.advice('make -')}"
+        assert not reader.type(line).warnings
     assert read(reader, "m") == "new"
 
 
