@@ -1,6 +1,6 @@
 """Name the artifacts that a run's jobs didn't leave, for the `detail` of a step and of the run.
 
-Clients show the run's notices instead. Those before 0.8.0, and the history's tables, have only this.
+Clients show the run's notices instead, but those before 0.8.0 read only the detail.
 """
 
 from __future__ import annotations
