@@ -13,7 +13,7 @@ import os
 import posixpath
 import re
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise
 from pathlib import Path, PurePosixPath
@@ -31,30 +31,49 @@ from jobd.notices import ignored_by
 _WITH_OWN_FILES: Final = ("build", "cwd", "project", "workspace")
 _BEFORE_OUTPUT: Final = (">", ">>", "&>", "-o", "--out", "--output", "tee", "touch")
 _IMPORT: Final = re.compile(rb"^[ \t]*(?:from|import)[ \t]+(\w+)", re.MULTILINE)
-_SCRIPT_BYTES: Final = 256 * 1024  # are searched for imports
+# A quoted path, unless the file is hidden, as credentials are, or is opened for writing.
+_QUOTED_PATH: Final = re.compile(rb"""["']((?:\./)?\w[\w./-]*)["'](?!, *["'][awx]b?["'])""")
+_NOT_FOUND: Final = re.compile("no such file|not found|not exist|can(no|')t open", re.IGNORECASE)
+_SCRIPT_BYTES: Final = 256 * 1024  # are searched for imports and paths
 
 
-def unsent_files(job: dict[str, Any], start: Path, written: Sequence[str] = ()) -> list[str]:
-    """Return a job's missing paths, relative to `start`. Other steps create those in `written`."""
+def unsent_files(
+    job: dict[str, Any], start: Path, written: Sequence[str] = (), *, log: str = ""
+) -> list[str]:
+    """Return a job's missing paths, relative to `start`.
+
+    Other steps create the paths in `written`. After a failure, `log` is the end of the job's log.
+    """
     has_mounts = job.get("type") == "container" and job.get("volumes")
     if has_mounts or any(map(job.get, _WITH_OWN_FILES)):
         return []
     words = _before_leaving(command_words(job))
+    if words != command_words(job):
+        log = ""  # its paths may begin in the other folder
     outputs = {word for before, word in pairwise(words) if before in _BEFORE_OUTPUT}
     if words and _is_program_of_node(words[0], start):
         words = words[1:]
-    inputs = [word for word in dict.fromkeys(words) if word not in outputs]
-    named = [posixpath.normpath(word) for word in inputs if _is_local(word, start)]
-    if not named:
+    inputs = [word for word in words if word not in outputs]
+    named = _local_paths(inputs, start)
+    if not (named or log):
         return []
     present = [*_targets(job), *artifact_paths(job), *written]
     if program := local_program(job, start):  # it is sent without being listed
         present.append(program)
-    return [
-        path
-        for path in _with_imports(named, start)
-        if not any(map(PurePosixPath(path).is_relative_to, present))
-    ]
+        named.append(posixpath.normpath(program))
+
+    def lacking(paths: Iterable[str]) -> list[str]:
+        return [each for each in paths if not any(map(PurePosixPath(each).is_relative_to, present))]
+
+    named = _with_imports(named, start)
+    # The log names only the first missing file of a folder.
+    folders = [path.partition("/")[0] for path in lacking(_missed_paths(log, start))]
+    if not (missing := list(dict.fromkeys([*lacking(named), *folders]))):
+        return []
+    # A script may never open the paths that it quotes, so those only complete the advice.
+    present += missing
+    quoted = (path for script in named for path in _found_in(start / script, _QUOTED_PATH))
+    return missing + lacking(_local_paths(quoted, start))
 
 
 def unsent_sentence(paths: Sequence[str]) -> str:
@@ -69,7 +88,7 @@ def unsent_notice(cause: str, remedy: str) -> Notice:
     return Notice("files_not_sent", cause.removesuffix("."), remedy)
 
 
-def unsent_in(document: Document) -> Notice | None:
+def unsent_in(document: Document, log: str = "") -> Notice | None:
     """Return a notice if any job of a spec file lacks local files, and doesn't ignore that."""
     try:
         spec = values_of(document)
@@ -85,7 +104,7 @@ def unsent_in(document: Document) -> Notice | None:
         if "files_not_sent" in ignored_by(spec) | ignored_by(job):
             continue
         if whole["files"] or not may_be_pinned:
-            unsent = unsent_files(whole, document.folder, written)
+            unsent = unsent_files(whole, document.folder, written, log=log)
             if (cmd := whole.get("cmd")) in unsent and "/" not in cmd and "image" not in whole:
                 return _taken_for_program(cmd, document.folder)
             missing.update(unsent)
@@ -151,6 +170,16 @@ def _targets(job: dict[str, Any]) -> Iterator[str]:
             yield str(entry.get("target") or entry.get("dataset") or ".")
 
 
+def _missed_paths(log: str, start: Path) -> list[str]:
+    """Return the local paths of which a log says that they don't exist."""
+    errors = " ".join(filter(_NOT_FOUND.search, log.splitlines()))
+    return _local_paths(re.split(r"[\s'\"\u2018\u2019:,]+", errors), start)
+
+
+def _local_paths(words: Iterable[str], start: Path) -> list[str]:
+    return list(dict.fromkeys(posixpath.normpath(word) for word in words if _is_local(word, start)))
+
+
 def _is_local(word: str, start: Path) -> bool:
     path = PurePosixPath(word)
     if Path(word).anchor or ".." in path.parts or not path.parts:
@@ -164,7 +193,7 @@ def _with_imports(paths: list[str], start: Path) -> list[str]:
     """Add the modules beside Python scripts, or else the recommended line would fail too."""
     found = list(dict.fromkeys(paths))
     for path in found:  # the list grows
-        for name in _imported_names(start / path):
+        for name in _found_in(start / path, _IMPORT):
             package = PurePosixPath(path).with_name(name)
             is_package = _is_local(f"{package}/__init__.py", start)
             module = str(package) if is_package else f"{package}.py"
@@ -173,9 +202,9 @@ def _with_imports(paths: list[str], start: Path) -> list[str]:
     return found
 
 
-def _imported_names(script: Path) -> list[str]:
+def _found_in(script: Path, pattern: re.Pattern[bytes]) -> list[str]:
     with suppress(OSError):
         if script.suffix == ".py" and script.is_file():
             with script.open("rb") as file:
-                return [name.decode() for name in _IMPORT.findall(file.read(_SCRIPT_BYTES))]
+                return [name.decode() for name in pattern.findall(file.read(_SCRIPT_BYTES))]
     return []

@@ -21,3 +21,30 @@ LINES = {
 def test_a_command_that_leaves_its_folder_finds_its_files_elsewhere(tmp_path, line, unsent):
     (tmp_path / "train.py").touch()
     assert unsent_files({"shell": line}, tmp_path) == unsent
+
+
+SCRIPT = """
+json.load(open("conf.json"))
+open("out.txt", "w")
+load_dotenv(".env")
+print("tests", "absent.csv")
+"""
+
+
+@pytest.mark.parametrize(
+    ("files", "log", "unsent"),
+    [
+        ([], "", ["train.py", "conf.json"]),
+        (["train.py"], "", []),  # the script may never open the files that it names
+        (["train.py"], "Loaded conf.json", []),
+        (["train.py"], "No such file or directory: 'conf.json'", ["conf.json"]),
+        (["train.py"], "cat: tests/a.csv: No such file or directory", ["tests", "conf.json"]),
+        (["train.py", "conf.json"], "No such file or directory: 'absent.csv'", []),
+    ],
+)
+def test_a_job_that_lacks_one_file_is_told_of_the_others_too(tmp_path, files, log, unsent):
+    (tmp_path / "tests").mkdir()
+    for name in ("conf.json", "out.txt", ".env", "tests/a.csv"):
+        (tmp_path / name).touch()
+    (tmp_path / "train.py").write_text(SCRIPT)
+    assert unsent_files({"shell": "python train.py", "files": files}, tmp_path, log=log) == unsent

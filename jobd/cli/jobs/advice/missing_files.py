@@ -1,4 +1,4 @@
-"""Recommend the command line that gives a job the local files that its command names."""
+"""Recommend the command line that gives a job the local files that it lacks."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ _INTERPRETERS: Final = {
 }
 
 
-def missing_files_advice(typed: TypedLine) -> Advice | None:
-    """Return the line that works, judging by the arguments alone."""
+def missing_files_advice(typed: TypedLine, log: str) -> Advice | None:
+    """Return the line that works, judging by the arguments and the end of the job's log."""
     if isinstance(typed.spec, Document):
-        notice = unsent_in(typed.spec)
+        notice = unsent_in(typed.spec, log)
         return Advice(f"{notice.message}.") if notice else None
-    cause, line = _cause_and_line(typed, typed.spec)
+    cause, line = _cause_and_line(typed, typed.spec, log)
     return Advice(f"{cause} Try:", line, replaces_cause=True) if cause else None
 
 
@@ -47,8 +47,8 @@ def missing_files_notice(typed: TypedLine) -> Notice | None:
     return unsent_notice(cause, f"Try `{line}`") if cause else None
 
 
-def _cause_and_line(typed: TypedLine, spec: dict[str, Any]) -> tuple[str, str]:
-    paths = unsent_files(spec, Path())
+def _cause_and_line(typed: TypedLine, spec: dict[str, Any], log: str = "") -> tuple[str, str]:
+    paths = unsent_files(spec, Path(), log=log)
     script = _script_taken_for_program(typed, spec)
     if module := _as_module(script):
         type_, cause = module

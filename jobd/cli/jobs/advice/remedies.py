@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any, Final
 
 from actors.core.text.artifact_paths import relative_only
+from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, jobctl_line
 from jobd.cli.base.resumed_job import has_checkpoint
@@ -33,7 +35,7 @@ def remedies(
             yield unsent_download_advice(client, job, typed)
         # A job that has saved its work must have found its script.
         if typed and (job["reason"] == "spawn" or not has_checkpoint(job)):
-            yield missing_files_advice(typed)
+            yield missing_files_advice(typed, _readable_log(client, job["id"]))
         yield missing_packages_advice(client, job, typed)
         if typed:
             yield missing_program_advice(client, job, typed)
@@ -42,6 +44,12 @@ def remedies(
         yield old_path_advice(client, job)
     if has_checkpoint(job) and "workspace" not in job["spec"]:  # there, you repeat your command
         yield _resume_advice(client, job, typed)
+
+
+def _readable_log(client: Client, job_id: str) -> str:
+    with suppress(JobdError):
+        return end_of_log(client, job_id)
+    return ""
 
 
 def _empty_start_advice(spec: dict[str, Any]) -> Advice | None:
