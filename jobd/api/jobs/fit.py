@@ -1,4 +1,4 @@
-"""Warn on submission if a job's pool, the cluster's GPUs or its older nodes don't fit the job."""
+"""Warn on submission if a job's pool, the cluster's hardware or its older nodes don't fit it."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from actors.core.attention.unpinned import find_unpinned, syntax_of
 from actors.core.cluster.absence import recorded_room
 from actors.core.cluster.node_names import is_known
 from actors.core.gpu.admission import lack
+from actors.core.placement import NodeRoom
 from actors.core.places.parts import parts_of
 from actors.core.python.variables import PROJECT_PYTHON, PYLOCK, SETTINGS
 from actors.core.scheduling.pool_report import pool_reasons
@@ -53,7 +54,8 @@ def unpinned_warnings(view: View, key: str) -> list[SpecWarning]:
 
 def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     if spec.placement.pool is None:
-        found = _gpu_warnings(gateway, spec) + _project_warnings(gateway.view, spec)
+        found = _gpu_warnings(gateway, spec) or _size_warnings(gateway, spec)
+        found += _project_warnings(gateway.view, spec)
         return found + list(_node_warnings(gateway.view, spec))
     return [
         _waiting("$.placement.pool", reason["message"], "choose another pool, or set this one up")
@@ -93,10 +95,7 @@ def _project_warnings(view: View, spec: JobSpec) -> list[SpecWarning]:
 def _gpu_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     if spec.gpu is None:
         return []
-    view = gateway.view
-    recorded = [recorded_room(view, keys.last(key)) for key, _ in view.scan(keys.NODES)]
-    rooms = [room for room in (*gateway.rooms(), *recorded) if room is not None and room.cards]
-    lacks = [(room, lack(spec.gpu, room.cards)) for room in rooms]
+    lacks = [(room, lack(spec.gpu, room.cards)) for room in _rooms(gateway) if room.cards]
     never = [(room, found) for room, found in lacks if found is not None and found.permanent]
     if len(never) < len(lacks):
         return []
@@ -105,6 +104,29 @@ def _gpu_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
         room, found = never[0]
         why = f"on node {room.capacity.name}, it {found.text}"
     return [_waiting("$.resources.gpu", why, "add a suitable GPU, or change the request")]
+
+
+def _size_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
+    asked = spec.resources
+    if not asked.kinds or any(not asked.beyond(room.capacity.total) for room in _rooms(gateway)):
+        return []
+    nodes = (room.capacity for room in _rooms(gateway))
+    largest = min(nodes, key=lambda node: asked.share_of(node.total), default=None)
+    if largest is None:
+        return []
+    kind = asked.beyond(largest.total)[0]
+    has = largest.total.text(kind)
+    why = f"it needs {asked.text(kind)} {kind}, but node {largest.name} has {has}"
+    return [_waiting(f"$.resources.{kind}", why, "add a larger node, or change the request")]
+
+
+def _rooms(gateway: Gateway) -> Iterator[NodeRoom]:
+    """Yield what the nodes report now, and then what they have recorded, even if they are away."""
+    yield from gateway.rooms()
+    view = gateway.view
+    yield from filter(
+        None, (recorded_room(view, keys.last(key)) for key, _ in view.scan(keys.NODES))
+    )
 
 
 def _waiting(path: str, why: str, remedy: str) -> SpecWarning:

@@ -22,8 +22,10 @@ _FLAGS: Final = {
     "placement.pool": ("--pool",),
     "preempt": ("--preempt",),
     "project": ("--project",),
+    "resources.cpu": ("--cpu",),
     "resources.gpu": ("--gpu", "--gpu-memory"),
     "resources.gpu.memory": ("--gpu-memory",),
+    "resources.memory": ("--memory",),
     "trigger.event": ("--on-event",),
 }
 _OF_COMMAND: Final = ("cmd", "args", "shell", "command", "module", "code", "name", "files")

@@ -344,7 +344,8 @@ def test_whoever_leaves_a_run_says_that_it_goes_on(served: Facade, sent: signal.
 def test_that_no_node_can_run_a_job_is_said_without_a_terminal(
     served: Facade, command: list[str]
 ) -> None:
-    ctl = forked_jobctl(served).start(*command, "--cpu", "1000", "--", "true", stdout=None)
+    nowhere = "--set", "placement.labels.zone=moon"
+    ctl = forked_jobctl(served).start(*command, *nowhere, "--", "true", stdout=None)
     assert ctl.stderr is not None
     said = [ctl.stderr.readline().decode() for _ in range(3)]
     job_id = served.api("GET", "/jobs").json["items"][0]["id"]
@@ -352,7 +353,7 @@ def test_that_no_node_can_run_a_job_is_said_without_a_terminal(
         f"jobctl: queued ({'j' if 'j' in command else 'true'}, job/{job_id})\n",
         "  no node meets the job's requirements\n",
     ]
-    assert "needs 1000 cpu" in said[2]
+    assert "zone" in said[2]
     served.api("POST", f"/jobs/{job_id}/cancel")
     _, more = ctl.communicate(timeout=30)
     assert (ctl.returncode, b"no node" in more) == (130, False)
