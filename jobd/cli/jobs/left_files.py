@@ -28,6 +28,8 @@ def left_files_fact(job: dict[str, Any]) -> str:
     is_resumable = job["state"] != "succeeded" and has_checkpoint(job)
     if is_resumable and len(places) == 1 and not places[0]["expires_at"]:
         return f"It saved {_paths(places[0])}."
+    if _is_plain_success(job):  # if there is advice, that names the files
+        return f"The node keeps {_until(places[0], 'until')}." if _has_only_checkpoints(job) else ""
     kept = "; ".join(map(_description, places))
     return f"The job's node keeps {kept}." if kept else ""
 
@@ -41,8 +43,23 @@ def left_files_advice(client: Client, job: dict[str, Any]) -> Advice | None:
     job_id = hinted_id(client, job["id"])
     if len(places) > 1:
         return Advice("To see how to download them:", jobctl_line("get", job_id))
-    lead = needing_run_scope(client, "To download")
-    return Advice(lead, f"jobctl job download {job_id} {_flags(job, places[0])}")
+    command = f"jobctl job download {job_id} {_flags(job, places[0])}"
+    if _is_plain_success(job):
+        lead = needing_run_scope(client, f"To download {_until(places[0], 'by')}")
+        return Advice(Advice(lead, command).in_one_line)
+    return Advice(needing_run_scope(client, "To download"), command)
+
+
+def _is_plain_success(job: dict[str, Any]) -> bool:
+    """Return whether a resumable job's ending has only one line of the terminal for its files."""
+    is_resumable = job.get("spec", {}).get("checkpoint", {}).get("folder")
+    is_plain = job["state"] == "succeeded" and not shown_notices(job)
+    return bool(is_resumable) and is_plain and len(job.get("left_files", ())) == 1 and is_watched()
+
+
+def _until(left: dict[str, Any], preposition: str) -> str:
+    deadline = f" {preposition} {when(left['expires_at'])}" if left["expires_at"] else ""
+    return _paths(left) + deadline
 
 
 def _has_only_checkpoints(job: dict[str, Any]) -> bool:

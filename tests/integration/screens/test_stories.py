@@ -48,7 +48,7 @@ VARYING = {
     r"(?m)^Installed .*\n": "",  # only the first story with a project gets this line
     rf"\b{_ID}{{26}}\b": "FULL_ID",
     r"(?<=\.jobd-replaced/)[\w-]+": "TIME",
-    r"[A-Z][a-z]{2} \d+(, \d{4})?(, \d\d:\d\d)?(?=,| your|\n)": "DATE",
+    r"[A-Z][a-z]{2} \d+(, \d{4})?(, \d\d:\d\d)?(?=[,:.\n]| your)": "DATE",
     r"(?<=[Ss]ent )[1-9]\d* B": "SIZE",  # it includes JobD's list of the files
     r"just now|\d+[sm] ago": "RECENTLY",
     r"\b\d[\d.]*[smhd]( \d+[smh])?\b": "SPAN",
