@@ -140,7 +140,8 @@ def _say(failure: JobdError) -> None:
     if isinstance(failure, InvalidSpec):
         failure = rejected_spec(None, failure)
     first, *more = failure.message.split("\n")  # more lines may be anybody's text, so mark them
-    note(f"jobctl: {first}", *(f"  | {line}" for line in more))
+    if failure.message:
+        note(f"jobctl: {first}", *(f"  | {line}" for line in more))
     if remedy := remedy_of(failure):
         note(f"  {remedy}")
 

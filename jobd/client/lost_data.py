@@ -21,8 +21,9 @@ def expired_log(job_id: str, way_to_keep: str) -> Notice:
 
 
 def incomplete_comparison(warning: str) -> Notice:
-    """Give a code to the node's warning about a comparison."""
-    return Notice("incomplete_comparison", warning, "`jobctl get JOB` shows a single job")
+    """Give a code to the node's warning about a comparison, which may have a remedy of its own."""
+    text, _, remedy = warning.partition("; ")
+    return Notice("incomplete_comparison", text, remedy or "`jobctl get JOB` shows a single job")
 
 
 def removed_records(text: str) -> Notice:

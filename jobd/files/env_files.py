@@ -57,7 +57,6 @@ def _text(file: Path) -> str:
     except (OSError, ValueError) as error:
         raise InvalidInput(
             f"the env file {file} can't be read: {getattr(error, 'strerror', error)}",
-            remedy="In a spec file, a relative path begins at the folder of that file.",
         ) from None
     if len(data) > SPEC_FILE_BYTES:
         raise InvalidInput(

@@ -121,7 +121,7 @@ def _doubt(name: str, results: list[str]) -> str:
         )
     is_of_training = phase_in(name) == "train" or is_loss(name) or any(map(is_held_out, results))
     if is_of_training and not is_held_out(name):
-        return f"{name} is no validation result; sort by a result to choose it"
+        return f"{name} is no validation result; sort by {name} to mark the best anyway"
     return ""
 
 

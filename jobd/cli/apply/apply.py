@@ -314,11 +314,8 @@ def each_of(documents: Sequence[Document], do: Callable[[Document], Any]) -> Ite
             line.clear()
             yield done
     if codes:
-        raise Failure(
-            f"{len(codes)} of {len(documents)} specs failed",
-            remedy="See the errors above.",
-            exit_code=codes[0],
-        )
+        count = f"{len(codes)} of {len(documents)} specs failed" if len(documents) > 1 else ""
+        raise Failure(count, exit_code=codes[0])
 
 
 def _settled(session: Session, marks: Applied, document: Document) -> Document:

@@ -79,7 +79,7 @@ _BY_REASON: Final = {
 
 
 class Failure(JobdError):
-    """Ends the command with a cause, a remedy and an exit code."""
+    """Ends the command with a remedy, an exit code, and a cause unless that has been printed."""
 
     def __init__(self, cause: str, *, remedy: str = "", exit_code: int = SERVER_ERROR) -> None:
         super().__init__(cause, remedy=remedy)

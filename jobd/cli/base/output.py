@@ -181,8 +181,7 @@ def _position(file: str, found: dict[str, Any]) -> str:
 def rejected_spec(file: str | None, error: InvalidSpec) -> Failure:
     """Print the problems that a node has found in a spec, and return the command's error."""
     note_problems(file, (each._asdict() for each in error.problems))
-    cause = "the spec is invalid; nothing was submitted"
-    return Failure(cause, remedy=error.remedy, exit_code=INVALID_SPEC)
+    return Failure("", remedy=error.remedy, exit_code=INVALID_SPEC)
 
 
 def note_warnings(file: str | None, warnings: Iterable[dict[str, Any]]) -> None:

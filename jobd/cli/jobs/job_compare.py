@@ -92,7 +92,8 @@ def compare(
     if form in ("table", "wide") and "files" in body["parameters"]:
         _name_changed_files(session.client, body["items"])
     print_items(form, body, kind="job", columns=_columns(body, results), layout=_layout(body))
-    if results != body["results"] and sys.stdout.isatty():
+    hidden = [name for name in body["results"] if name.removesuffix(".best") not in results]
+    if form == "table" and hidden and sys.stdout.isatty():
         note("jobctl: `-o wide` shows all results")
     if len(references) == len(body["items"]) == 1 and not labels:
         _offer_other_runs(session.client, references[0], newest[0])

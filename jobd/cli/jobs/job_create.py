@@ -193,7 +193,7 @@ def _start(
             request.idempotency_key,
             request.resume,
         )
-        note_warnings(None, _warnings_of(made, request))
+        note_warnings(None, _warnings_of(made, request, typed))
         say_place(made, with_flags=request.file is None)
         if request.resume and request.file is None:
             check_files(session.client, "job", made["id"], "resume")
@@ -221,11 +221,17 @@ def _check_pool(client: Client, request: Request, typed: TypedLine) -> None:
         check_pool(client, typed, spec, request.resume)
 
 
-def _warnings_of(made: dict[str, Any], request: Request) -> Iterator[dict[str, Any]]:
-    """Yield the node's warnings. Without a spec file, the advice about placement names flags."""
+def _warnings_of(
+    made: dict[str, Any], request: Request, typed: TypedLine
+) -> Iterator[dict[str, Any]]:
+    """Yield the node's warnings. Without a spec file, their advice is about the command line."""
     for warning in made.get("warnings", ()):
         if request.file is None and "unpinned" in warning:
             yield warning | advice_with_flags(warning["unpinned"])._asdict()
+        elif request.file is None and typed.command and warning.get("code") == "line_in_cmd":
+            if made.get("defined") or not request.stays:  # or else the ending has this advice
+                text = "the job will take the whole line for a program's name"
+                yield warning | {"text": text, "remedy": f"try `{typed.in_shell()}`"}
         else:
             yield warning
 

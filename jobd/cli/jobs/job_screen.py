@@ -237,6 +237,8 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
     if has_checkpoint(job):
         resume = f"jobctl run --resume {id_of(job['id'])}"
         return next_step("To continue from its checkpoint", resume)
+    if job["reason"] == "spawn" and not job.get("outdated"):
+        return []  # the same command would fail in the same way
     return next_step("To run it again", retry_line(job, id_of(job["id"])))
 
 

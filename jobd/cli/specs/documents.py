@@ -384,7 +384,7 @@ def check(documents: Iterable[Document], *, warns: bool = True) -> None:
     """Raise Failure unless all documents are valid; print everything that is wrong."""
     if wrong := [document for document in documents if not is_valid(document, warns=warns)]:
         raise Failure(
-            f"{len(wrong)} spec{'s are' if len(wrong) > 1 else ' is'} invalid",
+            f"{len(wrong)} specs are invalid" if len(wrong) > 1 else "",
             remedy=f"`jobctl explain {kind_of(wrong[0])}` lists every key.",
             exit_code=INVALID_SPEC,
         )

@@ -23,6 +23,9 @@ FILES = {
     "start.sh": "#!/bin/sh\n",
     "hello.py": "import helper\ndef greet(): pass\n",
     "helper.py": "",
+    "configured.py": "import helper\nopen('words.txt')\nopen('data/a.txt')\n",
+    "computed.py": "open('data/' + 'a.txt')\n",
+    "read.sh": "cat words.txt\n",
     "plain.py": "def greet(): pass\n",
     "greet.py": "import greeting\ndef greet(): pass\n",
     "crash.py": "import os\nif not os.path.exists('saved'):\n    open('saved', 'w')\n    1 / 0\n",
@@ -79,6 +82,12 @@ def missing_files() -> Iterator[Case]:
     programs = "-- sh hello.sh", "'sh hello.sh && true'", "-- python3 hello.py"
     for way, program in product(("", "--send words.txt", DATASET), programs):
         yield run(f"{way} {program}", RUN)
+    for way in ("", "--send configured.py --send helper.py"):
+        yield run(f"{way} -- python3 configured.py", RUN)
+    yield run("--send computed.py -- python3 computed.py", RUN)
+    yield run("-- sh read.sh", RUN, RUN)
+    with_script = {"shell": "sh read.sh", "files": ["read.sh"]}
+    yield from_file(with_script, edit("Add words.txt to", '["read.sh"', '["words.txt", "read.sh"'))
     for make in (from_file, partial(saved, "unsent")):
         yield make({"shell": "sh hello.sh"}, setting("files:"))
         with_files = {"shell": "cat hello.sh words.txt", "files": ["hello.sh"]}
@@ -97,6 +106,7 @@ def missing_programs() -> Iterator[Case]:
     yield from_file({"cmd": "hello.sh"}, _as_script)
     for way in ways[::2]:
         yield run(f"{way} -- 'echo hello | cat'", RUN)
+    yield run("-d -- 'echo hello | cat'", RUN, warning="line_in_cmd")
     for script in ("own.js", "hello.ts", "hello.wat"):
         yield run(script, RUN)
         yield run(f"--project . {script}")
@@ -176,6 +186,10 @@ def no_fitting_node() -> Iterator[Case]:
     for way in ("", "--send words.txt", "--project .", DATASET):
         step = edit("change the request", "--gpu 1", "")
         yield run(f"-d {way} --gpu 1 true", step, warning="no_fitting_node")
+    for flag in ("--memory 100T", "--cpu 1000"):
+        yield run(
+            f"-d {flag} true", edit("change the request", flag, ""), warning="no_fitting_node"
+        )
 
 
 def _replacing(start: str) -> Step:

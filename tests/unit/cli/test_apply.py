@@ -86,7 +86,13 @@ def test_what_is_wrong_is_told_with_its_place_and_the_rest_applied(
     wrong = tmp_path / "wrong.yaml"
     assert f'{wrong}:3:1: $.shel: unknown key "shel"; did you mean shell?' in ran.err
     assert f"{wrong}:8:1: $.priority" in ran.err
-    assert "jobctl: 2 of 4 specs failed\n  " in ran.err
+    assert ran.err.endswith("jobctl: 2 of 4 specs failed\n")
+
+
+def test_a_single_invalid_spec_gets_only_its_error(jobctl: InProcess, tmp_path: Path) -> None:
+    (file := tmp_path / "wrong.yaml").write_text("{name: a, shell: date, priority: 900}")
+    [error] = jobctl("apply", "-f", str(file), code=78).err.splitlines()
+    assert "$.priority" in error
 
 
 def test_apply_tells_what_was_applied_before_it_failed(

@@ -156,6 +156,14 @@ def test_the_table_has_the_main_results_and_the_wide_one_has_all(served, jobctl,
     assert table(jobctl, job_id, "-o", "wide")[0][4:] == ["eval_loss", "loss", "seconds"]
 
 
+def test_a_comparison_gives_no_needless_hints(served, jobctl, monkeypatch):
+    for loss in (1, 2):
+        finish(served, submit(served, labels={"a": "b"}), {"loss": loss, "loss.best": loss})
+    monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
+    [warning] = jobctl("job", "compare", "--label", "a=b").err.splitlines()
+    assert "sort by" in warning and "jobctl get" not in warning
+
+
 def ranked(sort="", **runs):
     rows = [replace(each, id=name) for name, each in runs.items()]
     found = comparison_of(rows, sort, [])

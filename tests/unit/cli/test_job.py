@@ -107,7 +107,12 @@ def test_a_retry_that_tries_nothing_again_is_a_warning(
 def test_problems_of_flags_have_no_places(jobctl: InProcess) -> None:
     ran = jobctl("job", "create", "j", "--priority", "900", "--", "true", code=78)
     assert ran.err.startswith("$.priority: ")
-    assert "nothing was submitted" in ran.err
+    assert ran.err.splitlines()[1:] == ["  `jobctl explain job` lists every key."]
+
+
+def test_a_typed_line_in_quotes_gets_no_advice_on_spec_keys(jobctl: InProcess) -> None:
+    err = jobctl("run", "-d", "--", "ls | wc", code=0).err
+    assert "`jobctl run -d -- sh -c 'ls | wc'` [line_in_cmd]" in err and "`cmd`" not in err
 
 
 def test_idempotency_key_makes_one_job(served: Facade, jobctl: InProcess) -> None:

@@ -42,8 +42,7 @@ def _instead_of(client: Client, typed: TypedLine) -> Advice | None:
     if program.endswith((".yaml", ".yml", ".json")):
         return Advice("To run a spec file:", jobctl_line("run", "-f", program), replaces_cause=True)
     if not args and " " in program:
-        in_shell = typed.with_command(["sh", "-c", program]).with_flags()
-        return Advice("To run this line in a shell:", in_shell, replaces_cause=True)
+        return Advice("To run this line in a shell:", typed.in_shell(), replaces_cause=True)
     if args and args[0].partition("=")[0] == "--image":
         return Advice("Put jobctl's flags before the command:", jobctl_line("run", *args))
     _, name = split_kind(program)

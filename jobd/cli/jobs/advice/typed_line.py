@@ -43,6 +43,10 @@ class TypedLine(NamedTuple):
         before, after = self._around_command()
         return self._replace(arguments=[*before, *command, *after], command=command)
 
+    def in_shell(self) -> str:
+        """Return the line that gives the command, which is a single word, to a shell."""
+        return self.with_command(["sh", "-c", *self.command]).with_flags()
+
     def would_take(self, **program: str) -> bool:
         """Return whether the line's other flags are valid for another type of job."""
         assert isinstance(self.spec, dict), "only a line without -f has a command"
