@@ -6,6 +6,9 @@ Rules:
   claim on, long before any measurement shows the job.
 - A GPU that is held exclusively is granted to no other job. An exclusive request waits until no job
   holds the GPU.
+
+Grants are part of the attempts' records. A lease for each GPU, or an allocator outside the store,
+would be a second source of truth that has to be reconciled with the attempts after every crash.
 """
 
 from __future__ import annotations

@@ -1,8 +1,9 @@
 """One replica of a partition: the epoch that it has promised, and the appends that it accepts.
 
-A log is a sequence of batches and epoch markers. A marker takes no offset; it is an entry in
-`LogState.epochs`. Each epoch is written by one owner, so two logs with the same marker are equal as
-far as both contain that epoch.
+A log is a sequence of batches and epoch markers. A marker is only an entry in `LogState.epochs`, so
+offsets have no gaps, and a restart adds nothing to the segments of a thousand partitions. Each
+epoch is written by one owner, so two logs with the same marker are equal as far as both contain
+that epoch.
 
 Rules of this file:
 - A replica accepts nothing from an epoch below the one that it has promised.

@@ -1,4 +1,8 @@
-"""The ids of a partition's latest batches, which its owner uses to detect duplicates."""
+"""The ids of a partition's latest batches, which its owner uses to detect duplicates.
+
+Unlike producers' sequence numbers, ids give HTTP, JavaScript jobs, dead letters and the client
+library one mechanism.
+"""
 
 from __future__ import annotations
 
