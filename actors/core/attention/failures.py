@@ -53,6 +53,9 @@ class PastFailures:
         self._note_original(key, work)
         if work.since_ms <= self._from_ms or _is_part(work):
             return
+        if spec and _calls_deleted_app(view, spec):
+            self._failures.pop(key, None)  # the app's health record outlasts the app
+            return
         subject, origin = self._subject(work, spec), origin_of(view, key, work.cause)
         is_item = isinstance(work, Job) and map_of(work)
         asks_to_notify = notifies(view, work) if isinstance(work, Run) else spec and spec.notify
@@ -183,6 +186,13 @@ def is_settled_by_deletion(view: View, failure: Item) -> bool:
     """Return whether a past failure is that of a deleted trigger, schedule or pipeline."""
     kinds = keys.TRIGGERS, keys.SCHEDULES, keys.PIPELINES
     return failure.subject.startswith(kinds) and view.get(failure.subject) is None
+
+
+def _calls_deleted_app(view: View, spec: JobSpec) -> bool:
+    """Only a call by name needs a deployed app. A first deploy has no app until its check ends."""
+    if (call := spec.app_call) is None:
+        return False
+    return view.get(keys.app(call.app)) is None and view.get(keys.deploy(call.app)) is None
 
 
 def _is_part(work: Job | Run) -> bool:

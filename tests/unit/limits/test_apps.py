@@ -21,6 +21,7 @@ def node():
 
 def deploy(node, code, name="f"):
     base = {"name": "f", "type": "python", "module": "a.py", "code": code, "function": "f"}
+    base["labels"] = {"jobd.app": "shop"}
     node.call("PUT", "/apps/shop", {"bases": [base], "functions": {name: {"parameters": ["x"]}}})
     node.pass_time(0)
 
@@ -61,6 +62,24 @@ def test_a_step_and_a_schedule_can_call_by_name(node):
     assert [code_of(node, job_id) for job_id in node.stored("job")] == ["new", "new"]
     with pytest.raises(Refused, match="still has schedules: s"):
         node.call("DELETE", "/apps/shop")
+
+
+@pytest.mark.parametrize("has_local_call", [False, True])
+def test_deleting_an_app_takes_its_failed_calls_by_name_out_of_the_status(node, has_local_call):
+    def listed():
+        node.pass_time(60)
+        return [
+            (each["name"], each["failures"]) for each in node.call("GET", "/attention")["items"]
+        ]
+
+    if has_local_call:
+        local = {"name": "g", "type": "python", "code": "pass", "function": "g"}
+        local["labels"] = {"jobd.app": "shop"}
+        node.run(node.call("POST", "/jobs", local)["id"], code=1)
+    node.run(call(node, args=[1]), code=1)
+    assert listed() == [("shop", 1 + has_local_call)]
+    node.call("DELETE", "/apps/shop")
+    assert listed() == [("shop", 1)] * has_local_call
 
 
 def test_a_schedule_whose_function_is_gone_fails_its_job(node):
