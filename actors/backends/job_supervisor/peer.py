@@ -36,7 +36,9 @@ class Peer(Channel):
         if isinstance(frame, Call):
             self._calls.append(frame)
             return True
-        return all(super(Peer, self).send(part) for part in _parts(frame))
+        if isinstance(frame, Listing) and len(frame.held) > _HELD_PER_LISTING:
+            return all(map(super().send, _parts(frame)))
+        return super().send(frame)
 
     def write(self) -> None:
         """Write what is queued, as much as goes. Raises OSError."""
@@ -51,9 +53,7 @@ class Peer(Channel):
         return super().has_backlog or bool(self._calls)
 
 
-def _parts(frame: msgspec.Struct) -> list[msgspec.Struct]:
-    if not isinstance(frame, Listing) or len(frame.held) <= _HELD_PER_LISTING:
-        return [frame]
+def _parts(frame: Listing) -> list[Listing]:
     starts = range(0, len(frame.held), _HELD_PER_LISTING)
     return [
         Listing(
