@@ -19,7 +19,6 @@ import os
 import sys
 import threading
 import time
-import traceback
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from types import CodeType, FrameType
@@ -34,6 +33,7 @@ from actors.backends.python.helper_processes import (
     stop_idle_fork_server,
 )
 from actors.system.prctl import SET_CHILD_SUBREAPER, prctl
+from actors.system.thread_stacks import frames_of
 
 # The innermost functions, apart from those of `threading`, of a thread that waits for work.
 _WAITS: Final = (
@@ -154,7 +154,7 @@ class Remains:
             self._filter_descriptors(os)
         self._muted = busy
         if self._offspring:  # a pool's thread may work for the next call, whoever has started it
-            self._offspring -= {each for each, frame in _frames().items() if _waits(frame)}
+            self._offspring -= {each for each, stack in _stacks().items() if _waits(stack)}
 
     def _settled_threads(self) -> set[threading.Thread]:
         for pause_s in _PAUSES_S:
@@ -173,8 +173,7 @@ def is_library(code: CodeType) -> bool:
 
 
 def _runs_own_code(thread: threading.Thread) -> bool:
-    top = _frames().get(thread)
-    codes = [frame.f_code for frame, _ in traceback.walk_stack(top)] if top else []
+    codes = [frame.f_code for frame in _stacks().get(thread, ())]
     if isinstance(thread, threading.Timer) and hasattr(thread.function, "__code__"):
         codes.append(thread.function.__code__)
     return not all(is_library(code) or code.co_filename.startswith(_STANDARD) for code in codes)
@@ -198,14 +197,14 @@ def note(text: str) -> None:
 
 
 def _busy_threads() -> set[threading.Thread]:
-    return {each for each, frame in _frames().items() if not _waits(frame)}
+    return {each for each, stack in _stacks().items() if not _waits(stack)}
 
 
-def _frames() -> dict[threading.Thread, FrameType]:
-    others = set(threading.enumerate()) - {threading.main_thread()}
-    frames = sys._current_frames() if others else {}
-    frames.pop(threading.get_ident(), None)  # this frame would refer to itself
-    return {each: frames[each.ident] for each in others if each.ident in frames}
+def _stacks() -> dict[threading.Thread, list[FrameType]]:
+    """Return the frames of the other threads. This thread's frames would refer to themselves."""
+    others = set(threading.enumerate()) - {threading.main_thread(), threading.current_thread()}
+    by_ident = {each.ident: each for each in others}
+    return {by_ident[ident]: frames for ident, frames in frames_of(by_ident).items()}
 
 
 def _is_foreign(thread: threading.Thread) -> bool:
@@ -213,7 +212,6 @@ def _is_foreign(thread: threading.Thread) -> bool:
     return not thread.name.startswith(("jobd", "sentry-sdk.", "tqdm_monitor"))
 
 
-def _waits(frame: FrameType) -> bool:
-    while frame.f_globals is vars(threading) and frame.f_back is not None:
-        frame = frame.f_back
+def _waits(stack: list[FrameType]) -> bool:
+    frame = next((each for each in stack if each.f_globals is not vars(threading)), stack[-1])
     return (frame.f_globals.get("__name__"), frame.f_code.co_name) in _WAITS

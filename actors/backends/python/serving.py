@@ -9,7 +9,6 @@ import signal
 import sys
 import threading
 import time
-import traceback
 from contextlib import suppress
 from queue import Empty, SimpleQueue
 from typing import Final, NoReturn
@@ -20,6 +19,7 @@ from actors.backends.fork_server.failure import report_failure
 from actors.backends.python.callers import Listener, MethodCall
 from actors.backends.python.instance import Instance
 from actors.core.python.call_lines import CallProblem, Greeting, Methods
+from actors.system.thread_stacks import stack_of
 
 _LOOK_S: Final = 0.5
 _LAST_WORDS_S: Final = 2.0
@@ -89,8 +89,7 @@ class _Workers:
             self._listener.dismiss_all()
             problem = CallProblem.of(500, "job_failed", detail, reason="timeout")
             call.caller.respond(call.number, problem)
-            sys.stderr.write(f"{detail}:\n")
-            traceback.print_stack(sys._current_frames()[thread])
+            sys.stderr.write(f"{detail}:\n{stack_of(thread)}")
             report_failure(detail)
             self._listener.drain(_LAST_WORDS_S)
         finally:

@@ -11,39 +11,21 @@ the resting thread has missed, without its stack.
 
 from __future__ import annotations
 
-import gc
 import logging
-import sys
 import threading
 import time
-import traceback
 from collections.abc import Callable
 from typing import Final
 from weakref import WeakMethod
 
 from actors import limits
+from actors.system.thread_stacks import stack_of
 
 _log: Final = logging.getLogger(__name__)
 _ALERT_S: Final = 60.0
 _RESTING_LOOK_S: Final = 1.0
 _STACK_EVERY_S: Final = 60.0
 _BUSY_STEPS: Final = 50  # in a second; the timers of an idle node cause about ten
-
-
-def stack_of(thread: int) -> str:
-    """Return the stack of a running thread, or "" if that thread has ended.
-
-    CPython 3.11 may collect garbage while it creates a frame object. If a finalizer then releases
-    the GIL, the thread leaves that frame, and the process crashes. So the collector has to wait.
-    """
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        frame = sys._current_frames().get(thread)
-        return "".join(traceback.format_stack(frame)) if frame is not None else ""
-    finally:
-        if was_enabled:
-            gc.enable()
 
 
 class Watchdog:

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import subprocess
-import sys
 import threading
 import time
 from collections.abc import Awaitable, Callable
@@ -270,35 +268,3 @@ def test_a_turn_that_holds_up_the_loop_is_reported_with_its_stack(
     run(scenario)
     assert caplog.text.count("/slow has blocked the event loop") == 2
     assert caplog.text.count("in hold_up_the_loop") == 1, "one stack a minute"
-
-
-STACKS_BESIDE_FINALIZERS = """
-import gc, threading
-from actors.runtime.hosts.watchdog import stack_of
-
-def descend(depth):
-    if depth:
-        return descend(depth - 1)
-    is_deep.set()
-    may_return.wait()
-
-def let_it_return(*_):  # as a finalizer does if it releases the GIL
-    may_return.set()
-    thread.join()
-
-for allocations in range(50, 60):
-    is_deep, may_return = threading.Event(), threading.Event()
-    thread = threading.Thread(target=descend, args=(900,))
-    thread.start()
-    is_deep.wait()
-    gc.collect()
-    gc.set_threshold(allocations)
-    gc.callbacks.append(let_it_return)
-    assert "descend" in stack_of(thread.ident)
-    gc.callbacks.clear()
-    let_it_return()
-"""
-
-
-def test_a_collection_during_a_look_at_the_stack_crashes_nothing() -> None:
-    subprocess.run([sys.executable, "-c", STACKS_BESIDE_FINALIZERS], check=True, timeout=100)
