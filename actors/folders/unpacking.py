@@ -28,6 +28,9 @@ from actors.errors import Conflict, Corrupt, InvalidInput, JobdError, ReadOnly
 from actors.folders.packing import Progress, is_folder
 from actors.folders.resuming import Present, status_of, version_of
 
+# Creates a file without reading its chunks, or returns False.
+Supply = Callable[[FileEntry, Path], bool]
+
 _IS_WINDOWS: Final = os.name == "nt"
 # Windows reads these as separators, drives, streams or devices, or drops the last character.
 _NOT_ON_WINDOWS: Final = re.compile(
@@ -93,7 +96,11 @@ def unpack(
 
 
 def unpack_new(
-    entries: Iterable[FileEntry], directory: Path, read: Read, progress: Progress
+    entries: Iterable[FileEntry],
+    directory: Path,
+    read: Read,
+    progress: Progress,
+    supply: Supply | None = None,
 ) -> None:
     """Like `unpack`, for an empty directory that the caller abandons after an error or a crash.
 
@@ -112,7 +119,7 @@ def unpack_new(
             path = entry.path
             if entry.kind == "link":
                 make_link(directory / path, entry.target)
-            elif entry.kind == "file":
+            elif entry.kind == "file" and not (supply and supply(entry, directory / path)):
                 descriptor = os.open(f"{directory}/{path}", CREATE_FLAGS, _mode(entry))
                 try:
                     _write_pieces(descriptor, entry.path, entry.pieces(), read, progress)

@@ -5,6 +5,7 @@
             checkpoint/      $JOBD_CHECKPOINT
             files/           a resumable job's working directory, else the attempts' artifacts
             image            the image whose directory is in a container's `files/`
+            linked           says that it may share files with other folders (`linked_files.py`)
             abandoned-*/     a state that a move has set aside (see `core/job/files/moves.py`)
             stray-*/         files that other jobs wrote to its path while it was renamed
             sent, secrets/, *-until-*    as below

@@ -20,6 +20,7 @@ from actors.backends.directories.work_directories import WorkDirectories, hand_o
 from actors.backends.directories.workspace_files import WorkspaceUpdate
 from actors.backends.disks.disk import refusing
 from actors.backends.engines.engine_files import Connect, unlock
+from actors.backends.job_files.linked_files import Layout, Layouts, mark_linked, unlink_sent
 from actors.backends.job_files.secret_files import delete_secret_files, write_secret_files
 from actors.backends.job_files.sent_files import (
     SENT,
@@ -52,6 +53,7 @@ class JobDirectories:
     def __init__(self, work: WorkDirectories, connect: Connect) -> None:
         self._work = work
         self._connect = connect
+        self._layouts = Layouts()
         self.checkpoint = work.checkpoint
 
     def has_state(self, folder: str, may_be_empty: bool) -> bool:
@@ -84,11 +86,19 @@ class JobDirectories:
         """Bring the working directory up to date with a job's files. `add` completes those."""
         directory = self._work.path(folder)
         with self._arriving(folder, check) as arriving:
-            sent, now_ns = read_sent(directory), file_clock_ns()
+            sent = read_sent(directory)
+            if not sending.is_for_pool:
+                unlink_sent(directory, arriving, check)
+            # The files that a resume brings must be newer than those in its own folder.
+            may_link = sending.may_link and not sent.job_id
+            if may_link:
+                mark_linked(directory)
+            earlier = self._layouts.find(sending.entries) if may_link else None
+            now_ns = earlier.now_ns if earlier else file_clock_ns()
             entries = as_arriving(
                 sending.entries, now_ns, in_seconds=sending.is_for_pool, are_new=bool(sent.job_id)
             )
-            write_files(entries, arriving, read, check)
+            write_files(entries, arriving, read, check, earlier.linker(check) if earlier else None)
             add(arriving)
             if sending.is_mounted:
                 _share(directory, arriving)
@@ -100,6 +110,8 @@ class JobDirectories:
                 return
             done = SentFiles(sources=sending.sources, job_id=sending.job_id)
             update(directory, arriving, sending.version_of, done, check)
+            if may_link:
+                self._layouts.add(sending.entries, Layout(directory, now_ns))
 
     @refusing(_WHAT)
     def admit(

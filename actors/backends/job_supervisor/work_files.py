@@ -17,7 +17,7 @@ from actors.core.files.listing import FileEntry, Read
 from actors.core.files.work_port import ENTRIES, Check
 from actors.core.supervisor.launch import Work
 from actors.folders.archives import tar_pieces
-from actors.folders.unpacking import unpack_new
+from actors.folders.unpacking import Supply, unpack_new
 
 _BLOCK_BYTES: Final = 4096  # the least that a file takes on a disk
 _TICK_NS: Final = 10_000_000  # the clock for the times of files lags by up to this much
@@ -28,7 +28,9 @@ def entries_of(work: Work) -> list[FileEntry]:
     return msgspec.msgpack.decode(Path(work.directory, ENTRIES).read_bytes(), type=list[FileEntry])
 
 
-def write_files(entries: Sequence[FileEntry], top: Path, read: Read, check: Check) -> None:
+def write_files(
+    entries: Sequence[FileEntry], top: Path, read: Read, check: Check, supply: Supply | None = None
+) -> None:
     """Write a job's files into a new directory, and leave the disk's reserve alone.
 
     Raises JobdError or OSError, after which the directory may have a partial file.
@@ -44,7 +46,7 @@ def write_files(entries: Sequence[FileEntry], top: Path, read: Read, check: Chec
             unchecked_bytes = 0
 
     check_room(top.parent, sum(entry.size_bytes for entry in entries))
-    unpack_new(entries, top, read, progress)
+    unpack_new(entries, top, read, progress, supply)
     for entry in entries:
         if entry.modified_ns:
             check()

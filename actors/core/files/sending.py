@@ -38,7 +38,10 @@ def sources_of(
 
 
 class Sending:
-    """A job's files. If the working directory `is_mounted`, any user may change them."""
+    """A job's files. If the working directory `is_mounted`, any user may change them.
+
+    With `may_link`, they may be hard links to the same files in another job's folder.
+    """
 
     def __init__(
         self,
@@ -49,7 +52,9 @@ class Sending:
         is_mounted: bool,
         volumes: Mapping[str, str] = {},
         visit: Visit | None = None,
+        may_link: bool = False,
     ) -> None:
+        self.may_link = may_link
         self.visit = visit
         self.job_id = job_id
         self.sources = sources_of(job_id, spec, volumes, visit)

@@ -89,6 +89,7 @@ from actors.runtime import Clock
 _log: Final = logging.getLogger(__name__)
 _ALL: Final = (".",)
 _VISIBLE: Final = ("[!._]*",)
+_LINKING_SCHEMA: Final = 12  # an earlier release would let a job write through the links
 _WARNINGS: Final = 3  # about the artifacts of earlier attempts
 
 
@@ -206,6 +207,10 @@ class AttemptFolders:
                 return ""
         may_roll_back = level_of(self._view) < LEFTOVERS_SCHEMA
         return str(await self._threads.run(self.store.checkpoint, folder, may_roll_back))
+
+    def may_link(self, spec: JobSpec) -> bool:
+        """Return whether a job's folder may share its sent files with the folders of other jobs."""
+        return spec.placement.pool is not None and level_of(self._view) >= _LINKING_SCHEMA
 
     async def resume_warnings(self, attempt: str) -> tuple[Notice, ...]:
         """Return the warnings about what a job's files did to those of earlier jobs."""

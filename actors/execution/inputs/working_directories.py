@@ -13,6 +13,7 @@ from functools import partial
 from itertools import filterfalse
 from pathlib import Path, PurePosixPath
 from typing import Final
+from weakref import WeakValueDictionary
 
 from msgspec.structs import replace
 
@@ -77,6 +78,7 @@ class WorkingDirectories:
         self._uploads = Uploads(open_objects)
         self.artifacts = ArtifactCollector(store, folders, self._uploads)
         self._in_use: dict[str, ExitStack] = {}  # by attempt: the sets that must not be evicted
+        self._turns = WeakValueDictionary[tuple[str, ...], asyncio.Lock]()  # by sent sets
 
     async def may_have_run(self, attempt: str, files: NodeFiles) -> bool:
         """Return whether an attempt was ever ready to start."""
@@ -150,6 +152,7 @@ class WorkingDirectories:
             return
         once = replace(spec, files=tuple(filter(is_sent_once, spec.files)))
         parts = await self._fetch(attempt, once, in_use, files)
+        may_link = bool(parts) and self.folders.may_link(spec)
 
         def send(worker: Worker) -> None:
             laid_out = lay_out(parts, CONTAINER_WORK)
@@ -168,12 +171,15 @@ class WorkingDirectories:
                 is_mounted=is_apart and not spec.placement.pool,
                 volumes=volumes,
                 visit=this_visit,
+                may_link=may_link,
             )
             store.send(folder, sending, read, add, worker.check)
 
-        workspaces = self.folders.workspaces
+        workspaces, sets = self.folders.workspaces, tuple(source.set for source, _ in parts)
         async with (
-            workspaces.held_by(attempt, spec.workspace.id) if spec.workspace else nullcontext()
+            workspaces.held_by(attempt, spec.workspace.id) if spec.workspace else nullcontext(),
+            # The jobs of a sweep take turns, so that only the first has to write the files.
+            self._turns.setdefault(sets, asyncio.Lock()) if may_link else nullcontext(),
         ):
             await files.threads.run_long("disk", send)
 

@@ -4,6 +4,7 @@ import os
 
 import pytest
 
+from tests.environments.pools import shared_files
 from tests.environments.pools.kubernetes_engine import IMAGE
 from tests.environments.pools.pool_node import POOL, pool_node
 from tests.environments.pools.scenarios import numbers
@@ -57,6 +58,10 @@ def test_many_artifacts_and_odd_ones_return_from_a_failed_job(node):
     assert node.ended(job)["exit_code"] == 1
     expected = {f"out/file-with-a-long-name-{n}.txt": b"%d\n" % n for n in range(1, 3001)}
     assert artifacts(node, job) == expected | {"a *.txt": b"x\n", "-b.txt": b"y\n"}
+
+
+class TestSharedFiles(shared_files.SharedFiles):
+    pass
 
 
 def test_a_large_file_travels_both_ways(node):

@@ -5,13 +5,15 @@ from __future__ import annotations
 import os
 import re
 import shlex
+import shutil
 from pathlib import Path
 
 import pytest
 
 from tests.docs.pages import ROOT, files
+from tests.environments.pools import shared_files
 from tests.environments.pools.engine import started
-from tests.environments.pools.pool_node import PoolNode, pool_node
+from tests.environments.pools.pool_node import POOL, PoolNode, pool_node
 from tests.environments.pools.ray_engine import Ray
 from tests.environments.recipes.reader import example
 from tests.environments.upgrade.releases import Installation, checkout_of
@@ -83,6 +85,22 @@ def test_sixteen_resumable_jobs_send_their_files_once(ray, node):
     assert 30_000_000 < stored_bytes() - before < 60_000_000
 
 
+class TestSharedFiles(shared_files.SharedFiles):
+    pass
+
+
+def test_a_shared_folder_outlives_its_file_set_and_the_other_folder(ray, tmp_path):
+    with pool_node(tmp_path / "data", ray) as node:
+        first, second = shared_files.unstarted(node, [upload(node, {"data": b"sent"})], 2)
+        node.call("DELETE", f"/jobs/{first}")
+        until(lambda: not list(node.data.glob(f"work/{first}*")))
+        node.stop()
+        shutil.rmtree(node.data / "files")
+        node.start()
+        Laptop(node, tmp_path)("job", "download", second, "--folder", "--to", "got", code=0)
+    assert (tmp_path / "got/data").read_bytes() == b"sent"
+
+
 def test_ray_job_stop_ends_the_gateway(ray, node):
     (old,) = gateway_of(ray, node)
     (job,) = (e for e in ray.api("/api/jobs/") if e["status"] == "RUNNING" and e["submission_id"])
@@ -100,6 +118,8 @@ def test_a_gateway_of_0_8_0_finishes_its_jobs(ray, tmp_path, keeps_supervisor):
     try:
         node.start().put_secret("ray", ray.secrets()["ray"])
         keys = {"files": [upload(node, {"data": b"weights"})], "artifacts": ["model"]}
+        stored = [node.run("cp data saved; exit 1", **keys, **RESUMABLE) for _ in range(2)]
+        assert [node.ended(job)["exit_code"] for job in stored] == [1, 1]
         jobs = [node.run(script, **keys, **RESUMABLE) for _ in range(3)]  # one has to wait
         until(lambda: len({job for job, _ in node.starts()} & {*jobs}) == 2, 240)
         gateway = gateway_of(ray, node)
@@ -121,6 +141,18 @@ def test_a_gateway_of_0_8_0_finishes_its_jobs(ray, tmp_path, keeps_supervisor):
             job = node.run(script, files=keys["files"], **{"resources": {"gpu": 1}} | advised)
             assert read(node, succeeded(node, job))["model"] == b"weights"
             assert not node.job(job)["notices"]
+        for job, placement in zip(stored, ({"pool": POOL}, {}), strict=True):
+            spec = ray.spec("cat data saved >model") | keys | {"placement": placement}
+            job = succeeded(node, shared_files.resumed(node, job, **spec))
+            assert artifacts(node, job) == {"model": b"weightsweights"}
+        sent, before = [upload(node, {"data": bytes(10**6)})], shared_files.held_bytes(node)
+        (idle,) = shared_files.unstarted(node, sent, 1)
+        succeeded(node, node.run("test -s data", files=sent, **RESUMABLE))
+        job = succeeded(node, node.run("echo new >data", files=sent, **RESUMABLE))
+        assert kept_files(node, job) == {"data": b"new\n"}
+        assert kept_files(node, idle) == {"data": bytes(10**6)}
+        copies = (shared_files.held_bytes(node) - before) // 10**6
+        assert copies == (2 if keeps_supervisor else 1)  # which stores all files that return
         assert gateway_of(ray, node) == gateway
     finally:
         node.end()

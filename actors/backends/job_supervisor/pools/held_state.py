@@ -5,6 +5,7 @@ It lives in the job's ordinary folders, so the rest of the node treats it as any
 Invariants
 1. A folder is replaced in one step, and only by a copy that is complete and synced.
 2. Nothing is written outside the new copy, whatever the archive says.
+3. No file of a folder is changed in place, because other jobs may share it (`linked_files.py`).
 
 The holder keeps the copies until the job has succeeded. A fan-out, or a resumable job with its own
 `cwd`, has only its last copy, and only its log names a problem with copying.
@@ -29,6 +30,7 @@ import msgspec
 
 from actors.backends.disks.disk import check_room, link_or_copy, sync_path
 from actors.backends.disks.syncfs import sync_file_system
+from actors.backends.job_files.linked_files import keep_links
 from actors.backends.job_supervisor.incoming import incoming
 from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE, Handover
@@ -144,6 +146,9 @@ class HeldState:
             if (log := written.get(name)) and log.isreg() and size_bytes < log.size:
                 os.truncate(draft / name, size_bytes)
                 self._stamp(log, draft)
+        if WORK in made:
+            inside = (e.removeprefix(f"{WORK}/") for e in written if e.startswith(f"{WORK}/"))
+            keep_links(self.folders[WORK].parent, draft / WORK, inside)
         if cut.taken or cut.held:
             self._add_earlier(cut, draft, made)
         for folder in filter(None, made.values()):
