@@ -10,6 +10,7 @@ import msgspec
 
 from actors.backends.history.schema import TABLES, Table
 from actors.core.history.history import EndedJob, EndedTask, Happened, Item, NodeSample
+from actors.core.job.display.start_time import shown_start_ms
 from actors.model.cause import Cause
 from actors.model.job import Output, Summary
 from actors.model.run import RunSummary, Step, StepState, StepSummary
@@ -63,7 +64,7 @@ def _job(item: EndedJob) -> tuple[Any, ...]:
     else:
         last = None  # no single attempt stands for a fan-out
         attempts, cpu_ms, max_rss_bytes = totals.attempts, totals.cpu_ms, totals.max_rss_bytes
-    ended_ms = job.since_ms
+    started_ms, ended_ms = shown_start_ms(job), job.since_ms
     return (
         item.id,
         item.revision,
@@ -80,10 +81,10 @@ def _job(item: EndedJob) -> tuple[Any, ...]:
         job.tasks,
         attempts,
         job.submitted_ms,
-        job.started_ms or None,
+        started_ms or None,
         ended_ms,
-        (job.started_ms or ended_ms) - job.submitted_ms,
-        ended_ms - job.started_ms if job.started_ms else None,
+        (started_ms or ended_ms) - job.submitted_ms,
+        ended_ms - started_ms if started_ms else None,
         cpu_ms,
         max_rss_bytes,
         job.retry_of,

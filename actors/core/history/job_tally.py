@@ -6,6 +6,7 @@ from typing import Final, Literal, NamedTuple
 
 import msgspec
 
+from actors.core.job.display.start_time import shown_start_ms
 from actors.model.job import TERMINAL, Job, JobState
 
 LAST_RESULTS: Final = 24
@@ -42,7 +43,7 @@ class Tally(msgspec.Struct, array_like=True):
         for counts in (group.states, self.steps.setdefault(step_start_ms, {})):
             _add(counts, {job.state: 1})
         if job.state in TERMINAL and len(group.last) < LAST_RESULTS:
-            run_ms = job.since_ms - job.started_ms if job.started_ms else None
+            run_ms = job.since_ms - job.started_ms if shown_start_ms(job) else None
             group.last.append(Result(job_id, job.state, job.submitted_ms, job.since_ms, run_ms))
 
     def merge(self, other: Tally) -> None:

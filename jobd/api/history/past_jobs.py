@@ -12,6 +12,7 @@ from actors.core.history.history import EndedJob
 from actors.core.history.history_port import ListJobs
 from actors.core.history.list_order import Order, Rank
 from actors.core.history.past_job import PastJob
+from actors.core.job.display.start_time import shown_start_ms
 from actors.core.job.keeping import why_deleted
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict, NotFound, Unavailable
@@ -99,8 +100,8 @@ async def merged_jobs(
 
 def job_rank(order: Order, job_id: str, job: Job) -> Rank:
     """Return a job's place in a list."""
-    has_run = job.state in TERMINAL and job.started_ms
-    return order.rank(job_id, job.name, job.since_ms - job.started_ms if has_run else None)
+    started_ms = shown_start_ms(job) if job.state in TERMINAL else 0
+    return order.rank(job_id, job.name, job.since_ms - started_ms if started_ms else None)
 
 
 def _shown(gateway: Gateway, ended: EndedJob) -> JobView | None:

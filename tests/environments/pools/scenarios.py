@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 
 from actors.backends.reports.copy_report import read_report
 from jobd.api.base.stamp import stamp
@@ -10,6 +11,7 @@ from tests.environments.pools.pool_node import POOL
 from tests.integration.job_files.conftest import artifacts, fetch, kept_files, succeeded, upload
 from tests.integration.job_files.sent_times import READS_TIMES, SENT_TIMES, send_with_times
 from tests.integration.node_process import until
+from tests.support.jobctl import Jobctl
 
 FOREVER = "while :; do sleep 0.1; done 2>/dev/null"  # a shell reports the death of its `sleep`
 # It saves slowly on its stop signal, and its third attempt reports what it has found.
@@ -161,6 +163,9 @@ class Jobs:
         assert node.ended(waiting)["state"] == "cancelled"
         assert node.ended(expiring)["reason"] == "schedule_timeout"
         assert {waiting, expiring}.isdisjoint(job for job, _ in node.starts())
+        for job in waiting, expiring:
+            assert node.job(job)["started_at"] is None
+            assert not re.search(r"(?m)^Started(?! by)", Jobctl(node.data)("get", job).text)
 
 
 class Faults:
@@ -241,7 +246,7 @@ class Faults:
             until(lambda save=save: is_copied(node, job, save), 180)
             (node.engine.shared / "again").touch()
         node.call("POST", f"/jobs/{job}/cancel", {})
-        assert len(node.ended(job)["copies"]) == 2
+        assert len(node.ended(job)["copies"]) == 2 and node.job(job)["started_at"]
         resumed = node.call("POST", f"/jobs/{job}/retry?resume=true&older_copy=true")["id"]
         assert artifacts(node, succeeded(node, resumed)) == {"found": b"first\n"}
         assert not node.job(resumed)["copies"] and not list(node.data.glob("work/**/key"))

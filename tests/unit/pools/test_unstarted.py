@@ -6,9 +6,10 @@ from actors import limits
 from actors.core import job
 from actors.core.job.attempt.launch import ending
 from actors.core.scheduling.explain import explain
-from actors.core.supervisor.supervisor_protocol import NOT_STARTED, ExitRecord
+from actors.core.supervisor.supervisor_protocol import NOT_STARTED, NOT_STARTED_IN_TIME, ExitRecord
 from actors.model import keys
-from actors.model.spec import JobSpec, Retry
+from actors.model.spec import JobSpec, Placement, Retry
+from jobd.api.view_builders.jobs import job_view
 from tests.unit.jobs.given import Given
 from tests.unit.limits.reaching import states
 
@@ -42,3 +43,19 @@ def test_it_is_not_repeated_without_proof_or_after_a_cancel():
     attempt = given.claim(job_id := given.accept())
     given.put_job(job_id, cancel_ms=given.now)
     assert lose(given, attempt).state == "cancelled"
+
+
+@pytest.mark.parametrize(
+    ("started_ms", "why", "has_started"),
+    [(5, "", False), (0, "", False), (5, NOT_STARTED_IN_TIME, False), (4, "", True)],
+)
+def test_a_job_that_has_only_waited_in_its_pool_shows_no_start(started_ms, why, has_started):
+    given = Given()
+    attempt = given.claim(job_id := given.accept())
+    given.put_job(job_id, cancel_ms=given.now)
+    exit_ = ExitRecord(reason="killed", started_ms=started_ms, ended_ms=5, kill_reason=why)
+    spec = JobSpec(name="work", type="command", placement=Placement(pool="big"))
+    killed, later_ms = ending(exit_, spec, None), given.now + 60_000
+    given.commit(job.finish(given.state, attempt, killed, now_ms=later_ms, rand=0))
+    shown = job_view(given.state, job_id, given.state.get(keys.job(job_id)))
+    assert bool(shown.started_at) == has_started

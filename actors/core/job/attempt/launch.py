@@ -341,6 +341,7 @@ def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endin
 
 def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Ending:
     reason, retry_after_ms = split_reason(exit_.obstacle or exit_.reason)
+    ran_ms = max(exit_.ended_ms - exit_.started_ms, 0) if exit_.started_ms else 0
     failed = Ending(
         "failed",
         reason,
@@ -352,7 +353,7 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
         max_rss_bytes=exit_.max_rss_bytes,
         used_image=(exit_.used_image or UsedImage(exit_.image)) if exit_.image else None,
         has_saved=exit_.has_saved,
-        ran_ms=max(exit_.ended_ms - exit_.started_ms, 0) if spec.placement.pool else None,
+        ran_ms=ran_ms if spec.placement.pool else None,
     )
     if exit_.reason == "lost":
         reason = NOT_STARTED if exit_.obstacle == NOT_STARTED else LOST.reason
