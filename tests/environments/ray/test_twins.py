@@ -89,6 +89,23 @@ class TestSharedFiles(shared_files.SharedFiles):
     pass
 
 
+def test_a_sweep_and_a_fan_out_of_jobctl_share_their_folder(node, tmp_path):
+    (tmp_path / "data").write_bytes(os.urandom(10**6))
+    run = "run", "--pool", POOL, "--resumable", "--send", "."
+    before = shared_files.held_bytes(node)
+    for many in ("--sweep", "n=1,2,3"), ("--set", "tasks=3"):
+        Laptop(node, tmp_path)(*run, *many, "--", "sh", "-c", "echo $0 >saved", "{n}", code=0)
+    assert (shared_files.held_bytes(node) - before) // 10**6 == 1
+
+
+def test_ray_job_stop_ends_the_gateway(ray, node):
+    (old,) = gateway_of(ray, node)
+    (job,) = (e for e in ray.api("/api/jobs/") if e["status"] == "RUNNING" and e["submission_id"])
+    ray.script("run", "ray", "job", "stop", job["submission_id"])
+    until(lambda: old not in gateway_of(ray, node))
+    succeeded(node, node.run("true", idempotent=True))
+
+
 def test_a_shared_folder_outlives_its_file_set_and_the_other_folder(ray, tmp_path):
     with pool_node(tmp_path / "data", ray) as node:
         first, second = shared_files.unstarted(node, [upload(node, {"data": b"sent"})], 2)
@@ -99,14 +116,6 @@ def test_a_shared_folder_outlives_its_file_set_and_the_other_folder(ray, tmp_pat
         node.start()
         Laptop(node, tmp_path)("job", "download", second, "--folder", "--to", "got", code=0)
     assert (tmp_path / "got/data").read_bytes() == b"sent"
-
-
-def test_ray_job_stop_ends_the_gateway(ray, node):
-    (old,) = gateway_of(ray, node)
-    (job,) = (e for e in ray.api("/api/jobs/") if e["status"] == "RUNNING" and e["submission_id"])
-    ray.script("run", "ray", "job", "stop", job["submission_id"])
-    until(lambda: old not in gateway_of(ray, node))
-    succeeded(node, node.run("true", idempotent=True))
 
 
 @pytest.mark.parametrize("keeps_supervisor", [True, False])
