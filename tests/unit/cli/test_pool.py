@@ -9,6 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from actors.backends.ray_gateway.cluster import why_waiting
+from jobd.cli.base.session import LISTED
 from tests.unit.cli.pools import BIG, lease
 
 
@@ -146,3 +147,14 @@ def test_a_comparison_does_not_call_a_waiting_job_running(served, jobctl, monkey
     monkeypatch.setenv("NO_COLOR", "1")
     lines = jobctl("job", "compare", *ids).text.splitlines()[1:]
     assert [line.split()[3] for line in lines] == ["running", "waiting"]
+
+
+def test_the_advice_for_cancelling_a_sweep_reaches_the_jobs_that_wait_in_a_pool(served, jobctl):
+    sweep = ("--sweep", f"n={','.join(map(str, range(LISTED + 1)))}")
+    jobctl("run", "-d", "--pool", "big", "--name", "train", *sweep, "--", "echo", "{n}", code=0)
+    jobs = [job["id"] for job in served.api("GET", "/jobs?limit=100").json["items"]]
+    served.node.pool_waits[served.do(served.node.start, jobs[0])] = "no worker is free"
+    refusal = " ".join(jobctl("cancel", "train", code=64).err.split())
+    (listing,) = re.findall(r"`jobctl (.*)`", refusal)
+    jobctl("cancel", *jobctl(*listing.split()).text.split(), code=0)
+    assert all(served.api("GET", f"/jobs/{job}").json["cancel_requested"] for job in jobs)
