@@ -21,7 +21,7 @@ from actors.folders.archives import TAR_END
 from actors.folders.state_archive import list_state, state_pieces
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec, Placement
-from tests.unit.files.test_sent_files import go_on, is_cut_short
+from tests.unit.files.disk_faults import go_on, is_cut_short
 
 SENT = {"code": b"code", "in/data": b"data"}
 TIME_NS = 1_500_000_000 * 10**9

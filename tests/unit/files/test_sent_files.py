@@ -1,6 +1,5 @@
 """A resume's files enter the job folder, even if the node dies or the disk fills at any step."""
 
-import errno
 import os
 from itertools import count
 
@@ -15,16 +14,12 @@ from actors.core.files.kept import Selection, job_folder
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.sending import Sending
-from actors.errors import ReadOnly
 from actors.model import keys
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
+from tests.unit.files.disk_faults import go_on, is_cut_short
 
 FOLDER, ATTEMPT = job_folder("a", 0), keys.attempt("a", 0, 1)
-
-
-def go_on(*_):
-    pass
 
 
 @pytest.fixture(autouse=True)
@@ -64,33 +59,6 @@ def write(top, files):
     for path, data in files.items():
         (top / path).parent.mkdir(parents=True, exist_ok=True)
         (top / path).write_bytes(data)
-
-
-class Killed(BaseException):
-    """No change reaches the disk after this, not even from a `finally`."""
-
-
-def is_cut_short(action, steps, fault):
-    """Run an action, and let its changes to the disk fail after some steps."""
-    done = count()
-
-    def failing(call):
-        def step(*args, **options):
-            if next(done) >= steps:
-                raise Killed if fault == "kill" else OSError(errno.ENOSPC, "No space left")
-            return call(*args, **options)
-
-        return step
-
-    deletions = ("unlink", "rmdir", "chmod") if fault == "kill" else ()
-    with pytest.MonkeyPatch.context() as patch:
-        for name in ("mkdir", "rename", "replace", "link", "fsync", *deletions):
-            patch.setattr(os, name, failing(getattr(os, name)))
-        try:
-            action()
-        except (Killed, ReadOnly):
-            return True
-    return False
 
 
 FIRST = dict.fromkeys(("same", "code", "best", "gone/a", "was/folder", "was_file", "notes"), b"1")
