@@ -18,6 +18,7 @@ from tests.docs.example_folders import check_folder
 from tests.docs.pages import EXAMPLE_FOLDERS, ROOT, Block, blocks, commented_session, links, pages
 from tests.docs.screens import shows
 from tests.docs.session import DEFAULT_URL, agrees, commands, environment, run, sessions, with_forks
+from tests.integration.isolation.conftest import need_isolation
 from tests.integration.node_process import NodeProcess, running
 from tests.support.parts import need
 
@@ -51,6 +52,8 @@ def test_examples_run(page: str, readers_node, tmp_path: Path, tmp_path_factory)
         need("jq", shutil.which("jq") is not None, "jq is not installed")
     if any("node site.mjs" in block.code for block in EXAMPLES[page]):
         need("npm", shutil.which("node") is not None, "Node.js is not installed")
+    if any("--isolated" in block.code for block in EXAMPLES[page]):
+        need_isolation()
     (tmp_path / "jobd-data").symlink_to(node.data)
     for name in ("LICENSE", "docs"):
         (tmp_path / name).symlink_to(ROOT / name)

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from jobd.dev.free_port import free_port
+from tests.docs.pages import Block
+from tests.docs.session import environment, run, sessions
 from tests.integration.kafka import environments
 from tests.integration.kafka.broker import Wire, listening
 from tests.integration.kafka.client_output import output
@@ -60,22 +60,21 @@ def test_kafkajs(broker, tmp_path):
 
 
 def test_the_guide_runs_and_its_record_from_kcat_starts_a_job(broker, kcat, tmp_path):
-    setup, produce = blocks("kafka.md", "bash")
-    processor = blocks("stream-jobs.md", "bash")[0]
+    setup, produce = blocks("kafka.md", "console")
     (tmp_path / "processor.js").write_text(blocks("stream-jobs.md", "js")[0])
     (tmp_path / "read.py").write_text(
         blocks("kafka.md", "python")[0].replace("127.0.0.1:9092", broker.address)
     )
-    script = (
-        setup + processor + produce.replace("127.0.0.1:9092", broker.address) + "python read.py"
+    (session,) = sessions(
+        [
+            Block(0, "console", setup),
+            Block(0, "run", blocks("stream-jobs.md", "bash")[0].strip()),
+            Block(0, "console", produce.replace("127.0.0.1:9092", broker.address)),
+            Block(0, "console", '$ python read.py\n{"orderId": 7}\n'),
+        ]
     )
-    environment = os.environ | {
-        "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
-        "JOBD_DATA": str(broker.node.data),
-        "XDG_CONFIG_HOME": str(tmp_path),
-    }
-    shown = output("bash", "-ec", script, cwd=tmp_path, env=environment)
-    assert shown.count('{"orderId": 7}\n') == 2
+    variables = environment(tmp_path) | {"JOBD_DATA": str(broker.node.data)}
+    assert run(session, tmp_path, variables) == ""
     (job,) = until(lambda: broker.node.call("GET", "/jobs?name=order-processor")["items"])
     assert broker.node.ended(job["id"])["state"] == "succeeded"
     assert "Processing: 7 @ " in broker.node.logs(job["id"])[0]["text"]

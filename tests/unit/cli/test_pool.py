@@ -10,6 +10,9 @@ from msgspec.structs import replace
 
 from actors.backends.ray_gateway.cluster import why_waiting
 from jobd.cli.base.session import LISTED
+from tests.docs.screens import shows
+from tests.docs.session import commands
+from tests.environments.recipes.reader import example
 from tests.unit.cli.pools import BIG, lease
 
 
@@ -32,6 +35,18 @@ def test_the_list_has_the_counts_and_each_problem(served, jobctl):
     listed = jobctl("pool", "list")
     assert b" credential " in listed.out
     assert "pool big: store another token" in listed.err
+
+
+@pytest.mark.parametrize(
+    ("guide", "kind"), [("pools", "ray"), ("ray", "ray"), ("kubernetes", "kubernetes")]
+)
+def test_a_new_pool_is_listed_as_its_guide_shows(served, jobctl, monkeypatch, guide, kind):
+    served.node.pools["big"] = replace(BIG, kind=kind, slots=1000, used=0, waiting=0)
+    monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
+    monkeypatch.setenv("NO_COLOR", "1")
+    (command,) = commands(example(f"docs/guides/{guide}.md", "$ jobctl pool list"))
+    screen = jobctl("pool", "list").text.replace(f" {served.node.name} ", " vm ")
+    assert shows(command.prints, screen), screen
 
 
 def test_a_pool_whose_holder_is_gone_is_still_listed(served, jobctl):
