@@ -14,13 +14,17 @@ KIND_BY_KEY: Final = {  # the first key that a spec has decides
     "emit": "trigger",
     "pipeline": "trigger",
 }
+HOOK_ACTIONS: Final = ("webhook", "js", "job", "pipeline", "alert")
+_PROGRAM_KEYS: Final = ("shell", "cmd", "image", "run", "script")  # no hook has any of them
 
 
 def kind_of_spec(values: object) -> str:
     """Return job, pipeline, hook or trigger. Anything else is left for the reader of jobs."""
     if not isinstance(values, dict):
         return "job"
-    return next((kind for key, kind in KIND_BY_KEY.items() if key in values), "job")
+    kind = next((kind for key, kind in KIND_BY_KEY.items() if key in values), "job")
+    runs_program = values.keys() & _PROGRAM_KEYS and values.keys().isdisjoint(HOOK_ACTIONS)
+    return "job" if kind == "hook" and runs_program else kind  # its `on` is a habit from GitHub
 
 
 def in_long_form(spec: Any) -> Any:

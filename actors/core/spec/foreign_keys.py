@@ -38,6 +38,7 @@ JOB_HINTS: Final = {
     **PROGRAM_HINTS,
     **TRIGGER_HINTS,
     **_hints([*SCHEDULE, "at", "event", "webhook", "stream", "serve"], "put it under `trigger`"),
+    **_hints(["on"], 'write `trigger: {cron: "0 2 * * *"}` or `trigger: {event: "order:paid"}`'),
     **_hints(_ENV_FILES, "use `env_file` or `environment`"),
     **_hints(["secrets"], "write `environment: {VARIABLE: {secret: NAME}}`"),
     **_hints(["working_dir", "working-directory", "workingDir", "workdir"], "use `cwd`"),

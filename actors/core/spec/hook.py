@@ -55,7 +55,7 @@ from actors.limits import (
 from actors.model.hook import Alert, Sending
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
-from actors.model.spec_kind import in_long_form
+from actors.model.spec_kind import HOOK_ACTIONS, in_long_form
 from actors.model.spec_warning import SpecWarning
 from actors.model.trigger import EventSource
 
@@ -162,7 +162,6 @@ _FIELDS: Final = {
     ),
     "ignore": COMMON["ignore"],
 }
-_ACTIONS: Final = ("webhook", "js", "job", "pipeline", "alert")
 
 
 class HookSpec(NamedTuple):
@@ -258,9 +257,9 @@ def _normal(
     for key in ("on", "filter"):
         if is_alert and value.get(key) is not None:
             problems.add((key,), f"an alert follows the health of all work, so remove `{key}`")
-    given = [key for key in _ACTIONS if value.get(key) is not None]
+    given = [key for key in HOOK_ACTIONS if value.get(key) is not None]
     if len(given) != 1:
-        problems.add((given[1] if given else "webhook",), f"give one of {', '.join(_ACTIONS)}")
+        problems.add((given[1] if given else "webhook",), f"give one of {', '.join(HOOK_ACTIONS)}")
     if found is None or problems:
         return None
     if is_alert:

@@ -19,6 +19,7 @@ from actors.core.spec.registration import registration_schema
 from actors.core.spec.schema import job_schema
 from actors.core.spec.trigger_document import trigger_schema
 from actors.errors import InvalidSpec
+from actors.model.spec_kind import kind_of_spec
 from jobd.client.spec_changes import Setting, changed, with_setting
 from jobd.functions.spec_keys import with_stored_retries
 
@@ -142,6 +143,21 @@ def test_the_only_error_about_a_habit_shows_the_whole_right_form(text, key):
     kept = {each: spec[each] for each in spec.keys() & {"name", "shell", "image"}}
     assert key in shown
     job_from_mapping(kept | shown, now_ms=0)
+
+
+@pytest.mark.parametrize("program", ["shell: date", "cmd: date", "run: date", "image: alpine"])
+@pytest.mark.parametrize("on", ["{schedule: [{cron: '0 2 * * *'}]}", "push"])
+def test_a_job_with_githubs_on_is_no_hook(program, on):
+    spec = parsed(f"name: a\n{program}\non: {on}")
+    assert kind_of_spec(spec) == "job"
+    shown = parsed("\n".join(m.split("`")[1] for m in messages(job_from_mapping, spec, now_ms=0)))
+    kept = {key: spec[key] for key in spec.keys() - {"on", "run"}}
+    assert job_from_mapping(kept | shown, now_ms=0).trigger.defines
+
+
+@pytest.mark.parametrize("action", ["webhook", "js", "job", "pipeline", "alert"])
+def test_a_hook_with_a_misplaced_key_of_its_job_stays_a_hook(action):
+    assert kind_of_spec({"on": "x", action: {}, "shell": "date"}) == "hook"
 
 
 def test_a_container_without_a_type_learns_of_its_other_mistakes():
