@@ -24,6 +24,7 @@ from actors.errors import InvalidSpec, TooLarge
 from actors.model.notice import Notice
 from jobd.cli.specs.documents import Document, values_of
 from jobd.cli.specs.program import local_program
+from jobd.files.choosing.ignore import IgnoreRules
 from jobd.files.local_paths import artifact_paths, jobs_in
 from jobd.files.sizes import some_of
 from jobd.notices import ignored_by
@@ -61,19 +62,26 @@ def unsent_files(
     if program := local_program(job, start):  # it is sent without being listed
         present.append(program)
         named.append(posixpath.normpath(program))
-
-    def lacking(paths: Iterable[str]) -> list[str]:
-        return [each for each in paths if not any(map(PurePosixPath(each).is_relative_to, present))]
-
     named = _with_imports(named, start)
     # The log names only the first missing file of a folder.
-    folders = [path.partition("/")[0] for path in lacking(_missed_paths(log, start))]
-    if not (missing := list(dict.fromkeys([*lacking(named), *folders]))):
+    folders = [path.partition("/")[0] for path in _lacking(_missed_paths(log, start), present)]
+    if not (missing := list(dict.fromkeys([*_lacking(named, present), *folders]))):
         return []
     # A script may never open the paths that it quotes, so those only complete the advice.
     present += missing
     quoted = (path for script in named for path in _found_in(start / script, _QUOTED_PATH))
-    return missing + lacking(_local_paths(quoted, start))
+    return missing + _lacking(_local_paths(quoted, start), present)
+
+
+def ignored_files(job: dict[str, Any], start: Path, log: str) -> list[str]:
+    """Return the paths that a failed job has missed, because its folder was sent without them."""
+    targets = set(_targets(job))
+    if job.get("cwd") or not ("." in targets or job.get("project") or job.get("workspace")):
+        return []
+    present, rules = [*targets - {"."}, *artifact_paths(job)], IgnoreRules(start.absolute())
+    missed = _lacking(_missed_paths(log, start), present)
+    left_out = (rules.outermost_left_out(path, (start / path).is_dir()) for path in missed)
+    return [path for path in dict.fromkeys(left_out) if path and rules.is_ordinary(path)]
 
 
 def unsent_sentence(paths: Sequence[str]) -> str:
@@ -107,7 +115,7 @@ def unsent_in(document: Document, log: str = "") -> Notice | None:
             unsent = unsent_files(whole, document.folder, written, log=log)
             if (cmd := whole.get("cmd")) in unsent and "/" not in cmd and "image" not in whole:
                 return _taken_for_program(cmd, document.folder)
-            missing.update(unsent)
+            missing.update(unsent, ignored_files(whole, document.folder, log) if log else ())
     if not missing:
         return None
     paths = sorted(missing)
@@ -168,6 +176,10 @@ def _targets(job: dict[str, Any]) -> Iterator[str]:
     for entry in with_absolute_paths({"files": _items(job.get("files"))}, Path())["files"]:
         if isinstance(entry, dict):
             yield str(entry.get("target") or entry.get("dataset") or ".")
+
+
+def _lacking(paths: Iterable[str], present: Sequence[str]) -> list[str]:
+    return [each for each in paths if not any(map(PurePosixPath(each).is_relative_to, present))]
 
 
 def _missed_paths(log: str, start: Path) -> list[str]:

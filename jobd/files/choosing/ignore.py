@@ -92,17 +92,19 @@ class IgnoreRules:
     def reason_to_leave_out(self, path: str, is_folder: bool) -> str:
         """Return why a path in the folder is left out, or an empty text if it is sent."""
         path = "/".join((*self._names, path))
-        parent, _, name = path.rpartition("/")
-        rules = self._rules_in(parent)
+        rules = self._rules_in(path.rpartition("/")[0])
         chosen = excludes(rules.of_jobd, _spelled(path), is_folder)
         if chosen or (chosen is None and self._git_ignores(rules, path, is_folder)):
             return IGNORED
         if reason := self._default_reason(rules, path, is_folder):
             return "" if _is_asked_for(rules, path, is_folder) else reason
-        if chosen is None and is_folder:
-            is_environment = name == "node_modules" or self._has(path, "pyvenv.cfg", "conda-meta")
-            return ENVIRONMENT if is_environment else ""
-        return ""
+        return ENVIRONMENT if chosen is None and is_folder and self._is_environment(path) else ""
+
+    def is_ordinary(self, path: str) -> bool:
+        """Return whether a path would be sent if no ignore file named it."""
+        path = "/".join((*self._names, path))
+        rules, is_folder = self._rules_in(path.rpartition("/")[0]), (self._top / path).is_dir()
+        return not (self._default_reason(rules, path, is_folder) or self._is_environment(path))
 
     def leaves_out(self, path: PurePath) -> bool:
         """Return whether a path inside the folder is left out, by itself or with a parent."""
@@ -152,6 +154,10 @@ class IgnoreRules:
 
     def _has(self, folder: str, *names: str) -> bool:
         return any(os.path.lexists(self._top / folder / name) for name in names)
+
+    def _is_environment(self, path: str) -> bool:
+        name = path.rpartition("/")[2]
+        return name == "node_modules" or self._has(path, "pyvenv.cfg", "conda-meta")
 
     def _is_tracked(self, rules: _Rules, path: str, is_folder: bool) -> bool:
         repository, own = rules.repository, _spelled(path)[rules.start :]

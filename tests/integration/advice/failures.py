@@ -15,6 +15,7 @@ from tests.integration.advice.reader import Reader, Step, command, edit, flags, 
 
 _WASM = '(module (memory (export "memory") {}) (func (export "_start")))'
 _ONCE = "test -e saved || { touch saved && sleep 60; }"
+_IGNORING_DATA = "echo data/ > .gitignore"
 FILES = {
     "requirements.txt": "greeting\n",
     "words.txt": "hello\n",
@@ -86,6 +87,11 @@ def missing_files() -> Iterator[Case]:
         yield run(f"{way} -- python3 configured.py", RUN)
     yield run("--send computed.py -- python3 computed.py", RUN)
     yield run("-- sh read.sh", RUN, RUN)
+    for way in ("--send .", "--project .", "--workspace ."):
+        yield Case(f"{_IGNORING_DATA} && jobctl run {way} -- python3 computed.py", (RUN,))
+    line = f"{_IGNORING_DATA} && jobctl run -f job.yaml"
+    keys = {"name": "greet", "shell": "python3 computed.py", "files": ["."]}
+    yield Case(line, (edit("Add data to", '["."', '[".", "data"'),), keys)
     with_script = {"shell": "sh read.sh", "files": ["read.sh"]}
     yield from_file(with_script, edit("Add words.txt to", '["read.sh"', '["words.txt", "read.sh"'))
     for make in (from_file, partial(saved, "unsent")):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from jobd.cli.specs.unsent_files import unsent_files
+from jobd.cli.specs.unsent_files import ignored_files, unsent_files
 
 LINES = {
     "the job's folder": ("python train.py", ["train.py"]),
@@ -48,3 +48,23 @@ def test_a_job_that_lacks_one_file_is_told_of_the_others_too(tmp_path, files, lo
         (tmp_path / name).touch()
     (tmp_path / "train.py").write_text(SCRIPT)
     assert unsent_files({"shell": "python train.py", "files": files}, tmp_path, log=log) == unsent
+
+
+@pytest.mark.parametrize(
+    ("keys", "missed", "ignored"),
+    [
+        ({"files": ["."]}, "data/a.csv", ["data"]),
+        ({"workspace": "."}, "src/b.bin", ["src/b.bin"]),
+        ({"files": ["."]}, "src/sent.txt", []),
+        ({"files": [".", "data"]}, "data/a.csv", []),
+        ({"files": ["."], "artifacts": ["data"]}, "data/a.csv", []),
+        ({"files": ["."]}, ".env", []),
+        ({"files": ["."]}, "venv/pyvenv.cfg", []),
+        ({}, "data/a.csv", []),  # `unsent_files` names it
+    ],
+)
+def test_a_job_is_told_of_an_ignored_file_that_it_has_missed(tmp_path, keys, missed, ignored):
+    (tmp_path / ".gitignore").write_text("data/\n*.bin\n.env\nvenv/\n")
+    (tmp_path / missed).parent.mkdir(exist_ok=True)
+    (tmp_path / missed).touch()
+    assert ignored_files(keys, tmp_path, f"No such file or directory: '{missed}'") == ignored

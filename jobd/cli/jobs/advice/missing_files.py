@@ -14,6 +14,7 @@ from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.cli.specs.documents import Document
 from jobd.cli.specs.unsent_files import (
     command_words,
+    ignored_files,
     unsent_files,
     unsent_in,
     unsent_notice,
@@ -36,6 +37,8 @@ def missing_files_advice(typed: TypedLine, log: str) -> Advice | None:
         notice = unsent_in(typed.spec, log)
         return Advice(f"{notice.message}.") if notice else None
     cause, line = _cause_and_line(typed, typed.spec, log)
+    if not cause and (paths := ignored_files(typed.spec, Path(), log)):
+        cause, line = unsent_sentence(paths), typed.with_flags(*_send_flags(paths))
     return Advice(f"{cause} Try:", line, replaces_cause=True) if cause else None
 
 
@@ -122,4 +125,8 @@ def _flags_for(paths: list[str], spec: dict[str, Any]) -> list[str]:
     is_python = spec.get("type") == "command" and any(path.endswith(".py") for path in paths)
     if is_python and requirements_file(Path()):
         return ["--project", "."]
+    return _send_flags(paths)
+
+
+def _send_flags(paths: list[str]) -> list[str]:
     return [word for path in paths for word in ("--send", path)]

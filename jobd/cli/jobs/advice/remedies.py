@@ -29,12 +29,14 @@ def remedies(
     client: Client, job: dict[str, Any], typed: TypedLine | None
 ) -> Iterator[Advice | None]:
     """Yield the advice for a job that didn't succeed, beginning with the most useful."""
+    # In a workspace, you continue by repeating your command.
+    is_resumable = has_checkpoint(job) and "workspace" not in job["spec"]
     if job["state"] == "failed" and job["reason"] in _OF_COMMAND:
         if typed:
             yield missing_dataset_advice(client, job, typed)
             yield unsent_download_advice(client, job, typed)
         # A job that has saved its work must have found its script.
-        if typed and (job["reason"] == "spawn" or not has_checkpoint(job)):
+        if typed and (job["reason"] == "spawn" or not is_resumable):
             yield missing_files_advice(typed, _readable_log(client, job["id"]))
         yield missing_packages_advice(client, job, typed)
         if typed:
@@ -42,7 +44,7 @@ def remedies(
         yield _empty_start_advice(job["spec"])
     if job["state"] == "failed":
         yield old_path_advice(client, job)
-    if has_checkpoint(job) and "workspace" not in job["spec"]:  # there, you repeat your command
+    if is_resumable:
         yield _resume_advice(client, job, typed)
 
 
