@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
+import threading
+import traceback
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -41,3 +44,15 @@ def no_process_left() -> Iterator[None]:
         for pid in (child, *below(child)):
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
+
+
+@pytest.fixture(autouse=True)
+def no_thread_left() -> Iterator[None]:
+    """Wait for the threads of a test's commands, whose messages would garble a later test's."""
+    yield
+    stacks = sys._current_frames()
+    for thread in threading.enumerate():
+        frames = traceback.walk_stack(stacks[thread.ident]) if thread.ident in stacks else ()
+        if any(frame.f_globals["__name__"].startswith("jobd.cli.") for frame, _ in frames):
+            thread.join(20)
+            assert not thread.is_alive(), "run a command that leaves a thread as a process"

@@ -173,9 +173,10 @@ def test_jobs_in_the_history_are_listed_or_missed_aloud(served, ps):
 
 
 def test_a_watch_shows_the_same_rows(flooded, ps, monkeypatch):
-    def draw_once(screen, lines):
+    def draw(screen, lines):
         click.echo("\n".join(lines))
-        raise SystemExit(0)
 
-    monkeypatch.setattr("jobd.cli.base.watch.Screen.draw", draw_once)
+    # The thread that listens for changes would end only with this process.
+    monkeypatch.setattr("jobd.cli.base.watch.changes", lambda api, read, **_: [api.call(read)])
+    monkeypatch.setattr("jobd.cli.base.watch.Screen.draw", draw)
     begin(ps("-w", "--limit", 2)[:3], "train", "heartbeat ✓ succeeded ×6", "3 more")

@@ -173,8 +173,7 @@ def test_an_expired_log_says_so(served, jobctl, arguments):
 def test_an_assistant_does_not_start_with_an_empty_token(jobctl, monkeypatch):
     monkeypatch.setenv("JOBD_TOKEN", "")
     ran = jobctl("mcp", "--allow", "run")
-    # A thread of an earlier command in this process may still be writing to stderr.
-    assert (ran.code, "jobctl: JOBD_TOKEN is empty" in ran.err.splitlines()) == (64, True)
+    assert (ran.code, ran.err.splitlines()[0]) == (64, "jobctl: JOBD_TOKEN is empty")
 
 
 def test_an_optional_object_may_arrive_as_text():
