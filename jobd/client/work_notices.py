@@ -13,7 +13,7 @@ _FIELDS: Final = ("detail", "notices", "warning", "warnings", "file_warnings", "
 
 def shown_notices(work: Mapping[str, Any]) -> list[Notice]:
     """Return the notices of a response that aren't ignored, each with its task, step or node."""
-    if "notices" not in work:
+    if _is_of_older_node(work):
         return list(_of_older_node(work))
     return [_placed(listed) for listed in work["notices"] if not listed["ignored"]]
 
@@ -49,8 +49,14 @@ def _placed(listed: Mapping[str, Any]) -> Notice:
     return Notice(listed["code"], text, listed["remedy"])
 
 
+def _is_of_older_node(work: Mapping[str, Any]) -> bool:
+    """Nodes before 0.8.0 list no notices, and 0.8.0 omits `unwritten_artifacts` after a failure."""
+    is_job_of_0_8 = "file_warnings" in work and "skipped_caches" not in work
+    return not work.get("notices") if is_job_of_0_8 else "notices" not in work
+
+
 def _of_older_node(work: Mapping[str, Any]) -> Iterator[Notice]:
-    """Yield the warnings in the fields that a node before 0.8.0 sends instead of `notices`."""
+    """Yield the warnings in the fields that an older node sends instead of `notices`."""
     sentences = [work.get("warning"), *work.get("file_warnings", ()), *work.get("warnings", ())]
     for step in work.get("graph", ()):
         sentences += [f"step {step['name']}: {text}" for text in step.get("warnings", ())]

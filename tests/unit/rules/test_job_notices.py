@@ -13,6 +13,7 @@ from actors.backends.job_supervisor.containers.tags import replaced_by_pull
 from actors.core.dag.wait import skip_lost_events
 from actors.core.files.kept import WrittenFile
 from actors.core.health.empty_results import empty_artifacts
+from actors.core.history.history import EndedJob
 from actors.core.job import Ending
 from actors.core.job.attempt import launch
 from actors.core.job.display.unused_gpu import record_unused_gpu
@@ -36,6 +37,7 @@ from actors.model.leftovers import Leftovers, SkippedCache
 from actors.model.notice import NOTICES_SCHEMA, Notice
 from actors.model.spec import JobSpec
 from actors.model.used_image import UsedImage
+from jobd.api.history.past_jobs import past_job_view
 from jobd.client.work_notices import shown_notices
 from tests.docs.pages import ROOT
 from tests.support.seeds import chosen_seeds
@@ -413,17 +415,45 @@ TODAYS = FINISHED | {
     },
 }
 OF_DURABLE_FUNCTIONS = ("abandoned_children", "mixed_datasets")  # see test_after_attempt.py
+WITH_CODES = sorted(TODAYS.keys() - {"other", *OF_DURABLE_FUNCTIONS})
+
+
+def notices_everywhere(served, code, kind):
+    """Provoke a notice, and return the lists of its work, of the history and of a cache hit."""
+    node, earlier_jobs = served.node, dict(served.node.state.scan(keys.JOBS))
+    if code in OF_STEPS:
+        step, keys_of_pipeline = OF_STEPS[code]
+        work = start_pipeline(served, {"quiet": JOB, "a": JOB | step}, **keys_of_pipeline)
+        finish(served)
+        return [listed(served, work)]
+    job = JOB | {"args": [str(len(earlier_jobs))]}
+    if code in UNFINISHED:
+        work = KINDS["job"](served, job | {"checkpoint": {}})
+        served.do(lambda: UNFINISHED[code](node, node.start(work.id)))
+        return [listed(served, work)]
+    work = KINDS[kind](served, job | ({"cache": "1h"} if kind == "job" else {}))
+    finish(served, TODAYS[code])
+    if kind != "job":
+        return [listed(served, work)]
+    records = (node.state.get(key(work.id)).record for key in (keys.job, keys.spec))
+    past = past_job_view(EndedJob(work.id, 1, *records, None, None))
+    hit = KINDS[kind](served, job | {"cache": "1h"})
+    return [listed(served, work), past.notices, listed(served, hit)]
 
 
 @pytest.mark.parametrize(
     ("code", "kind"),
-    cases(sorted(TODAYS.keys() - {"other", *OF_DURABLE_FUNCTIONS}), list(KINDS)),
+    [
+        *cases(WITH_CODES, list(KINDS)[1:]),
+        *product([*WITH_CODES, *UNFINISHED], ["job"]),
+        *product(OF_STEPS, ["step"]),
+    ],
 )
 def test_no_new_warning_needs_the_table_of_phrases(served, monkeypatch, code, kind):
+    usual = notices_everywhere(served, code, kind)
+    assert [notice["code"] for notice in usual[0]] == [code]
     monkeypatch.setattr(stored_notices, "_CODES_BY_WORDS", {})
-    work = KINDS[kind](served, JOB)
-    finish(served, TODAYS[code])
-    assert [notice["code"] for notice in listed(served, work)] == [code]
+    assert notices_everywhere(served, code, kind) == usual
 
 
 @pytest.mark.parametrize(("field", "codes"), [({}, ["skipped_links"]), ({"notices": []}, [])])
@@ -459,6 +489,16 @@ def test_a_failure_warns_of_unwritten_artifacts_only_if_they_have_files(served, 
     finish(served, lambda node, attempt: node.end(attempt, crash))
     remedies = [notice["remedy"] for notice in listed(served, work)]
     assert remedies == ["don't take them for its results"] * sent_files
+
+
+def test_a_failure_on_a_node_of_0_8_warns_of_unwritten_artifacts(served):
+    work = KINDS["job"](served, JOB)
+    crash = Ending("failed", "exit", 1, left=Leftovers(warnings=(leftovers.UNWRITTEN,)))
+    finish(served, lambda node, attempt: node.end(attempt, crash))
+    job = served.api("GET", work.path).json
+    assert shown_notices(job) == []  # this node knows that the artifacts have no file
+    del job["skipped_caches"]
+    assert [notice.text for notice in shown_notices(job)] == [leftovers.UNWRITTEN.text]
 
 
 def test_one_task_may_write_the_artifacts_of_a_fan_out(served):
