@@ -203,7 +203,7 @@ def _busy_threads() -> set[threading.Thread]:
 def _stacks() -> dict[threading.Thread, list[FrameType]]:
     """Return the frames of the other threads. This thread's frames would refer to themselves."""
     others = set(threading.enumerate()) - {threading.main_thread(), threading.current_thread()}
-    by_ident = {each.ident: each for each in others}
+    by_ident = {each.ident: each for each in others if each.ident is not None}
     return {by_ident[ident]: frames for ident, frames in frames_of(by_ident).items()}
 
 
