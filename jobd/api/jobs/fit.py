@@ -67,7 +67,7 @@ def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
 def _node_warnings(view: View, spec: JobSpec) -> Iterator[SpecWarning]:
     """Yield the warnings about a job whose machine is unknown, or may vanish."""
     if (node := spec.placement.node) and not is_known(view, node):
-        remedy = "`jobctl job update --node` moves it"
+        remedy = "choose another node, or add this one"
         yield _waiting("$.placement.node", f"there is no node {node}", remedy)
     has_copies = spec.checkpoint is not None and spec.checkpoint.copy_every_ms
     if spec.is_resumable and has_copies and spec.artifacts is None:

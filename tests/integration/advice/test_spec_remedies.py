@@ -218,7 +218,7 @@ def test_left_records(desk, spec, follow):
 def test_no_fitting_node(desk, follow):
     desk.add_worker()
     line = "jobctl run --name j --resumable --node gone -- true"
-    follow(line, typing("`jobctl job update --node`", "jobctl job update j --node pc"))
+    follow(line, typing("choose another node", line.replace("gone", "pc")))
     assert spec_of_newest(desk)["placement"] == {"node": "pc"}
 
 
