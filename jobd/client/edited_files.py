@@ -119,11 +119,11 @@ def warn_of_edits(
             if "app_call" in job and occasion != "resume":
                 remedy = "to run your files, deploy its app again"
     if paths:
-        text = f"{name} gets its stored files, but yours differ: {_some(paths)}"
+        differ = f"but yours differ: {_some(paths)}"
         if is_outdated:
-            mention(text)
+            mention(f"{name} gets the earlier run's files, {differ}")
         else:
-            report_once(Notice("edited_files", text, remedy))
+            report_once(Notice("edited_files", f"{name} gets its stored files, {differ}", remedy))
 
 
 def _flag_for(job: dict[str, Any], copy: Copy, sending: Sending) -> str:

@@ -484,7 +484,7 @@ def test_a_recommended_retry_never_repeats_a_changed_definition(desk, kind):
             advice = on_terminal(desk.jobctl, *words).partition("jobctl retry")[2]
             assert advice and ("--latest" in advice) == is_changed, words
     said = desk.ok("retry", failed).err
-    assert "yours differ: main.py" in said
+    assert "gets the earlier run's files, but yours differ: main.py" in said
     assert "[edited_files]" not in said  # --latest is the remedy
     ran = desk.ok("retry", failed, "--latest")
     assert desk.version_of(ran, kind) == NEW
