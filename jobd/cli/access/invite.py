@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import click
 
+from actors.core.security.invite_text import parse_node_invite
 from jobd.cli.access.token import SCOPES, allowed
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
@@ -14,6 +15,8 @@ from jobd.cli.base.ending import shown_id
 from jobd.cli.base.output import note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Endpoint, Ops
+from jobd.discovery import is_loopback
+from jobd.discovery.places import host_of
 from jobd.release.line import JOIN_NOTES, LOGIN_NOTES
 
 DEFAULT_SCOPES: Final = ("read", "run", "write")
@@ -93,9 +96,18 @@ def invite(
     if line := made.get("install_line"):  # older nodes lack the field
         note("", f"  On the other machine, run this line before {made['expires_at']}:", "")
         note(f"  {line}", "", *(f"  {text}" for text in (JOIN_NOTES if for_node else LOGIN_NOTES)))
+    elif for_node and _is_local(made["invite"]):
+        note(
+            "  Other machines can't use this invite, because it has only loopback addresses.",
+            "  To let them join, set cluster.bind and cluster.advertise on a node, and restart it.",
+        )
     else:
         note(f"  On the other machine, run `{use}` before {made['expires_at']}.")
     note(f"  To withdraw the invite, run `{revoke} {shown_id(made['id'])}`.")
+
+
+def _is_local(text: str) -> bool:
+    return all(is_loopback(host_of(address)) for address, _ in parse_node_invite(text).nodes)
 
 
 @click.command()

@@ -115,7 +115,9 @@ def test_a_node_without_a_public_listener_invites_nodes_but_no_people(jobctl, no
         assert (refused.code, refused.text) == (76, "")
         assert "set http.public" in refused.err
         assert not (node.data / "tls").exists()
-        text = jobctl("--data", str(node.data), "invite", "--node").text
+        invited = jobctl("--data", str(node.data), "invite", "--node")
+        assert "Other machines can't use" in invited.err and "On the other" not in invited.err
+        text = invited.text
         assert not parse_node_invite(text).is_encrypted
         cut = nodes(NodeProcess(tmp_path / "cut", f"--join={text[:72]}"))
         cut.launch()
