@@ -30,7 +30,9 @@ def naming_arguments() -> Iterator[None]:
     try:
         yield
     except InvalidSpec as error:
-        raise InvalidSpec(list(map(named, error.problems)), remedy=error.remedy) from None
+        problems = list(map(named, error.problems))
+        is_about_keys = any(each in error.problems for each in problems)
+        raise InvalidSpec(problems, remedy=error.remedy if is_about_keys else "") from None
 
 
 class Signature:

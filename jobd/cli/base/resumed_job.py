@@ -86,7 +86,7 @@ def _name_earlier_save(client: Client, chosen: Job, earlier: list[Job]) -> None:
     if not (files := _saved_files(chosen)):
         return
     before = next(filter(_has_saved, (_detail(client, job) for job in earlier)), None)
-    if before and (earlier_files := _saved_files(before)):
+    if before and (earlier_files := _saved_files(before)) not in ("", files):
         note(
             f"jobctl: job {shown_id(chosen['id'])} saved {files}; the job before it, "
             f"{shown_id(before['id'])}, saved {earlier_files}"

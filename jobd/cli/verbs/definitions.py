@@ -145,8 +145,9 @@ def missing(client: Client, verb: str, text: str) -> Failure:
     if of_group := _group_remedy(verb, name.split("/", 1)):
         # A bare word like `backup` is a group, but also a usual name for a job.
         advice = of_group if "/" in name else f"{advice} {of_group}"
-    remedy = f"`jobctl definitions` lists them. {advice}"
-    return UnknownName(text, cause + _similar(client, name), remedy=remedy)
+    similar = _similar(client, name)
+    remedy = "" if similar and not of_group else f"`jobctl definitions` lists them. {advice}"
+    return UnknownName(text, cause + similar, remedy=remedy)
 
 
 def spec_file_remedy(name: str) -> str:

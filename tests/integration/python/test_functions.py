@@ -382,8 +382,9 @@ def test_a_timedelta_is_a_duration_except_in_data(client, on):
 
 
 def test_a_refused_argument_is_named(on):
-    with pytest.raises(InvalidSpec, match="the argument plan: None is not of type"):
+    with pytest.raises(InvalidSpec, match="the argument plan: None is not of type") as refused:
         on(f.greet, concurrency=None).submit("a", None)
+    assert not refused.value.remedy  # the keys of a spec can't help
 
 
 def test_the_traceback_of_a_refused_call_shows_the_remedy(on):

@@ -285,7 +285,8 @@ def test_the_webhook_of_a_step_is_found_only_by_its_name(served, jobctl):
 
 def test_several_names_are_checked_before_any_is_changed(jobctl, named):
     named.define("saved job")
-    assert "did you mean" in jobctl("delete", "deploy", "othre", code=66).err
+    [typo] = jobctl("delete", "deploy", "othre", code=66).err.splitlines()
+    assert "did you mean" in typo
     jobctl("delete", "deploy", "", code=64)
     jobctl("delete", "deploy", "other", "trigger/deploy", code=0)
     assert jobctl("definitions", "-o", "name").text == ""

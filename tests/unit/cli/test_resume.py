@@ -210,6 +210,8 @@ def test_a_resume_by_name_says_what_its_job_and_the_job_before_it_have_saved(ser
     night, crash = save("epoch-50.pt"), save("args.yaml")
     said = run("--resume train")[1]
     assert f"job {crash} saved args.yaml; the job before it, {night}, saved epoch-50.pt" in said
+    save("last.pt"), save("last.pt")
+    assert "the job before it" not in run("--resume train")[1]  # there is nothing to compare
 
 
 def test_a_resume_has_the_last_timeout(served, jobctl, run):
