@@ -17,6 +17,7 @@ from jobd.cli.guesses.flags import with_own_flags
 from jobd.cli.guesses.lines import did_you_mean, names_in, suggestion, synopsis
 from jobd.cli.guesses.reading import Reading
 from jobd.cli.guesses.rules import find_noun, first_command, first_fitting
+from jobd.cli.guesses.search import related
 
 _UNKNOWN: Final = (click.NoSuchCommand, click.NoSuchOption)
 
@@ -89,6 +90,8 @@ def _remedy(typed: Reading, error: click.ClickException) -> str:
     root = typed.ctx.find_root()
     if isinstance(error, click.NoSuchOption):
         remedy = flag_remedy(typed, error.option_name) or _with_kind(typed)
+        if not remedy and _would_drop(typed, error.option_name):
+            remedy = _see_help(typed)
     elif isinstance(error, click.BadOptionUsage):
         remedy = flag_advice(typed, error.option_name) or _see_help(typed)
     elif isinstance(error, click.BadParameter) and not isinstance(error, click.MissingParameter):
@@ -134,6 +137,14 @@ def _with_kind(typed: Reading) -> str:
     if not find_kind(root, kind):
         return ""
     return did_you_mean(commands_for(root, [kind, *typed.path, *rest]))
+
+
+def _would_drop(typed: Reading, flag: str) -> bool:
+    """Return whether the usual form would change something, but ignore what a flag asks for."""
+    if typed.is_group or typed.only_shows or typed.takes_command:
+        return False
+    only_omits = set(shlex.split(suggestion(typed))) <= set(typed.line)
+    return only_omits and "argument" not in related(flag.lstrip("-"))
 
 
 def _usual_form(typed: Reading) -> str:

@@ -263,6 +263,7 @@ RELATED: Final = {
     "timeout": "deadline time",
     "token": "api-key apikey",
     "top": "monitor usage",
+    "ttl": "expiration expire expires-in expiry lifetime",
     "ui": "console web",
     "uncordon": "enable resume undrain",
     "update": "change edit modify patch rename scale set",
