@@ -50,7 +50,8 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
         for sentence in sentences:
             remark(sentence)
         sentences = []
-    return Arrival(joined(_arrived(done, before.paths), *sentences, by=" "), done.unmatched, step)
+    arrived = _arrived(done, before.paths, has_succeeded=job["state"] == "succeeded")
+    return Arrival(joined(arrived, *sentences, by=" "), done.unmatched, step)
 
 
 def _may_have_artifacts(job: dict[str, Any]) -> bool:
@@ -63,13 +64,15 @@ def _may_have_artifacts(job: dict[str, Any]) -> bool:
     return bool(job.get("started_at"))
 
 
-def _arrived(done: Downloaded, paths: Sequence[str]) -> str:
+def _arrived(done: Downloaded, paths: Sequence[str], *, has_succeeded: bool) -> str:
     if not done.files:
         return ""
     matched = some_of([path for path in paths if path not in done.unmatched])
+    files = f"{matched} ({size_text(done.size_bytes)})"
     if done.size_bytes and not done.received_bytes:
-        return f"You already have {matched} ({size_text(done.size_bytes)})."
-    return f"Downloaded {matched} ({size_text(done.size_bytes)})."
+        # After a failure, your earlier files could pass for the job's results.
+        return f"You already have {files}." if has_succeeded else ""
+    return f"Downloaded {files}."
 
 
 def before_get(paths: Sequence[str]) -> Before | None:

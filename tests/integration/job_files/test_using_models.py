@@ -200,7 +200,7 @@ def test_the_previous_model_does_not_pass_for_that_of_a_failure(jobctl):
     train = ("run", "--name=typo-after-model", "--send=.", "--get=w")
     jobctl(*train, "echo weights > w", code=0)
     failed = jobctl(*train, "false", code=1)
-    assert "You already have" in failed.err and "Downloaded" not in failed.err
+    assert "You already have" not in failed.err and "Downloaded" not in failed.err
     assert failed.err.count("[unwritten_artifacts]") == 1
     evaluated = jobctl("run", "--from-job=typo-after-model", "--send=.", "true", code=0)
     assert "wrote none of its artifacts" in evaluated.err
