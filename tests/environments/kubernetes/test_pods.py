@@ -129,7 +129,7 @@ def test_a_signal_reaches_the_job(holder):
 
 def test_a_job_over_its_memory_limit_is_oom(holder):
     key = holder.run("exec tail /dev/zero", memory_bytes=32 * 2**20)
-    assert holder.end_of(key)[:2] == ("oom", "it needed more than its 33554432 bytes of memory")
+    assert holder.end_of(key)[:2] == ("oom", "it needed more than its 32.0 MiB of memory")
 
 
 def test_background_processes_end_with_the_job(holder, cluster):

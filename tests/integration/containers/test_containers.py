@@ -306,7 +306,7 @@ def test_a_container_builds_an_image_where_its_operator_lets_it(
             "x=$(head -c 100000000 /dev/zero | tr '\\0' x)",
             {"resources": {"memory": "16MiB"}},
             "oom",
-            "more than its 16777216 bytes",
+            "more than its 16.0 MiB",
         ),
     ],
 )

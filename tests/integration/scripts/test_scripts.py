@@ -89,7 +89,7 @@ def test_what_a_script_gets(node: NodeProcess) -> None:
 def test_what_never_ends_is_ended(node: NodeProcess, code: str, reason: str, detail: str) -> None:
     job = ended(node, code, timeout="500ms")
     assert (job["state"], job["reason"]) == ("failed", reason)
-    assert job["detail"].startswith(detail)
+    assert job["detail"].startswith(detail) and " bytes of memory" not in job["detail"]
     assert ended(node, "function main() {}")["state"] == "succeeded"
 
 

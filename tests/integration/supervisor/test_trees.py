@@ -143,7 +143,7 @@ def test_out_of_memory_is_told_from_a_kill(tmp_path: Path) -> None:
         need_cgroup(node)
         end = await node.run(Launch(argv=hog, memory_bytes=48 << 20))
         assert (end.reason, end.signal) == ("oom", 9)
-        assert str(48 << 20) in end.detail
+        assert end.detail == "it needed more than its 48.0 MiB of memory"
         below = Launch(argv=("/bin/sh", "-c", f"{hog[0]} -c '{hog[2]}'; exit 1"))
         end = await node.run(
             Launch(argv=below.argv, memory_bytes=48 << 20), "below"

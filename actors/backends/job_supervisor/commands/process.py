@@ -48,6 +48,7 @@ from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
 from actors.core.supervisor.stop_plan import StopRequest
 from actors.core.supervisor.supervisor_protocol import CTRL_C, ExitReason
+from actors.core.text.sizes import size_text
 from actors.limits import LEFT_RUNNING_S
 
 _READ_BYTES: Final = 64 * 1024
@@ -325,7 +326,7 @@ class Process:
         """Return the reason of the end, and a sentence where the reason alone says too little."""
         if self.group is not None and self.group.out_of_memory():
             memory_bytes = self.attempt.launch.memory_bytes
-            needed = f"it needed more than its {memory_bytes} bytes of memory"
+            needed = f"it needed more than its {size_text(memory_bytes)} of memory"
             if self.attempt.cause is None and code != 0:
                 return "oom", needed
             self.attempt.lost_process(needed)

@@ -49,6 +49,7 @@ from actors.core.supervisor.supervisor_protocol import (
     ExitReason,
     RunningContainer,
 )
+from actors.core.text.sizes import size_text
 from actors.model.notice import Notice
 
 _SPAWNED: Final = Spawned(0, 0, None)
@@ -338,7 +339,7 @@ class Containers:
         detail = f"ended by {signal.Signals(number).name}" if number else ""
         if exit_.out_of_memory:
             memory = attempt.launch.memory_bytes
-            has = f"its {memory} bytes of memory" if memory else "the memory that was free"
+            has = f"its {size_text(memory)} of memory" if memory else "the memory that was free"
             needed = f"it needed more than {has}"
             if attempt.cause is None and code != 0:
                 reason, detail = "oom", needed

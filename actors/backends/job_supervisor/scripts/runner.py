@@ -46,6 +46,7 @@ from actors.backends.job_supervisor.spool import Spawned
 from actors.core.supervisor.launch import Launch, Script
 from actors.core.supervisor.log_record import STDERR, STDOUT
 from actors.core.supervisor.supervisor_protocol import ANSWER_BYTES, CgroupMode, ExitReason
+from actors.core.text.sizes import size_text
 from actors.errors import Busy, InvalidInput, TooLarge
 
 _ANSWER_S: Final = 0.25  # for a script that doesn't listen to end, and to say where it was
@@ -303,7 +304,7 @@ class Scripts:
             case "done":
                 attempt.ended("exit", code=0, cpu_ms=end.cpu_ms)
             case "memory":
-                needed = f"it needed more than its {worker.memory_bytes} bytes of memory"
+                needed = f"it needed more than its {size_text(worker.memory_bytes)} of memory"
                 attempt.ended("oom", needed, cpu_ms=end.cpu_ms)
             case "failed":
                 attempt.ended("exit", _sentence(end.error), code=end.code, cpu_ms=end.cpu_ms)

@@ -24,6 +24,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
 )
 from actors.backends.job_supervisor.pools.port import End
 from actors.core.supervisor.launch import Launch
+from actors.core.text.sizes import size_text
 
 _KILLED: Final = "killed "  # before the reason, in the cause that the sidecar keeps
 _SIGNALLED: Final = 128
@@ -198,7 +199,7 @@ def result(pod: Pod, launch: Launch, cause: str) -> End:
         return end._replace(reason="killed", kill_reason=cause[len(_KILLED) :])
     if ended.reason == "OOMKilled" and ended.exit_code:
         memory = launch.memory_bytes
-        has = f"its {memory} bytes of memory" if memory else "the memory that it was allowed"
+        has = f"its {size_text(memory)} of memory" if memory else "the memory that it was allowed"
         return end._replace(reason="oom", detail=f"it needed more than {has}")
     return end
 
