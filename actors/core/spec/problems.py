@@ -92,10 +92,12 @@ class Problems:
         listed = self.listed(place)
         if len(listed) == SPEC_PROBLEMS:
             listed.append(Problem("$", 0, 0, f"validation stopped after {SPEC_PROBLEMS} problems"))
-        remedy = (
-            f"`jobctl explain {kind}` lists every key." if kind else "Correct the YAML or JSON."
-        )
-        raise InvalidSpec(listed, remedy=remedy)
+        raise InvalidSpec(listed, remedy=keys_remedy(kind) if kind else "Correct the YAML or JSON.")
+
+
+def keys_remedy(kind: str) -> str:
+    """Return the remedy that leads to the keys of a kind of spec."""
+    return f"`jobctl explain {kind}` lists every key."
 
 
 def nowhere(path: Path) -> tuple[int, int]:

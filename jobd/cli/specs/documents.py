@@ -383,9 +383,11 @@ def ignoring_in(spec: Document | dict[str, Any]) -> AbstractContextManager[None]
 def check(documents: Iterable[Document], *, warns: bool = True) -> None:
     """Raise Failure unless all documents are valid; print everything that is wrong."""
     if wrong := [document for document in documents if not is_valid(document, warns=warns)]:
+        from actors.core.spec.problems import keys_remedy
+
         raise Failure(
             f"{len(wrong)} specs are invalid" if len(wrong) > 1 else "",
-            remedy=f"`jobctl explain {kind_of(wrong[0])}` lists every key.",
+            remedy=keys_remedy(kind_of(wrong[0])),
             exit_code=INVALID_SPEC,
         )
 

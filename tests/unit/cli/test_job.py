@@ -107,7 +107,9 @@ def test_a_retry_that_tries_nothing_again_is_a_warning(
 def test_problems_of_flags_have_no_places(jobctl: InProcess) -> None:
     ran = jobctl("job", "create", "j", "--priority", "900", "--", "true", code=78)
     assert ran.err.startswith("$.priority: ")
-    assert ran.err.splitlines()[1:] == ["  `jobctl explain job` lists every key."]
+    assert len(ran.err.splitlines()) == 1  # a list of keys doesn't help with a flag's value
+    assert "explain" not in jobctl("job", "create", "j", "--cron", "0 3 * *", "true", code=78).err
+    assert "`jobctl explain job`" in jobctl("run", "--set", "colour=red", "true", code=78).err
 
 
 def test_a_typed_line_in_quotes_gets_no_advice_on_spec_keys(jobctl: InProcess) -> None:
