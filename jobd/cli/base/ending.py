@@ -88,6 +88,12 @@ def shown_id(id_: str) -> str:
     return short(id_) if is_watched() else id_
 
 
+def would_fail_again(work: Mapping[str, Any]) -> bool:
+    """Return whether a retry of a failed job or run would repeat a command that can't start."""
+    steps = [step for step in work.get("graph", ()) if not step["continued"]]
+    return not work.get("outdated") and any(each["reason"] == "spawn" for each in (work, *steps))
+
+
 def retry_line(work: Mapping[str, Any], shown: str) -> str:
     """Return the command that repeats a job or a run, with its definition as that is now."""
     return jobctl_line("retry", shown, *(["--latest"] if work.get("outdated") else []))

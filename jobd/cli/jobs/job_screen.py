@@ -31,7 +31,7 @@ from jobd.cli.base.drawing.words import (
     when,
     words,
 )
-from jobd.cli.base.ending import retry_line
+from jobd.cli.base.ending import retry_line, would_fail_again
 from jobd.cli.base.failed_records import how_to_repeat_records
 from jobd.cli.base.job_text import (
     cause_text,
@@ -225,7 +225,7 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
         return []
     if successor := job.get("retried_by") or job.get("resumed_by"):
         return next_step("To see its successor", f"jobctl get {id_of(successor)}")
-    if run.get("state") == "failed" and not run["of_run"]:
+    if run.get("state") == "failed" and not run["of_run"] and not would_fail_again(run):
         return next_step("To continue the run from this step", retry_line(run, id_of(run["id"])))
     if job["run"]:
         return next_step("To see its run", f"jobctl get {id_of(job['run'])}")
@@ -237,8 +237,8 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
     if has_checkpoint(job):
         resume = f"jobctl run --resume {id_of(job['id'])}"
         return next_step("To continue from its checkpoint", resume)
-    if job["reason"] == "spawn" and not job.get("outdated"):
-        return []  # the same command would fail in the same way
+    if would_fail_again(job):
+        return []
     return next_step("To run it again", retry_line(job, id_of(job["id"])))
 
 

@@ -8,7 +8,14 @@ from typing import Any
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import dim, joined, short, words
-from jobd.cli.base.ending import Advice, Ending, retry_line, shown_id, write_ending
+from jobd.cli.base.ending import (
+    Advice,
+    Ending,
+    retry_line,
+    shown_id,
+    would_fail_again,
+    write_ending,
+)
 from jobd.cli.base.failure import CANCELLED, FAILED, OUT_OF_TIME
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.jobs.job_ending import duration_words, log_excerpt
@@ -31,8 +38,9 @@ def end_run(client: Client, ended: dict[str, Any], noun: str = "run") -> int:
         state, joined(headline, cause, by=": "), f"{noun} {id_} {state}: {cause}", warnings=warnings
     )
     if state == "failed" and _failed_step(ended):
-        retry = Advice("To run the failed steps again:", retry_line(ended, hinted_id(client, id_)))
-        ending = ending._replace(step=retry)
+        if not would_fail_again(ended):
+            retry = retry_line(ended, hinted_id(client, id_))
+            ending = ending._replace(step=Advice("To run the failed steps again:", retry))
         with suppress(JobdError), without_waiting():  # the exit code matters more
             ending = ending._replace(excerpt=_failure_lines(client, ended, ended["pipeline"]))
     write_ending(ending)

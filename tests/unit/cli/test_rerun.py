@@ -1,6 +1,8 @@
 """`jobctl runs rerun` tells you which definition it uses, and which steps it keeps."""
 
-from tests.unit.pipelines.over_http import end, evicted, put, trigger
+from actors.core.job import Ending
+from tests.unit.pipelines.over_http import advance, end, evicted, put, trigger
+from tests.unit.rules.work import on_terminal
 
 SPEC = b"""
 name: demo
@@ -48,3 +50,19 @@ def test_a_changed_step_comes_with_the_way_to_keep_it(served, jobctl):
     assert "`cmd` changed, but the rerun starts at upload" in kept
     evicted(served, run)
     assert "moved to the history" in jobctl("runs", "rerun", run, "--latest").err
+
+
+def test_a_step_that_cannot_start_is_retried_only_with_a_newer_definition(served, jobctl):
+    put(served, SPEC)
+    run = trigger(served)
+    advance(served, run)
+    job = served.api("GET", "/jobs").json["items"][0]["id"]
+    served.node.end(served.node.start(job), Ending("failed", "spawn", detail="fit was not found"))
+    advance(served, run)
+    lines = (("runs", "wait", run), ("runs", "get", run), ("get", job))
+    for line in lines:
+        shown = on_terminal(jobctl, *line)
+        assert "fit was not found" in shown and "jobctl retry" not in shown
+    put(served, SPEC.replace(b"fit", b"tune"))
+    for line in lines:
+        assert on_terminal(jobctl, *line).endswith("--latest")
