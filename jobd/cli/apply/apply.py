@@ -296,7 +296,8 @@ def each_of(documents: Sequence[Document], do: Callable[[Document], Any]) -> Ite
             note(f"{document.place}: {id_} is also defined in {places[id_]}: rename one of them")
             codes.append(INVALID_SPEC)
             continue
-        line.show(f"{number} of {len(documents)}: {document.place}")
+        if len(documents) > 1:
+            line.show(f"{number} of {len(documents)}: {document.place}")
         try:
             done = do(document)
         except JobdError as e:

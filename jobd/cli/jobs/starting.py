@@ -117,7 +117,8 @@ def print_started(
         print_one(form, made, name=f"{kind}/{id_}")
     elif kind == "backfill":  # it has neither a short id nor a log
         click.echo(id_)
-        say_done("Submitted the backfill.")
+        if not made.get("runs"):  # otherwise, the line with their number has said it
+            say_done("Submitted the backfill.")
     else:
         click.echo(printed_id(client, id_))
         follow = f"`jobctl logs -f {hinted_id(client, id_)}`"

@@ -45,7 +45,8 @@ class RunNarrator:
                 result = dim(legible(_result(step)), err=True)
                 note(f"  {mark(step['state'], err=True)} {name}  {result}".rstrip())
         active = [_activity(step) for step in run["graph"] if step["state"] in _ACTIVE]
-        self.line.show(f"  {joined(*active) or words(run['state'])}")
+        if not run["finished_at"]:  # the run's last line has its outcome
+            self.line.show(f"  {joined(*active) or words(run['state'])}")
 
 
 def _activity(step: dict[str, Any]) -> str:

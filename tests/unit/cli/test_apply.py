@@ -12,6 +12,7 @@ from actors.errors import ReadOnly
 from jobd.cli.specs.documents import Document, read_documents
 from tests.support.jobctl import InProcess, Ran
 from tests.unit.http.facade import Facade
+from tests.unit.rules.work import on_terminal
 
 TWO = """# the first
 name: one
@@ -379,3 +380,11 @@ def test_a_broadcast_spec_is_pointed_to_its_command(jobctl, file):
     file.write_text("name: b\ntype: command\ncmd: date\nreduce: {strategy: sum}\n")
     ran = jobctl("validate", "-f", str(file))
     assert (ran.code, f"jobctl broadcast run -f {file}" in ran.err) == (78, True)
+
+
+def test_only_several_specs_have_a_count_of_progress(jobctl, tmp_path, monkeypatch):
+    monkeypatch.setenv("TERM", "xterm")
+    for name in "ab":
+        (tmp_path / f"{name}.yaml").write_text(f"{{name: {name}, jobs: {{s: {{gate: {{}}}}}}}}")
+    assert "1 of 1" not in on_terminal(jobctl, "apply", "-f", str(tmp_path / "a.yaml"), code=0)
+    assert "2 of 2" in on_terminal(jobctl, "apply", "-f", str(tmp_path), code=0)

@@ -18,6 +18,7 @@ from tests.unit.cli.saved_jobs import (
     succeed,
 )
 from tests.unit.pipelines.over_http import advance
+from tests.unit.rules.work import on_terminal
 
 pytestmark = pytest.mark.slow
 DAYS = ("--from", "2025-12-29", "--to", "2025-12-31")
@@ -129,3 +130,9 @@ def test_cancelling_one_day_names_the_backfill_that_continues(jobctl, served, ki
     backfill_id = started(jobctl, "schedule", "backfill", "p", *DAYS)
     start_due(served, kind)
     assert f"`jobctl cancel {backfill_id}`" in jobctl("cancel", target, code=0).err
+
+
+def test_a_backfill_is_announced_once(jobctl, served):
+    define(served, "jobs")
+    shown = on_terminal(jobctl, "schedule", "backfill", "p", *DAYS, code=0)
+    assert "the backfill starts 3 runs" in shown and "Submitted" not in shown

@@ -1,6 +1,9 @@
 """`jobctl runs rerun` tells you which definition it uses, and which steps it keeps."""
 
+from contextlib import closing
+
 from actors.core.job import Ending
+from jobd.cli.pipelines.run_narrator import RunNarrator
 from tests.unit.pipelines.over_http import advance, end, evicted, put, trigger
 from tests.unit.rules.work import on_terminal
 
@@ -66,3 +69,12 @@ def test_a_step_that_cannot_start_is_retried_only_with_a_newer_definition(served
     put(served, SPEC.replace(b"fit", b"tune"))
     for line in lines:
         assert on_terminal(jobctl, *line).endswith("--latest")
+
+
+def test_no_status_line_repeats_the_outcome_of_a_run(served, capfdbinary):
+    run = served.api("GET", f"/runs/{failed_run(served)}").json
+    narrator = RunNarrator(None, lists_steps=False, purpose="")
+    narrator.line.on = True
+    with closing(narrator.line):
+        narrator.show(run, [])
+    assert b"failed" not in capfdbinary.readouterr().err

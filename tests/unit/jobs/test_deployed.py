@@ -9,10 +9,11 @@ from actors.core import job
 from actors.core.deploy.contents import contents_of
 from actors.core.deploy.requests import delete_app, put_app
 from actors.core.files.references import is_referenced
+from actors.core.job.apps.deployed import find_function
 from actors.core.job.attempt.launch import ending
 from actors.core.spec.job import job_from_mapping
 from actors.core.supervisor.supervisor_protocol import ExitRecord
-from actors.errors import InvalidSpec
+from actors.errors import InvalidSpec, NotFound
 from actors.model import keys
 from actors.model.app import AppCall, AppCode, Function
 from actors.model.codec import SCHEMA
@@ -179,3 +180,12 @@ def test_the_keys_of_a_call_follow_its_arguments(given):
 def test_a_call_by_name_cannot_set_the_keys_of_its_function(key):
     with pytest.raises(InvalidSpec, match="a call by name"):
         job_from_mapping({"name": "a", "type": "python", "deployed": "shop/f"} | key, now_ms=0)
+
+
+@pytest.mark.parametrize(("name", "is_typo"), [("embd", True), ("train", False)])
+def test_a_missing_function_gets_either_a_name_or_an_explanation(given, name, is_typo):
+    deploy(given, name="embed")
+    with pytest.raises(NotFound) as raised:
+        find_function(given.state, AppCall("shop", name))
+    assert ("did you mean" in raised.value.message) == is_typo
+    assert bool(raised.value.remedy) != is_typo

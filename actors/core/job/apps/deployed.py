@@ -117,10 +117,11 @@ def find_function(view: View, call: AppCall) -> Deployed:
 def _function_in(view: View, app: Entry[App], version: Version, call: AppCall) -> Deployed:
     code = code_of(view, version)
     if (function := code.functions.get(call.function)) is None:
+        meant = did_you_mean(call.function, list(code.functions))
+        why = "A deploy records the functions that the app has declared by then."
         raise NotFound(
-            f"the app {call.app} has no function {call.function}"
-            + did_you_mean(call.function, list(code.functions)),
-            remedy="A deploy records the functions that the app has declared by then.",
+            f"the app {call.app} has no function {call.function}{meant}",
+            remedy="" if meant else why,
         )
     if (base := function.queues.get(call.queue) if call.queue else function.base) is None:
         raise InvalidInput(
