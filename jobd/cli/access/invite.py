@@ -6,7 +6,6 @@ from typing import Any, Final
 
 import click
 
-from actors.core.security.invite_text import parse_node_invite
 from jobd.cli.access.token import SCOPES, allowed
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
@@ -107,6 +106,8 @@ def invite(
 
 
 def _is_local(text: str) -> bool:
+    from actors.core.security.invite_text import parse_node_invite  # it loads msgspec
+
     return all(is_loopback(host_of(address)) for address, _ in parse_node_invite(text).nodes)
 
 
