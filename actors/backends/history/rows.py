@@ -10,7 +10,7 @@ import msgspec
 
 from actors.backends.history.schema import TABLES, Table
 from actors.core.history.history import EndedJob, EndedTask, Happened, Item, NodeSample
-from actors.core.job.display.start_time import shown_start_ms
+from actors.core.history.start_time import shown_start_ms
 from actors.model.cause import Cause
 from actors.model.job import Output, Summary
 from actors.model.run import RunSummary, Step, StepState, StepSummary

@@ -6,7 +6,7 @@ from typing import Final, Literal, NamedTuple
 
 import msgspec
 
-from actors.core.job.display.start_time import shown_start_ms
+from actors.core.history.start_time import shown_start_ms
 from actors.model.job import TERMINAL, Job, JobState
 
 LAST_RESULTS: Final = 24

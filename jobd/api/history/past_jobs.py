@@ -12,7 +12,7 @@ from actors.core.history.history import EndedJob
 from actors.core.history.history_port import ListJobs
 from actors.core.history.list_order import Order, Rank
 from actors.core.history.past_job import PastJob
-from actors.core.job.display.start_time import shown_start_ms
+from actors.core.history.start_time import shown_start_ms
 from actors.core.job.keeping import why_deleted
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict, NotFound, Unavailable
