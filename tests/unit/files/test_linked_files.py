@@ -16,12 +16,18 @@ from actors.core.files.kept import Selection, job_folder
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.sending import Sending
+from actors.core.store.txn import Txn
 from actors.core.supervisor.launch import Launch
 from actors.folders.archives import TAR_END
 from actors.folders.state_archive import list_state, state_pieces
+from actors.model import keys
+from actors.model.codec import encode
 from actors.model.job_files import FileSource
-from actors.model.spec import JobSpec, Placement
+from actors.model.level import Level
+from actors.model.spec import Checkpoint, JobSpec, Placement
 from tests.unit.files.disk_faults import go_on, is_cut_short
+from tests.unit.files.nodes import on_loop
+from tests.unit.files.working_directories import bench
 
 SENT = {"code": b"code", "in/data": b"data"}
 TIME_NS = 1_500_000_000 * 10**9
@@ -131,3 +137,36 @@ def test_a_resume_on_the_node_gets_its_own_copies_despite_a_fault(tmp_path, faul
         if not was_cut:
             break
     assert steps > 5
+
+
+def test_a_later_resume_on_the_node_keeps_the_links_that_the_job_has_made(holder):
+    holder.send("a")
+    holder.send("b")
+    files = holder.send("b", pool=None)
+    (files / "alias").hardlink_to(files / "in/data")
+    holder.send("b", SENT | {"code": b"edit"}, pool=None)
+    assert (files / "code").read_bytes() == b"edit"
+    assert (files / "alias").samefile(files / "in/data")
+
+
+@pytest.mark.parametrize(
+    ("pool", "level", "is_shared"), [("big", 12, True), (None, 12, False), ("big", 11, False)]
+)
+@on_loop
+async def test_a_node_links_only_for_a_pool_and_only_if_it_cannot_be_rolled_back(
+    tmp_path, pool, level, is_shared
+):
+    async with bench(tmp_path) as it:
+        it.node.commit(Txn((), ((keys.LEVEL, encode(Level(level))),)))
+        entry = FileEntry("code", "file", 4, (digest_of(b"code"),), modified_ns=TIME_NS)
+        spec = JobSpec(
+            name="j",
+            type="command",
+            files=(FileSource(set=await it.store(entry, data=b"code")),),
+            placement=Placement(pool=pool),
+            checkpoint=Checkpoint(folder=True),
+        )
+        for task in range(2):
+            assert await it.prepare(task, spec) == ""
+        first, second = (it.directories.path(job_folder("a", task)) for task in range(2))
+        assert (first / "files/code").samefile(second / "files/code") is is_shared
