@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 
 import pytest
 
 from actors.core.job import Ending
+from actors.model.codec import SCHEMA
 from actors.model.job import Output
-from tests.unit.cli.jobs import worker
+from actors.model.job_files import ArtifactRecord
+from jobd.cli.jobs.left_files import left_files_fact
+from tests.unit.cli.jobs import newest, spec_of, worker
 from tests.unit.http.jobs import submit
+from tests.unit.rules.work import set_level
 
 
 def fields(ran):
@@ -106,3 +111,44 @@ def test_an_unknown_cpu_time_is_not_shown_as_zero(served, jobctl):
     served.do(served.node.start, job)
     shown = jobctl("job", "attempts", job).text
     assert "running" in shown and "0.0s" not in shown
+
+
+@pytest.mark.parametrize("state", ["succeeded", "failed"])
+def test_only_a_success_leaves_its_files_to_the_advice_on_a_terminal(monkeypatch, state):
+    monkeypatch.setattr("jobd.cli.jobs.left_files.is_watched", lambda: True)
+    left = {"place": "folder", "paths": ["model"], "files": 1, "size_bytes": 1, "expires_at": None}
+    spec = {"checkpoint": {"folder": True}}
+    job = {"state": state, "spec": spec, "left_files": [left], "notices": []}
+    assert ("model" in left_files_fact(job)) is (state == "failed")
+
+
+@pytest.mark.parametrize(("flags", "is_offered"), [((), True), (("--workspace", "."), False)])
+def test_the_screen_of_a_failed_job_offers_no_retry_or_resume_in_a_workspace(
+    served, jobctl, tmp_path, monkeypatch, flags, is_offered
+):
+    set_level(served, SCHEMA)
+    monkeypatch.chdir(tmp_path)
+    jobctl("run", "-d", *flags, "--", "false", code=0)
+    served.do(served.node.run, newest(served), code=1)
+    monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
+    screen = jobctl("get", newest(served), code=0).text
+    assert ("To run it again" in screen) is is_offered and "--resume" not in screen
+
+
+def test_a_terminal_is_told_that_a_download_has_kept_your_changes(
+    served, jobctl, tmp_path, monkeypatch
+):
+    def return_unchanged(job_id):
+        (sent,) = spec_of(served, job_id)["files"]
+        Path("notes").write_text("edited")
+        record = ArtifactRecord(set=sent["set"], files=1, size_bytes=4)
+        ending = Ending("succeeded", "exit", exit_code=0, artifacts=record)
+        served.do(served.node.end, served.do(served.node.start, job_id), ending)
+
+    set_level(served, SCHEMA)
+    monkeypatch.chdir(tmp_path)
+    Path("notes").write_text("sent")
+    monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
+    with worker(served, return_unchanged):
+        ran = jobctl("run", "--send", ".", "--get", "notes", "--", "true", code=0)
+    assert "Kept your changes to files that the job didn't change: notes." in ran.err

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from jobd.cli.specs.unsent_files import ignored_files, unsent_files
+from tests.unit.cli.jobs import worker
 
 LINES = {
     "the job's folder": ("python train.py", ["train.py"]),
@@ -55,6 +56,7 @@ def test_a_job_that_lacks_one_file_is_told_of_the_others_too(tmp_path, files, lo
     [
         ({"files": ["."]}, "data/a.csv", ["data"]),
         ({"workspace": "."}, "src/b.bin", ["src/b.bin"]),
+        ({"project": "."}, "src/b.bin", ["src/b.bin"]),
         ({"files": ["."]}, "src/sent.txt", []),
         ({"files": [".", "data"]}, "data/a.csv", []),
         ({"files": ["."], "artifacts": ["data"]}, "data/a.csv", []),
@@ -68,3 +70,14 @@ def test_a_job_is_told_of_an_ignored_file_that_it_has_missed(tmp_path, keys, mis
     (tmp_path / missed).parent.mkdir(exist_ok=True)
     (tmp_path / missed).touch()
     assert ignored_files(keys, tmp_path, f"No such file or directory: '{missed}'") == ignored
+
+
+def test_the_ending_of_a_job_names_the_file_that_its_log_misses(
+    served, jobctl, tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "conf.json").touch()
+    log = b"No such file or directory: 'conf.json'\n"
+    with worker(served, lambda job: served.node.run(job, code=1, err=log)):
+        ran = jobctl("run", "--", "train", code=1)
+    assert "conf.json is on this machine, but wasn't sent." in ran.err

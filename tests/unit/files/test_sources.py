@@ -105,6 +105,11 @@ def test_installed_packages_are_refused_with_the_line_that_ignores_them(top, fil
     assert sent(top) == [".jobdignore"]
 
 
+def test_jobdignore_can_ask_for_an_environment(top):
+    write(top, {"env/pyvenv.cfg": "", ".jobdignore": "!env/"})
+    assert sent(top) == [".jobdignore", "env/pyvenv.cfg"]
+
+
 def test_the_home_directory_is_refused(top, monkeypatch):
     monkeypatch.setenv("HOME", str(top))
     for folder in (top, top.parent):

@@ -15,7 +15,8 @@ from actors.errors import Busy, OutcomeUnknown, ReadOnly
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job import Output
-from actors.model.node import NodeRecord
+from actors.model.node import NodeProfile, NodeRecord
+from actors.model.resources import Resources
 from tests.unit.http.facade import Facade
 from tests.unit.http.jobs import SPEC, submit
 
@@ -311,6 +312,14 @@ def test_a_job_with_copies_is_told_that_its_result_needs_artifacts(served: Facad
     (warning,) = served.api("POST", "/jobs", job).json["warnings"]
     assert "name its results with --get" in warning["message"]
     assert not served.api("POST", "/jobs", job | {"artifacts": ["model"]}).json.get("warnings")
+
+
+def test_a_job_that_fits_no_node_is_compared_with_the_largest(served: Facade) -> None:
+    away = NodeRecord("big", profile=NodeProfile(1, Resources(8000, 2**30), ("command",)))
+    served.do(served.node.commit, Txn((), ((keys.node("n7"), encode(away)),)))
+    assert not served.api("POST", "/jobs", SPEC | {"resources": {"cpu": 8}}).json.get("warnings")
+    (warning,) = served.api("POST", "/jobs", SPEC | {"resources": {"cpu": 9}}).json["warnings"]
+    assert "but node big has 8" in warning["message"]
 
 
 @pytest.mark.parametrize("more", [{}, {"checkpoint": {}}])

@@ -9,9 +9,11 @@ from typing import get_args
 import pytest
 
 from actors.core.history.list_order import Order, Sort
+from actors.core.job import Ending
 from jobd.api.history.merged_pages import merged_page
 from jobd.api.jobs.job_filter import SortedJobList
 from jobd.api.routing.cursor import make_cursor
+from tests.unit.http.jobs import submit
 
 
 async def whole_list(sort, store, history, chance):
@@ -69,3 +71,12 @@ def test_a_sorted_list_fails_rather_than_omit_the_history(served):
     served.node.past.is_down = True
     assert served.api("GET", "/jobs?sort=name").status == 503
     assert len(served.api("GET", "/jobs?sort=name&state=pending").json["items"]) == 1
+
+
+def test_jobs_are_sorted_by_how_long_they_ran(served):
+    for name, run_ms in {"long": 9000, "short": 1000, "medium": 5000}.items():
+        attempt = served.do(served.node.start, submit(served, name=name))
+        served.node.clock.time_ms += run_ms
+        served.do(served.node.end, attempt, Ending("succeeded", "exit", exit_code=0))
+    listed = served.api("GET", "/jobs?sort=duration").json["items"]
+    assert [job["name"] for job in listed] == ["short", "medium", "long"]

@@ -1,6 +1,7 @@
 """A run shows the notices of its steps' work, also of the steps that it reuses."""
 
 from actors.core.dag.notices import run_notices
+from actors.core.dag.unmatched_notes import notes_of_run
 from actors.core.job.files.leftovers import UNWRITTEN
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -70,3 +71,21 @@ OWN_WORDS = {"detail": "no artifact matches my query"}
 )
 def test_a_runs_detail_names_the_patterns_that_its_records_have_as_unmatched(step, end, detail):
     assert detail_after(step, **end) == detail
+
+
+@table(
+    {
+        "a child that has succeeded": ("succeeded", ["outer: a: no artifact matches x"]),
+        "a failure explains its artifacts": ("failed", []),
+    }
+)
+def test_a_run_names_the_unmatched_patterns_of_its_child_run(outcome, notes):
+    child = pipelines.World({"a": pipelines.JOB, "b": pipelines.JOB})
+    child.go_on()
+    record = ArtifactRecord(set="", files=0, size_bytes=0, unmatched=("x",))
+    child.commit(Txn((), ((keys.artifacts(child.step("a").job, 0), encode(record)),)))
+    child.end_job("a")
+    child.finish(child.claim(child.step("b").job), outcome=outcome)
+    child.go_on()
+    steps = {"outer": Step(state="succeeded", since_ms=END, run=child.run_id)}
+    assert list(notes_of_run(child.state, RUN, steps)) == notes
