@@ -36,10 +36,10 @@ def test_a_spec_takes_its_module_along(jobctl: Jobctl, tmp_path: Path) -> None:
     )
     (tmp_path / "twice.ts").write_text("export const twice = (n: number): number => 2 * n")
     (tmp_path / "job.yaml").write_text(
-        "name: process-data\ntype: javascript\nmodule: process_data.js\ninput: 21\n"
+        "name: from-a-spec\ntype: javascript\nmodule: process_data.js\ninput: 21\n"
     )
     jobctl("job", "create", "-f", str(tmp_path / "job.yaml"), "--wait", code=0)
-    assert jobctl("job", "output", "process-data").out.strip() == b"42"
+    assert jobctl("job", "output", "from-a-spec").out.strip() == b"42"
 
 
 def test_a_stored_module(jobctl: Jobctl, tmp_path: Path) -> None:
