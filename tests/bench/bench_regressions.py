@@ -6,7 +6,8 @@ affects them alike. Each pair of nodes is new, because a process's memory layout
 its speed by a percent or two. `failover` and `idle` mostly wait, so they run only if you name them.
 
 On a busy machine, rely on CPU time and memory instead of elapsed time. Python's imports dominate
-the restart with a short queue, so confirm a slower restart with `--queued 100000`.
+the restart with a short queue, so confirm a slower restart with `--queued 100000`. A restart keeps
+to one core, and shared cores differ in speed, so also give both the same core: `taskset -c 0`.
 """
 
 from __future__ import annotations
