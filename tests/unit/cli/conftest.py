@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import os
 import signal
-import sys
 import threading
-import traceback
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
+from actors.system.thread_stacks import frames_of
 from jobd.system.process_tree import below
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade, facade
@@ -49,10 +48,10 @@ def no_process_left() -> Iterator[None]:
 @pytest.fixture(autouse=True)
 def no_thread_left() -> Iterator[None]:
     """Wait for the threads of a test's commands, whose messages would garble a later test's."""
+    earlier = set(threading.enumerate())  # the tests of other folders share this process
     yield
-    stacks = sys._current_frames()
-    for thread in threading.enumerate():
-        frames = traceback.walk_stack(stacks[thread.ident]) if thread.ident in stacks else ()
-        if any(frame.f_globals["__name__"].startswith("jobd.cli.") for frame, _ in frames):
-            thread.join(20)
-            assert not thread.is_alive(), "run a command that leaves a thread as a process"
+    started = {thread.ident: thread for thread in set(threading.enumerate()) - earlier}
+    for ident, frames in frames_of(started).items():
+        if any(frame.f_globals["__name__"].startswith("jobd.cli.") for frame in frames):
+            started[ident].join(20)
+            assert not started[ident].is_alive(), "run a command that leaves a thread as a process"
