@@ -55,8 +55,8 @@ def due_at(view: View, key: str) -> int | None:
     if keys.is_under(key, keys.JOBS):
         work = load_job(view, keys.last(key))
         return _job_due_at(view, work) if work is not None else None
-    if keys.is_under(key, keys.TASKS):
-        work = load_task(view, key)
+    if isinstance(found.record, Task):  # a running task's limits are those of its attempt
+        work = load_task(view, key) if found.record.state != "running" else None
         return _attempt_due_at(view, work) if work is not None else None
     if keys.is_under(key, keys.ATTEMPTS):
         return loss_due_at(view, key)
