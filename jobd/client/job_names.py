@@ -55,12 +55,18 @@ def sent_from(job: Job, namesakes: Sequence[Job] = ()) -> str:
 
     Nor have their retries, whose originals must be among the `namesakes`.
     """
-    original = job
-    while (cause := original.get("cause")) and cause["kind"] == "retry":
-        original = next((other for other in namesakes if other["id"] == cause["id"]), {})
+    original = _original(job, namesakes)
+    cause = original.get("cause")
     if original.get("batch"):  # a consumer's job has this instead of a cause
         return ""
     return "" if cause and cause["id"] and cause["kind"] in _DEFINED_CAUSES else folder_of(job)
+
+
+def _original(job: Job, namesakes: Sequence[Job]) -> Job:
+    """Return the first job of a chain of retries, which is empty if it isn't a namesake."""
+    while (cause := job.get("cause")) and cause["kind"] == "retry":
+        job = next((other for other in namesakes if other["id"] == cause["id"]), {})
+    return job
 
 
 def jobs_named(
@@ -103,12 +109,25 @@ def _without_displaced_steps(found: list[Job], name: str) -> Flow[list[Job]]:
 
 
 def _prefer_nearest(jobs: list[Job], folders: list[str]) -> list[Job]:
-    """Leave out the jobs of other folders, if any job comes from these folders or from above."""
-    senders = {job["id"]: sent_from(job, jobs) for job in jobs}
-    nearest = _nearest(set(senders.values()), folders)
+    """Leave out the jobs of other folders, if any job comes from these folders or from above.
+
+    A job comes both from the folder of its files and from the folder in which you submitted it.
+    """
+    origins = {job["id"]: sent_from(job, jobs) for job in jobs}
+    if set(origins.values()) <= {"", *folders}:
+        return jobs
+    from jobd.files.submissions import submitting_folders  # most names needn't load it
+
+    typed_in = submitting_folders()
+    senders = {
+        job["id"]: {origins[job["id"]]}
+        | {typed_in[id_] for id_ in (job["id"], _original(job, jobs).get("id")) if id_ in typed_in}
+        for job in jobs
+    }
+    nearest = _nearest(set().union(*senders.values()), folders)
     if not nearest:
         return jobs
-    return [job for job in jobs if senders[job["id"]] in ("", *nearest)]
+    return [job for job in jobs if senders[job["id"]] & {"", *nearest}]
 
 
 def _prefer_exact_name(jobs: list[Job], name: str) -> list[Job]:

@@ -174,7 +174,8 @@ def _say_choice(
     ):
         reasons.append("because the newer jobs have saved nothing")
     text = f"{name} means job {shown_id(job['id'])} {_described(job, reasons)}"
-    rival = next((each for each in named.jobs if named.sent_from(each) not in ("", folder)), None)
+    rivals = (each for each in named.jobs if named.sent_from(each) not in ("", folder))
+    rival = next((each for each in rivals if folder_of(each) not in real_paths(places)), None)
     if is_foreign and rival and not need.refuses and need != RESUME:  # they have their own checks
         remedy = f"For the job from {folder_of(rival)}, give its id, "
         warn(Notice("several_folders", text, remedy + hinted_id(session.client, rival["id"])))

@@ -96,6 +96,37 @@ def test_a_resume_warns_before_it_takes_the_job_of_another_folder(served, run, c
     assert origin(served, sent)["folder"].endswith("dogs")
 
 
+@pytest.mark.parametrize(
+    "line",
+    [
+        "job create -f ../dogs/job.json",
+        "apply -f ../dogs/job.json",
+        "run -d --sweep n=1 -f ../dogs/job.json",
+    ],
+)
+def test_a_name_means_the_job_that_you_have_started_from_another_folders_spec(
+    served, jobctl, run, cats, line
+):
+    def meant():
+        return jobctl("job", "get", "j", "-o", "name", code=0)
+
+    older, _ = run("cats", "--name j --send . true")
+    Path("../dogs/job.json").write_text(json.dumps(JOB | {"shell": "echo {n}"}))
+    served.node.clock.time_ms += 1000
+    jobctl(*line.split(), code=0)
+    new = served.api("GET", "/jobs").json["items"][0]["id"]
+    assert new != older and meant().text == f"job/{new}\n"
+    assert f"sent from {cats.with_name('dogs')}" in meant().err and "warning" not in meant().err
+    served.do(lambda: served.node.run(new, code=1))
+    served.node.clock.time_ms += 1000
+    retried = jobctl("retry", new, code=0).text.strip()
+    assert meant().text == f"job/{retried}\n"
+    served.node.clock.time_ms += 1000
+    run("dogs", "--name j --send . true")
+    os.chdir(cats)
+    assert meant().text == f"job/{retried}\n"
+
+
 @pytest.mark.slow
 def test_origins_and_times_count_for_no_id_of_a_file_set(served, run, cats):
     first, _ = run("cats", "--send . make")
