@@ -193,6 +193,11 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
             return self.cause.id
         return self.retry_of or self.resumes
 
+    def has_started_over(self, task: int, n: int) -> bool:
+        """Return whether this attempt is known to have begun its training anew."""
+        start = self.started_over
+        return start is not None and (start.task, start.n) == (task, n)
+
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """attempt/<job>/<task>/<n>: written once; its revision is the fence.

@@ -60,7 +60,7 @@ from actors.core.job.usual_node.ties import may_be_tied
 from actors.core.job.waiting import retry
 from actors.core.job.waiting.poll import after_check, is_unmet_check
 from actors.core.job.work import Work, brief, load, part_of, put
-from actors.core.metrics.series import merged
+from actors.core.metrics.series import continued
 from actors.core.python.durable import REPLAY, WARNING
 from actors.core.records.content import Change, combined
 from actors.core.spec.job_types import JOB_TYPES
@@ -339,7 +339,7 @@ def _end(
     else:
         delay_ms = ending.retry_after_ms
         record = after_attempt(work, summary, now_ms=now_ms, rand=rand, delay_ms=delay_ms)
-    record = _with_metrics(view, _with_awaited_call(record, ending), ending)
+    record = _with_metrics(view, work, _with_awaited_call(record, ending), ending)
     if ending.left is not None:
         record = with_leftovers(view, work.spec, record, ending.left)
     inputs = child_inputs.added_to(work.job)
@@ -397,10 +397,11 @@ def _with_awaited_call(record: Job | Task, ending: Ending) -> Job | Task:
     return record
 
 
-def _with_metrics(view: View, record: Job | Task, ending: Ending) -> Job | Task:
+def _with_metrics(view: View, work: Work, record: Job | Task, ending: Ending) -> Job | Task:
     if not ending.metrics or level_of(view) < METRICS_SCHEMA:
         return record
-    return replace(record, metrics=merged((*record.metrics, *ending.metrics)))
+    is_anew = work.job.has_started_over(work.task_index, work.record.n)
+    return replace(record, metrics=continued(record.metrics, ending.metrics, is_anew=is_anew))
 
 
 def _requeued(view: View, work: Work, record: Job | Task, ending: Ending) -> Job | Task:

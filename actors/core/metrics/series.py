@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from itertools import groupby
 from operator import attrgetter
 
@@ -60,6 +60,14 @@ def metric_of(name: str, values: list[MetricValue]) -> Metric:
     """Return the last and the extremes of some values."""
     finite = [value for value in values if not isinstance(value, str)]
     return Metric(name, values[-1], min(finite, default=None), max(finite, default=None))
+
+
+def continued(
+    earlier: Iterable[Metric], later: Sequence[Metric], *, is_anew: bool
+) -> tuple[Metric, ...]:
+    """Add an attempt's metrics. If it began anew, they replace their namesakes, as in a chart."""
+    replaced = {each.name for each in later} if is_anew else set()
+    return merged((*(each for each in earlier if each.name not in replaced), *later))
 
 
 def merged(metrics: Iterable[Metric]) -> tuple[Metric, ...]:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 from msgspec.structs import asdict, replace
 
 from actors import limits
-from actors.core.metrics.series import merged
+from actors.core.metrics.series import continued
 from actors.core.metrics.summary import AttemptMetrics, ReadMetrics
 from actors.core.store.view import View
 from actors.errors import JobdError, NodeUnreachable, NotFound
@@ -51,6 +51,7 @@ class _Attempt(NamedTuple):
     n: int
     node: str | None
     recorded: tuple[Metric, ...]
+    is_anew: bool
 
 
 async def _attempts(gateway: Gateway, job_id: str, task: int) -> list[_Attempt]:
@@ -68,7 +69,8 @@ async def _attempts(gateway: Gateway, job_id: str, task: int) -> list[_Attempt]:
         if record := progress_of(view, job_id, task):
             for n in range(record.n, 0, -1)[: most - len(attempts)]:
                 node = node_of_attempt(view, job_id, task, n)
-                attempts.append(_Attempt(job_id, n, node, record.metrics if n == record.n else ()))
+                recorded = record.metrics if n == record.n else ()
+                attempts.append(_Attempt(job_id, n, node, recorded, job.has_started_over(task, n)))
         if not (job.resumes and job.retry_of):
             break
         job_id = job.retry_of
@@ -100,10 +102,11 @@ async def get_job_metrics(call: Call[MetricsQuery, None]) -> Reply:
 
     found = await asyncio.gather(*map(read, attempts))
     logs = list(zip(attempts, found, strict=True))
-    # A record may know a later value than the earlier logs that are still readable.
-    metrics = (metric for attempt, each in logs for metric in (*attempt.recorded, *each.metrics))
+    metrics: tuple[Metric, ...] = ()
+    for attempt, each in logs:  # a record may know a later value than the logs that are readable
+        metrics = continued((*metrics, *attempt.recorded), each.metrics, is_anew=attempt.is_anew)
     series = []
-    for name, figures in metric_views(merged(metrics)).items():
+    for name, figures in metric_views(metrics).items():
         points = [
             MetricPoint(
                 stamp(p.time_ms), attempt.n, p.step, p.value, attempt.job_id, p.number, p.epoch
@@ -131,21 +134,24 @@ async def latest_findings(
     if record is not None and record.state == "running":
         asked = ReadMetrics(keys.attempt(job_id, task, record.n), with_curves=False)
         node = node_of_attempt(view, job_id, task, record.n)
+        is_anew = job_with_task(view, job_id, task).has_started_over(task, record.n)
         with suppress(JobdError, TimeoutError):
             async with asyncio.timeout(_LIST_WAIT_S):
                 found = await gateway.reads.metrics(asked, node)
-            return replace(found, metrics=merged((*record.metrics, *found.metrics))), False
+            metrics = continued(record.metrics, found.metrics, is_anew=is_anew)
+            return replace(found, metrics=metrics), False
         return stored, True
     return stored, False
 
 
 async def resumed_metrics(gateway: Gateway, view: View, job_id: str, task: int) -> list[Metric]:
-    """Return a task's metrics in the jobs that its job resumes, oldest first."""
+    """Return a task's metrics in the jobs that its job resumes, since it last started over."""
     job, attempts = job_with_task(view, job_id, task), []
-    if job.resumes and job.retry_of:
+    if job.resumes and job.retry_of and not (job.started_over and job.started_over.task == task):
         with suppress(NotFound):  # the earlier job has been deleted
             attempts = await _attempts(gateway, job.retry_of, task)
-    return [metric for attempt in attempts for metric in attempt.recorded]
+    start = max((at for at, attempt in enumerate(attempts) if attempt.is_anew), default=0)
+    return [metric for attempt in attempts[start:] for metric in attempt.recorded]
 
 
 async def with_progress(gateway: Gateway, jobs: Sequence[_Job]) -> list[_Job]:

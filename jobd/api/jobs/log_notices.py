@@ -22,7 +22,7 @@ def notices_during(view: View, job_id: str, task: int, attempt: int) -> Iterator
     job, notices = entry.record, []
     if job.unused_gpu == UnusedGpu(task, attempt, is_long=True):
         notices.append(unused_gpu_notice(view, job_id, job))
-    if job.started_over and (job.started_over.task, job.started_over.n) == (task, attempt):
+    if job.has_started_over(task, attempt):
         notices.append(started_over_notice(view, job_id, job))
     for notice in filter(None, notices):
         if (spec := view.get(keys.spec(job_id))) and notice.code not in spec.record.ignore:

@@ -75,6 +75,24 @@ def test_the_notice_reaches_everybody_at_once_and_only_once(node, tmp_path):
         jobctl("alert", "remove", "phone", code=0)
 
 
+def test_the_best_value_is_that_of_the_attempt_that_has_started_over(node, tmp_path):
+    def best_values(job):
+        (curve,) = node.call("GET", f"/jobs/{job}/metrics")["series"]
+        (row,) = node.call("GET", f"/jobs/compare?job={job}")["items"]
+        shown = node.job(job)["metrics"]["val_loss"]
+        return curve["best"], row["results"]["val_loss.best"], shown["best"]
+
+    gate = tmp_path / "gate"
+    script = TRAINING.format(first=1, gate=gate).replace("/100", "/100 val_loss=$JOBD_ATTEMPT")
+    job = node.submit(shell=script, checkpoint={"folder": True})
+    interrupt(node, job, 1)
+    until(lambda: codes(node, job) == ["started_over"])
+    assert best_values(job) == (2, 2, 2)
+    gate.touch()
+    node.ended(job)
+    assert best_values(job) == (2, 2, 2)
+
+
 def test_after_a_crash_only_the_script_that_does_not_resume_gets_the_notice(node, tmp_path):
     gate = tmp_path / "gate"
     resuming, forgetful = (
