@@ -57,6 +57,8 @@ def batch(
     documents = read_documents(files)
     check(documents)
     jobs = [values_of(settle_document(session, document)) for document in documents]
+    if len(session.origins) > 1:  # a request has only one origin for all its jobs
+        session.client.origin_headers = {}
     inputs = tuple(read_argument(each).decode() for each in inputs)  # stdin can be read only once
     jobs = [job | input_key(inputs, job) for job in jobs]
     reply = session.client.call(Ops.submit_batch(body={"jobs": jobs}).with_key(idempotency_key))

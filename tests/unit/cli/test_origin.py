@@ -169,6 +169,13 @@ def test_a_spec_without_local_files_does_not_get_the_origin_of_the_previous_spec
     assert {job["name"]: bool(job["origin"]) for job in jobs} == {"j": True, "plain": False}
 
 
+def test_no_job_of_a_batch_gets_the_origin_of_another_folder(served, jobctl):
+    for pet in ("cats", "dogs"):
+        Path(f"../{pet}/job.json").write_text(json.dumps(JOB))
+    jobctl("job", "batch", "-f", "job.json", "-f", "../dogs/job.json", code=0)
+    assert [job["origin"] for job in served.api("GET", "/jobs").json["items"]] == [None, None]
+
+
 def test_a_half_upgraded_cluster_takes_the_job_without_origin_and_times(served, run):
     set_schema(served, 8)
     job_id, said = run("cats", "--send . make")
