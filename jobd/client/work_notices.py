@@ -19,22 +19,27 @@ def shown_notices(work: Mapping[str, Any]) -> list[Notice]:
 
 
 def notices_of(work: object) -> list[Notice]:
-    """Do the same as `shown_notices` for a result of the client library.
-
-    There, an empty list of notices may be the default for an older node's response.
-    """
-    fields = {name: value for name in _FIELDS if (value := getattr(work, name, None))}
-    if not fields:
-        return []
-    import msgspec
-
-    return shown_notices(msgspec.to_builtins(fields | {"state": getattr(work, "state", "")}))
+    """Do the same as `shown_notices` for a result of the client library."""
+    for name in _FIELDS:
+        if getattr(work, name, None):
+            return shown_notices(_as_sent(work))
+    return []
 
 
 def log_notices(work: object, about: str) -> None:
     """Log the notices of a result of the client library."""
     for notice in notices_of(work):
         log_notice(notice, about)
+
+
+def _as_sent(work: object) -> dict[str, Any]:
+    """Return the response behind a view, without the lists that its node didn't send."""
+    import msgspec
+
+    from jobd.api.views.absent import Absent
+
+    fields = msgspec.to_builtins(work).items()
+    return {name: value for name, value in fields if not isinstance(getattr(work, name), Absent)}
 
 
 def _placed(listed: Mapping[str, Any]) -> Notice:
