@@ -57,10 +57,8 @@ def submit_spec(
         newer = [_NEWER_KEYS[key] for key in keys if key in _NEWER_KEYS]
         if newer and not findings(as_document(spec))[0]:  # this release would accept it
             raise too_old(newer[0]) from None
-        from actors.core.spec.problems import keys_remedy  # only an error needs it
-
-        if isinstance(spec, dict) and error.remedy == keys_remedy("job"):
-            error.remedy = ""  # you have typed flags, and `--set` has had its own check
+        if isinstance(spec, dict) and findings(as_document(spec))[0]:
+            error.remedy = ""  # you have typed a wrong flag, and `--set` has had its own check
         file = spec.file if isinstance(spec, Document) and spec.line else None
         raise rejected_spec(file, error) from None
     except JobdError as error:
