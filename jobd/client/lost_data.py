@@ -20,10 +20,10 @@ def expired_log(job_id: str, way_to_keep: str) -> Notice:
     return Notice("log_expired", text, f"to keep logs longer, use {way_to_keep}")
 
 
-def incomplete_comparison(warning: str) -> Notice:
-    """Give a code to the node's warning about a comparison, which may have a remedy of its own."""
-    text, _, remedy = warning.partition("; ")
-    return Notice("incomplete_comparison", text, remedy or "`jobctl get JOB` shows a single job")
+def incomplete_comparison(sent: Notice) -> Notice:
+    """Complete the node's warning about a comparison, which may lack a remedy or a code."""
+    remedy = sent.remedy or "`jobctl get JOB` shows a single job"
+    return Notice("incomplete_comparison", sent.text, remedy)
 
 
 def removed_records(text: str) -> Notice:

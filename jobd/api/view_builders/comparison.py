@@ -29,8 +29,10 @@ from actors.core.python.variables import FROM_PROJECT
 from actors.core.text.commits import commit_text
 from actors.errors import InvalidInput
 from actors.model.labels import SWEEP_ID, SWEPT
+from actors.model.notice import Notice
 from actors.model.origin import Origin
 from jobd.api.views.comparison_views import ComparedJob, Comparison
+from jobd.api.views.notice_views import NoticeView
 
 _SWEPT: Final = f"labels.{SWEPT}"
 _COMMAND: Final = ("cmd", "shell", "command", "args")
@@ -69,6 +71,7 @@ def numbers_in(output: Any) -> dict[str, int | float | str]:
 
 def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Comparison:
     """Return the table of these rows. Raises InvalidInput for an unknown `sort`."""
+    notices = list(map(_notice, warnings))
     differing = _differing([row.parameters for row in rows])
     rows = [replace(row, parameters=row.parameters | _swept(row.parameters)) for row in rows]
     # A run that ended early may have other names for its numbers.
@@ -81,16 +84,16 @@ def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Co
         if not (doubt := _doubt(chosen, results)):
             rows = _marked(rows, chosen)
         elif len(rows) > 1:
-            warnings = [*warnings, f"no run is marked as the best, because {doubt}"]
+            notices.append(doubt)
         sort = sort or {"min": chosen, "max": f"-{chosen}", None: ""}[better_end(chosen)]
     if sort and rows:
         rows = _sorted(rows, sort, [*differing, *results])
         results.sort(key=lambda name: name != sort.removeprefix("-"))
     if any(map(_has_diverged, rows)):
-        warnings = [*warnings, "a run whose loss ends as NaN has diverged, so it ranks last"]
+        notices.append(_notice("a run whose loss ends as NaN has diverged, so it ranks last"))
     most = limits.COMPARED_COLUMNS
     if max(len(differing), len(results)) > most:
-        warnings = [*warnings, f"only {most} parameters and {most} results fit (COMPARED_COLUMNS)"]
+        notices.append(_notice(f"only {most} parameters and {most} results fit (COMPARED_COLUMNS)"))
     differing, results = differing[:most], results[:most]
     items = [_with_columns(row, differing, results) for row in rows]
     winner = next((row for row in rows if row.mark == "best"), None)
@@ -98,7 +101,12 @@ def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Co
     is_clear = winner and winner is next(row for row in rows if row.id == winner.id)
     best = winner.id if winner and is_clear else None
     marked_by = chosen if any(row.mark for row in rows) else None
-    return Comparison(items, differing, results, warnings, _main(results), best, marked_by)
+    messages, views = [each.message for each in notices], [NoticeView(*each) for each in notices]
+    return Comparison(items, differing, results, messages, _main(results), best, marked_by, views)
+
+
+def _notice(text: str, remedy: str = "") -> Notice:
+    return Notice("incomplete_comparison", text, remedy)
 
 
 def _telling(results: list[str]) -> list[str]:
@@ -112,17 +120,17 @@ def _main(results: list[str]) -> list[str]:
     return _names([_names([results[:1], others])[:_MAIN_METRICS], unknown[:1]])
 
 
-def _doubt(name: str, results: list[str]) -> str:
-    """Return why the first result can't name the best run by itself, or ""."""
+def _doubt(name: str, results: list[str]) -> Notice | None:
+    """Return why the first result can't name the best run by itself, if it can't."""
+    because = f"no run is marked as the best, because {name}"
     if not better_end(name):
-        return (
-            f"{name} may be better high or low; "
-            f"sort by -{name} to mark the highest, or by {name} to mark the lowest"
-        )
+        remedy = f"sort by -{name} to mark the highest, or by {name} to mark the lowest"
+        return _notice(f"{because} may be better high or low", remedy)
     is_of_training = phase_in(name) == "train" or is_loss(name) or any(map(is_held_out, results))
     if is_of_training and not is_held_out(name):
-        return f"{name} is no validation result; sort by {name} to mark the best anyway"
-    return ""
+        remedy = f"sort by {name} to mark the best anyway"
+        return _notice(f"{because} is no validation result", remedy)
+    return None
 
 
 def _marked(rows: list[ComparedJob], name: str, is_descending: bool = False) -> list[ComparedJob]:

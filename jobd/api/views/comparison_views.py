@@ -7,6 +7,8 @@ from typing import Literal
 import msgspec
 
 from actors.model.job import JobState
+from jobd.api.views.absent import Absent, NewerList
+from jobd.api.views.notice_views import NoticeView
 
 
 class ComparedJob(msgspec.Struct, frozen=True, kw_only=True):
@@ -41,7 +43,7 @@ class Comparison(msgspec.Struct, frozen=True):
     last. `marked_by` is the result that decided the marks: the `sort`, or else that first result,
     unless it is from training. `best` is the `id` of the first run that is marked `best`, or null.
     If several rows have that id, it means the first one. `warnings` says if the table is
-    incomplete, or why no run is marked.
+    incomplete, or why no run is marked. `notices` has the same warnings with their codes.
     """
 
     items: list[ComparedJob]
@@ -51,3 +53,4 @@ class Comparison(msgspec.Struct, frozen=True):
     main_metrics: list[str] = []
     best: str | None = None
     marked_by: str | None = None
+    notices: NewerList[NoticeView] = msgspec.field(default_factory=Absent)

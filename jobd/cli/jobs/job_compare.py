@@ -36,6 +36,7 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.job_names import jobs_named, sweep_filter
 from jobd.client.lost_data import incomplete_comparison
+from jobd.client.work_notices import shown_notices
 from jobd.files.sizes import some_of
 
 _IDS_IN_URL: Final = 200
@@ -97,7 +98,7 @@ def compare(
         note("jobctl: `-o wide` shows all results")
     if len(references) == len(body["items"]) == 1 and not labels:
         _offer_other_runs(session.client, references[0], newest[0])
-    for warning in body["warnings"]:
+    for warning in shown_notices(body):
         warn(incomplete_comparison(warning))
 
 

@@ -19,6 +19,7 @@ from actors.model.level import Level
 from jobd.api.gateway.reads import Reads
 from jobd.api.view_builders.comparison import comparison_of, parameters_of
 from jobd.api.views.comparison_views import ComparedJob
+from jobd.client import Client
 from tests.unit.http.jobs import forget, submit
 
 
@@ -217,6 +218,17 @@ def test_no_run_is_marked_by_a_guess(names):
     found = comparison_of(rows, "", [])
     assert (found.best, [each.mark for each in found.items]) == (None, ["", ""])
     assert "no run is marked" in found.warnings[0]
+
+
+def test_a_warning_keeps_the_remedy_that_the_node_gave_it(served, jobctl, caplog):
+    ids = jobctl("run", "--sweep", "lr=1,2", "train", "{lr}").text.split()[2::2]
+    for number, job_id in enumerate(ids):
+        finish(served, job_id, {"loss": number})
+    with Client(served.url, token=served.token) as client:
+        (warning,) = client.compare_jobs(*ids).warnings
+    (notice,) = [record.notice for record in caplog.records if hasattr(record, "notice")]
+    assert notice.remedy.startswith("sort by") and notice.message == warning
+    assert notice.line in jobctl("job", "compare", *ids).err
 
 
 def test_a_validation_result_is_shown_whatever_its_name():
