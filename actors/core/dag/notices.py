@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.dag.definition import plan_of
 from actors.core.dag.missing_values import prefixed
+from actors.core.dag.stored_steps import stored_steps
 from actors.core.job.display.notices import job_notices, with_remedy
 from actors.core.job.notice_groups import by_code, ignoring, listed, within
 from actors.core.store.level import level_of
@@ -80,9 +81,7 @@ def _of_one(view: View, step: Step) -> Iterable[NoticeGroup]:
 
 
 def _of_sub_run(view: View, run_id: str, run: Run) -> list[NoticeGroup]:
-    plan = plan_of(view, run.definition) if run.notices is None else None
-    entries = {name: view.get(keys.step(run_id, name)) for name in plan.graph.nodes} if plan else {}
-    steps = {name: entry.record for name, entry in entries.items() if entry}
+    steps = stored_steps(view, run_id, run) if run.notices is None else {}
     return [_with_inner_step(group) for group in run_notices(view, run_id, run, steps)]
 
 

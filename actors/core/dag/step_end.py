@@ -6,12 +6,12 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from actors.core.dag.definition import plan_of
 from actors.core.dag.draft import Draft
 from actors.core.dag.missing_values import bounded, prefixed
 from actors.core.dag.standing import Census
 from actors.core.dag.states import move_step
 from actors.core.dag.step_start import needed_of
+from actors.core.dag.stored_steps import stored_steps
 from actors.core.dag.unmatched_notes import note_of_job, note_of_map
 from actors.core.dag.verdict import why_it_ended
 from actors.core.dag.wait import awaited
@@ -68,10 +68,8 @@ def _by_run(view: View, step: Step, now_ms: int) -> Step | None:
 
 def _warnings_in(view: View, run_id: str, run: Run) -> Iterator[Notice]:
     yield from (prefixed("in its run", warning) for warning in run.warnings)
-    plan = plan_of(view, run.definition)
-    for name in plan.graph.nodes if plan else ():
-        if entry := view.get(keys.step(run_id, name)):
-            yield from (prefixed(f"in its step {name}", each) for each in entry.record.warnings)
+    for name, step in stored_steps(view, run_id, run).items():
+        yield from (prefixed(f"in its step {name}", each) for each in step.warnings)
 
 
 def _finish(

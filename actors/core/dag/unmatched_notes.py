@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from actors.core.dag.definition import plan_of
+from actors.core.dag.stored_steps import stored_steps
 from actors.core.store.view import View
 from actors.core.text.unmatched import unmatched_note
 from actors.model import keys
@@ -45,7 +45,5 @@ def _of_work(view: View, step: Step) -> Iterator[str]:
     if job and job.record.state == "succeeded" and (note := note_of_job(view, step.job)):
         yield note
     run = view.get(keys.run(step.run)) if step.run else None
-    if run and run.record.state in RUN_SUCCEEDED and (plan := plan_of(view, run.record.definition)):
-        entries = {name: view.get(keys.step(step.run, name)) for name in plan.graph.nodes}
-        steps = {name: entry.record for name, entry in entries.items() if entry}
-        yield from notes_of_run(view, step.run, steps)
+    if run and run.record.state in RUN_SUCCEEDED:
+        yield from notes_of_run(view, step.run, stored_steps(view, step.run, run.record))
