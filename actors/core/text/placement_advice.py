@@ -66,6 +66,12 @@ def spread_advice(written: Iterable[tuple[str, Syntax]]) -> str:
     return f"To allow any node, add {', or '.join(settings)}"
 
 
+def has_placement_advice(text: str) -> bool:
+    """Return whether a text recommends one of these settings, in any syntax."""
+    starts = (setting.partition("NAME")[0] for pair in _SETTINGS.values() for setting in pair)
+    return any(f"`{start}" in text for start in starts)
+
+
 def _listed(places: Iterable[str]) -> str:
     """Name the kind of work in each place, because "its" would be ambiguous."""
     *others, last = sorted(_AMONG_OTHERS.get(place, place) for place in places)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
-from actors.core.text.placement_advice import KEEPS_ITS_WORK
+from actors.core.text.placement_advice import KEEPS_ITS_WORK, has_placement_advice
 from actors.limits import LIST_ITEMS
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
@@ -156,7 +156,7 @@ def _next_step(attention: Attention) -> list[str]:
         steps += next_step(f"To look into {first['name']}", f"jobctl get {short(work)}")
     cut_off = [item for item in attention.items if not _has_steps(item)]
     is_whole = first["problem"] == KEEPS_ITS_WORK and not cut_off
-    if not (work or is_whole) or any("`placement: " in item["detail"] for item in cut_off):
+    if not (work or is_whole) or any(has_placement_advice(item["detail"]) for item in cut_off):
         steps += next_step("To see the whole messages", "jobctl status -o wide")
     return steps
 

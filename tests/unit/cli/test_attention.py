@@ -6,12 +6,14 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import product
+from typing import get_args
 
 import pytest
 
 from actors import limits
 from actors.core import schedule
 from actors.core.store.txn import Txn
+from actors.core.text.placement_advice import Syntax, spread_advice
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -441,10 +443,11 @@ def test_status_shows_a_message_of_several_lines_in_one():
     assert "invalid: no price" in "".join(status_screen({"jobs": {}, "version": "1"}, overview))
 
 
-def test_status_leads_to_the_advice_on_placement_that_a_row_cuts_off():
+@pytest.mark.parametrize("syntax", get_args(Syntax))
+def test_status_leads_to_the_advice_on_placement_that_a_row_cuts_off(syntax):
     failed = {"kind": "job", "name": "train", "problem": "failed", "detail": "exit code 1"}
     failed |= {"work": "job/a", "failures": 1, "since": None}
-    waiting = failed | {"detail": "long " * 50 + "add `placement: {spread: true}`"}
+    waiting = failed | {"detail": "long " * 50 + spread_advice([("app", syntax)])}
     overview = Overview("host", Attention([failed, waiting], 2), "", [], [], [])
     screen = "".join(status_screen({"jobs": {}, "version": "1"}, overview))
     assert "jobctl get job/a" in screen and "jobctl status -o wide" in screen
