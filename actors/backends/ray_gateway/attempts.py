@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 from weakref import WeakValueDictionary
 
-from actors.backends.ray_gateway.cluster import Cluster, Resources, demand_of, why_waiting
+from actors.backends.ray_gateway.cluster import Cluster, Resources, demand_of
 from actors.backends.ray_gateway.record import Record
 from actors.backends.ray_gateway.scales import Scales
 from actors.backends.ray_gateway.shared_files import Spliced, shared_digest
@@ -20,6 +20,7 @@ from actors.backends.ray_gateway.storage import Archive, Blob
 from actors.backends.ray_gateway.wire import STDERR, Channel, Launch, Message
 from actors.backends.reports.notice_lines import marked_line
 from actors.core.supervisor.pools.ray_memory import KILLED_WITH_OTHERS
+from actors.core.supervisor.pools.ray_waits import why_waiting
 from actors.limits import POOL_SLOTS, RAY_SILENT_S
 
 _TASKS: Final = 3  # for one attempt, if Ray loses them before they have claimed it

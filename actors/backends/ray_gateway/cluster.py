@@ -1,4 +1,4 @@
-"""What the gateway needs of a Ray cluster, and how it describes a request that has to wait."""
+"""What the gateway needs of a Ray cluster, and what it asks for."""
 
 from __future__ import annotations
 
@@ -37,19 +37,3 @@ def demand_of(launch: Launch) -> Resources:
         "memory": launch["memory_bytes"],
     }
     return {name: amount for name, amount in wanted.items() if amount}
-
-
-def why_waiting(demand: Resources, nodes: Sequence[Resources]) -> str:
-    """Return what a task with this demand waits for."""
-    *others, last = (_amount(name, amount) for name, amount in demand.items())
-    wanted = f"{', '.join(others)} and {last}" if others else last
-    if any(all(node.get(name, 0) >= demand[name] for name in demand) for node in nodes):
-        return f"waiting for a Ray worker with {wanted} free"
-    return f"no Ray node has {wanted}; waiting for one to join, or for Ray's autoscaler to add one"
-
-
-def _amount(name: str, amount: float) -> str:
-    if name == "memory":
-        unit, size = ("GiB", 2**30) if amount >= 2**30 else ("MiB", 2**20)
-        return f"{round(amount / size, 1):g} {unit} of memory"
-    return f"{amount:g} {name}{'' if amount == 1 else 's'}"

@@ -18,6 +18,7 @@ from actors.core.placement import DISK_FULL
 from actors.core.python.map_progress import MAP, has_failed_items, map_of
 from actors.core.scheduling.stalls import BEHIND_WAITERS, Stalls
 from actors.core.store.view import Entry, View, walk
+from actors.core.supervisor.pools.ray_waits import fits_no_machine
 from actors.core.topic.unprocessed import measured, survey, unprocessed_of
 from actors.errors import NotFound
 from actors.model import keys
@@ -34,7 +35,6 @@ from jobd.api.view_builders.runs import run_view
 
 _NAMES: Final = 20  # explaining a job and counting a map are slow
 _NEVER_STARTS: Final = ("no_node", "executor", "pool_unknown", "pool_unfit", BEHIND_WAITERS)
-_FITS_NO_MACHINE: Final = "no Ray node has"  # the gateways of all releases say so
 
 
 async def newest_jobs(gateway: Gateway, query: JobList, now_ms: int) -> list[tuple[str, Job]]:
@@ -180,7 +180,7 @@ async def of_pool_waits(gateway: Gateway) -> list[Item]:
     oldest: dict[str, Item] = {}
     for job_id, why in sorted((await jobs_waiting_in_pools(gateway)).items()):
         key = keys.job(job_id)
-        if why.startswith(_FITS_NO_MACHINE) and (entry := gateway.view.get(key)) is not None:
+        if fits_no_machine(why) and (entry := gateway.view.get(key)) is not None:
             job = entry.record
             item = Item(key, display_name(job), "cannot start", why, job.since_ms, "warning")
             oldest.setdefault(job.name, item)

@@ -1,0 +1,29 @@
+"""Say what a job waits for on Ray. The gateway sends nothing but this sentence to the node."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+_NO_NODE: Final = "no Ray node has"  # the gateways of all releases say so
+
+
+def why_waiting(demand: Mapping[str, float], nodes: Sequence[Mapping[str, float]]) -> str:
+    """Return what a task with this demand waits for."""
+    *others, last = (_amount(name, amount) for name, amount in demand.items())
+    wanted = f"{', '.join(others)} and {last}" if others else last
+    if any(all(node.get(name, 0) >= demand[name] for name in demand) for node in nodes):
+        return f"waiting for a Ray worker with {wanted} free"
+    return f"{_NO_NODE} {wanted}; waiting for one to join, or for Ray's autoscaler to add one"
+
+
+def fits_no_machine(why: str) -> bool:
+    """Return whether a job with this result of `why_waiting` needs a larger machine."""
+    return why.startswith(_NO_NODE)
+
+
+def _amount(name: str, amount: float) -> str:
+    if name == "memory":
+        unit, size = ("GiB", 2**30) if amount >= 2**30 else ("MiB", 2**20)
+        return f"{round(amount / size, 1):g} {unit} of memory"
+    return f"{amount:g} {name}{'' if amount == 1 else 's'}"
