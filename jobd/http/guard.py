@@ -25,6 +25,7 @@ from actors.core.security.audit import AuditDraft
 from actors.errors import Busy, InvalidInput, Unauthenticated
 from actors.model.certificate import RECOVERY_PROOF
 from jobd.api.base.audit import SUBJECT_CHARS
+from jobd.api.base.failure import no_valid_token
 from jobd.api.base.local_network import listeners_header
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Clock
@@ -116,13 +117,7 @@ class Guard:
             log_refusal(request, "credential")
             if self._refusals.take(request[EXCHANGE].origin.remote) is None:
                 raise _too_many("too many requests without a valid token came from this address")
-            raise ended_credential(self._gateway.view, shown) or Unauthenticated(
-                "the request has no valid token",
-                remedy=(
-                    "Send `Authorization: Bearer jobd_…`. With curl, in the node's data directory, "
-                    'add -H "Authorization: Bearer $(cat admin.token)".'
-                ),
-            )
+            raise ended_credential(self._gateway.view, shown) or no_valid_token()
         if route is not None and not route.admits(principal):
             self._deny(request, f"scope {route.scope}", route, principal.token_id)
             log_refusal(request, f"scope {route.scope}", principal.token_id)

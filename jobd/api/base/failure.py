@@ -46,6 +46,20 @@ def may_be_done(error: JobdError) -> bool:
     return isinstance(error, errors.AskTimeout | errors.OutcomeUnknown)
 
 
+def no_valid_token() -> errors.Unauthenticated:
+    """Return the error for a request over HTTP whose token is missing or unknown."""
+    return errors.Unauthenticated(
+        "the request has no valid token",
+        remedy="Send `Authorization: Bearer jobd_…`. With curl, in the node's data directory, "
+        'add -H "Authorization: Bearer $(cat admin.token)".',
+    )
+
+
+def is_for_http(error: errors.Unauthenticated) -> bool:
+    """Return whether an error has the remedy of `no_valid_token`, in any release's wording."""
+    return "Authorization" in error.remedy
+
+
 def _foreign_error(status: int) -> JobdError:
     if status in PROXY_FAILURES:
         return errors.ActorUnavailable(

@@ -120,12 +120,13 @@ def is_local(error: JobdError) -> bool:
 
 def remedy_of(error: JobdError) -> str:
     """Return an error's remedy, unless that is meant for people who write programs."""
+    from jobd.api.base.failure import is_for_http  # the help loads no part of the API
+
     if "JOBD_JOB_ID" in os.environ and _lacks_address_or_token(error):
         return f"{_IN_A_JOB} {_IN_A_BATCH}" if "JOBD_STREAM_TOKEN" in os.environ else _IN_A_JOB
-    if "idempotency_key" in error.remedy and isinstance(error.__cause__, JobdError):
+    if isinstance(error, OutcomeUnknown) and isinstance(error.__cause__, JobdError):
         return error.__cause__.remedy
-    is_for_http = not error.remedy or "Authorization" in error.remedy
-    if not (isinstance(error, Unauthenticated) and is_for_http):
+    if not (isinstance(error, Unauthenticated) and (not error.remedy or is_for_http(error))):
         return error.remedy
     from jobd.discovery import SYSTEM_DATA
 

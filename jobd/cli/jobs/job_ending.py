@@ -13,7 +13,7 @@ from jobd.cli.base import failure
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import capitalized, joined, took
 from jobd.cli.base.ending import Advice, Ending, jobctl_line, write_ending
-from jobd.cli.base.job_text import sentence
+from jobd.cli.base.job_text import cause_text, sentence
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.screen_reads import hinted_id, last_lines
 from jobd.cli.jobs.advice.typed_line import TypedLine
@@ -163,7 +163,7 @@ def _cause(job: dict[str, Any]) -> str:
         return ""
     if job["reason"] in ("exit", "spawn"):
         return " ".join(job["detail"].split())
-    return sentence(job).removeprefix(job["state"]).removeprefix(": ")
+    return cause_text(job)
 
 
 def duration_words(work: dict[str, Any]) -> str:
