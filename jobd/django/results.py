@@ -9,6 +9,7 @@ from typing import Any, Final
 from django.conf import settings
 from django.utils import timezone
 
+from actors.core.python.failures import failure_message
 from actors.core.python.tags import FILE, TAG
 from actors.errors import Forbidden, NotFound
 from actors.model.ids import is_id
@@ -45,7 +46,7 @@ def stored_result(client: Client, result_id: str) -> Any:
     status = _STATUSES.get(job.state, "READY")
     failures = [
         JobFailed(
-            f"{job.name} failed ({each.reason}): {each.detail}",
+            failure_message(job.name, each.detail, each.reason),
             reason=each.reason,
             remote_traceback=traceback_of(client, job, each.attempt) if each.exit_code else "",
         )

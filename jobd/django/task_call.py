@@ -14,9 +14,9 @@ from django.utils import timezone
 from django.utils.crypto import salted_hmac
 from django.utils.module_loading import import_string
 
+from actors.core.python.app_check import OTHER_SECRET_KEY
 from actors.core.python.failures import class_name
 from actors.core.python.variables import APP_ENTRY, DEPLOYED
-from actors.model.notice import Notice
 from jobd.django.framework import HAS_METADATA, SUCCESSFUL, base, signals
 from jobd.notices import report
 
@@ -45,24 +45,15 @@ def key_mark() -> str:
         return ""
 
 
-def _key_notice(site_mark: str | None) -> Notice | None:
-    if not site_mark or site_mark == key_mark():
-        return None
-    text = (
-        "the tasks have another SECRET_KEY than the site, which will reject the tokens and "
-        "signatures that they make"
-    )
-    return Notice(
-        "other_secret_key", text, "give them the site's key in the backend's `environment`"
-    )
+def _has_other_key(site_mark: str | None) -> bool:
+    return bool(site_mark) and site_mark != key_mark()
 
 
 def try_tasks(paths: list[str], site_mark: str) -> str:
     """Import the tasks of a new version, and return a warning or "". Raises ImportError."""
     for path in paths:
         import_string(path)
-    notice = _key_notice(site_mark)
-    return notice.message if notice else ""
+    return OTHER_SECRET_KEY.message if _has_other_key(site_mark) else ""
 
 
 def _as_json(value: Any) -> Any:
@@ -114,8 +105,8 @@ def run_call(call: dict[str, Any]) -> Any:
     if DEPLOYED in os.environ:
         os.environ[APP_ENTRY] = entry_of(call["backend"])
     task, now = task_of(call), timezone.now()
-    if notice := _key_notice(call.get("key_mark")):
-        report(notice)
+    if _has_other_key(call.get("key_mark")):
+        report(OTHER_SECRET_KEY)
     result = ready_result(task, call, call.get("id") or os.environ["JOBD_JOB_ID"])
     sender = type(task.get_backend())
     workers = [os.environ.get("JOBD_NODE", "")] * int(os.environ["JOBD_ATTEMPT"])

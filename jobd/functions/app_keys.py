@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from functools import reduce
 from typing import Any, Final
 
+from actors.core.python.app_check import other_app_name
 from actors.core.python.app_name import APP
 from actors.core.python.variables import APP_ENTRY, APP_SETTINGS, DEPLOYED
 
@@ -130,12 +131,7 @@ def import_warning() -> str:
     """Return a warning if a check has imported its app under another name, or else ""."""
     if not _declared_names or (stored := os.getenv(APP_VARIABLE)) in _declared_names:
         return ""
-    names = ", ".join(sorted(_declared_names))
-    return (
-        f"on the node, your code declares {names} instead of {stored}. Its functions and classes "
-        f"stay in {stored}, but its other code lacks your variables; add them to the app's "
-        "`environment`"
-    )
+    return other_app_name(_declared_names, stored).message
 
 
 def _merged(old: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str, Any]:

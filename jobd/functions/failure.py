@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from datetime import timedelta
 from typing import Final
 
@@ -10,7 +9,6 @@ from actors.core.python.failures import FATAL, RetryRequest, error_type_in, spli
 from actors.errors import JobdError, Unavailable
 from jobd.functions.pause import pause_ms
 
-_SUMMARY: Final = re.compile(r" failed(?: \(\w+\))?: (.*)")  # every message has this form
 _OF_EXCEPTIONS: Final = ("exit", FATAL, "input", "output")
 
 
@@ -44,8 +42,7 @@ class JobFailed(JobdError):
     @property
     def error_type(self) -> str | None:
         """The exception's class as a traceback names it, or None if no exception was raised."""
-        found = _SUMMARY.search(self.message)
-        return error_type_in(found[1]) if found and self.reason in _OF_EXCEPTIONS else None
+        return error_type_in(self.message) if self.reason in _OF_EXCEPTIONS else None
 
     def of_item(self, index: int) -> JobFailed:
         """Return this failure as the failure of an item of a `map`."""

@@ -25,7 +25,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from actors.core.python.conversion import mismatch
-from actors.core.python.failures import exit_code_in, split_reason
+from actors.core.python.failures import exit_code_in, failure_message, split_reason
 from actors.core.python.groups import (
     ARGUMENTS,
     CAUSED_BY_AN_ITEM,
@@ -377,7 +377,7 @@ class _Map:
                 results[i] = _Group(group.first + i, [group.items[i]], attempts, repeats="failed")
                 results[i].delay_ms = split_reason(reason)[1]
                 continue
-            message = f"{job.name} failed: {summary}"
+            message = failure_message(job.name, summary)
             failure = JobFailed(message, job_id=job.id, reason=reason, remote_traceback=traceback)
             results[i] = failure.of_item(group.first + i)
         return results
@@ -390,5 +390,5 @@ class _Map:
                 return wanted.decode(result, "the result")
         except NotJson as error:
             problem = error.message
-        message = f"{job.name} failed (output_schema): {problem}"
+        message = failure_message(job.name, problem, "output_schema")
         return JobFailed(message, job_id=job.id, reason="output_schema").of_item(index)

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from actors.core.python.conversion import Conversion, mismatch
-from actors.core.python.failures import reason_for
+from actors.core.python.failures import failure_message, reason_for
 from actors.core.python.plain_json import NotJson
 from actors.values.tagging import to_tagged_json
 from jobd.functions.failure import JobFailed
@@ -49,7 +49,7 @@ def as_failure(
 ) -> JobFailed:
     """Return the error that a caller gets for a function's exception."""
     failure = JobFailed(
-        f"{name} failed: {summary_of(error)}",
+        failure_message(name, summary_of(error)),
         job_id=job_id,
         reason=reason_for(error, retry_for),
         remote_traceback="".join(traceback.format_exception(error)),

@@ -14,7 +14,7 @@ from typing import Any, Final, Self
 from actors.core.job.waiting.retry import may_retry
 from actors.core.python.conversion import Annotations, Conversion
 from actors.core.python.durable import refuse
-from actors.core.python.failures import exit_code_in
+from actors.core.python.failures import exit_code_in, failure_message
 from actors.core.python.plain_json import NotJson
 from actors.errors import Conflict
 from actors.model.job import JobState
@@ -92,7 +92,7 @@ class InlineCall(Call[Any]):
         try:
             self._results.append(carried(self._annotated.result, result, "the result"))
         except NotJson as error:
-            message = f"{self._spec.name} failed (output): ResultError: {error}"
+            message = failure_message(self._spec.name, f"ResultError: {error}", "output")
             self.failures.append(JobFailed(message, job_id=self.id, reason="output"))
 
     def result(self, timeout_s: float | None = None, *, logs: bool = False) -> Any:

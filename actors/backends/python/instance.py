@@ -16,6 +16,7 @@ from actors import limits
 from actors.backends.python.tracebacks import ArgumentError, ResultError, masked_failure, tell_hook
 from actors.core.python.call_lines import CallProblem
 from actors.core.python.conversion import Annotations, Conversion, form_of_results, mismatch
+from actors.core.python.failures import failure_message
 from actors.core.python.marked_json import with_hidden_marks
 from actors.core.python.plain_json import NotJson
 from actors.core.python.public_methods import public_methods
@@ -59,7 +60,7 @@ class Instance:
                 return CallProblem.of(400, "invalid_input", f"{name}(): {line.partition(': ')[2]}")
             tell_hook(error)
             sys.stderr.write(text)
-            detail = f"{self._name}.{name} failed: {line}"
+            detail = failure_message(f"{self._name}.{name}", line)
             return CallProblem.of(500, "job_failed", detail, reason=reason, traceback=text)
         if len(result) > limits.METHOD_VALUE_BYTES:
             return CallProblem.too_large(f"the result of {name}", limits.METHOD_VALUE_BYTES)

@@ -6,7 +6,7 @@ must not wait behind a training.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from actors.core.python.variables import APP_ENTRY, DEPLOYER_PYTHON
@@ -15,6 +15,12 @@ from actors.model.notice import Notice
 OF_IMPORT: Final = (
     *("type", "module", "code", "dependencies", "python", "files", "setup", "around"),
     *("environment", "cwd", "user", "isolated", "volumes", "placement"),
+)
+OTHER_SECRET_KEY: Final = Notice(
+    "other_secret_key",
+    "the tasks have another SECRET_KEY than the site, which will reject the tokens and "
+    "signatures that they make",
+    "give them the site's key in the backend's `environment`",
 )
 _PRIORITY: Final = 89  # the highest that isn't urgent
 _FUNCTION: Final = "jobd_check_deploy"
@@ -103,6 +109,16 @@ def other_python(own: str, deployer: str) -> Notice | None:
     )
 
 
+def other_app_name(declared: Iterable[str], stored: str | None) -> Notice:
+    """Return the warning about code that declares other apps on the node than the deployed one."""
+    return Notice(
+        "other_app_name",
+        f"on the node, your code declares {', '.join(sorted(declared))} instead of {stored}. Its "
+        f"functions and classes stay in {stored}, but its other code lacks your variables",
+        "add them to the app's `environment`",
+    )
+
+
 def unchecked_version(cause: str) -> Notice:
     """Return the warning about a version that became current without its check."""
     text = f"this version is unchecked, because {cause}"
@@ -118,10 +134,8 @@ def warnings_in(output: Any, deployer: str) -> list[Notice]:
 
 
 def _of_trial(message: str | None) -> Notice | None:
-    """A trial compares the app's names, or Django's keys. Every release returns one sentence."""
+    """Read `OTHER_SECRET_KEY` or `other_app_name`. Older nodes accept only a message here."""
     if not message:
         return None
     text, _, remedy = message.partition("; ")
-    if "SECRET_KEY" in text:
-        return Notice("other_secret_key", text, remedy)
-    return Notice("other_app_name", text, remedy)
+    return Notice("other_secret_key" if "SECRET_KEY" in text else "other_app_name", text, remedy)

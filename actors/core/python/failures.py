@@ -79,13 +79,19 @@ def split_reason(reported: str) -> tuple[str, int | None]:
     return ("exit", int(found[1])) if found else (reported, None)
 
 
-def error_type_in(summary: str) -> str | None:
-    """Return the class that a line such as `ValueError: too large` names."""
-    found = re.match(r"[\w.<>]+(?=[:;]|$)", summary)
-    return found[0] if found else None
+def failure_message(name: str, summary: str, reason: str = "") -> str:
+    """Return the message of a failed call. `summary` is a line such as `ValueError: too large`."""
+    failed = f"{name} failed ({reason})" if reason else f"{name} failed"
+    return f"{failed}: {summary}" if summary else failed
+
+
+def error_type_in(message: str) -> str | None:
+    """Return the class that a `failure_message` of any release names."""
+    found = re.search(r" failed(?: \(\w+\))?: (?:([\w.<>]+)(?=[:;\n]|$))?", message)
+    return found[1] if found else None
 
 
 def exit_code_in(summary: str) -> int:
-    """Return the exit code for such a line: that of a failing `sys.exit`, or else 1."""
+    """Return the exit code for a summary: that of a failing `sys.exit`, or else 1."""
     found = re.fullmatch(r"SystemExit: ([0-9]{1,3})", summary)
     return int(found[1]) if found and 0 < int(found[1]) < 256 else 1

@@ -16,6 +16,7 @@ A node accepts this input only from a spec with the label of a `map` (`own_keys.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Final
 
@@ -36,11 +37,15 @@ RESULT_BYTES: Final = 8 * 1024 * 1024
 CAUSED_BY_AN_ITEM: Final = ("exit", "signal", "oom", "timeout", "idle_timeout", "output")
 
 LISTED_BY_JOB: Final = 20
+NUMBER: Final = "[0-9]{1,18}"  # the pattern of an index, or of a number of items
 _BEGINNING: Final = f'{{"{SUMMARY}":"'.encode()
 
 
 def summary(done: int, failed: Sequence[int], left: int) -> str:
-    """Return the detail of a job that has called its function for `done` items."""
+    """Return the detail of a job that has called its function for `done` items.
+
+    It is the only record of these numbers, so nodes of every release must be able to read it.
+    """
     parts = []
     if failed:
         listed = ", ".join(map(str, failed[:LISTED_BY_JOB]))
@@ -50,6 +55,18 @@ def summary(done: int, failed: Sequence[int], left: int) -> str:
     if left:
         parts.append(f"{left} {'items were' if left > 1 else 'item was'} left to other jobs")
     return "; ".join(parts)
+
+
+def failures_in(detail: str) -> tuple[int, list[int]]:
+    """Return the number of failed items in a `summary`, and the indexes that it lists."""
+    found = re.search(f"({NUMBER}) of {NUMBER} items? failed: ([^;]*)", detail)
+    return (int(found[1]), list(map(int, re.findall(NUMBER, found[2])))) if found else (0, [])
+
+
+def left_in(detail: str) -> int:
+    """Return the number of items that a `summary` leaves to other jobs."""
+    found = re.search(rf"({NUMBER}) items? \w+ left to other jobs", detail)
+    return int(found[1]) if found else 0
 
 
 def summary_in(output: bytes) -> str:

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple, Protocol
 
-from actors.core.python.groups import LISTED_BY_JOB
+from actors.core.python.groups import LISTED_BY_JOB, NUMBER, failures_in, left_in
 from actors.model.ids import is_id
 from actors.model.job import Job
 
@@ -20,10 +20,7 @@ TOTAL: Final = "map.total"
 REPEATS: Final = "map.repeats"  # `failed` or `lost`: why its items run again
 
 _LISTED: Final = 100
-_NUMBER: Final = "[0-9]{1,18}"
-_RANGE: Final = re.compile(f"({_NUMBER})-({_NUMBER})")
-_FAILED: Final = re.compile(f"({_NUMBER}) of {_NUMBER} items? failed: ([^;]*)")
-_LEFT: Final = re.compile(f"({_NUMBER}) items? \\w+ left to other jobs")
+_RANGE: Final = re.compile(f"({NUMBER})-({NUMBER})")
 
 
 class MapJob(Protocol):
@@ -69,7 +66,7 @@ def map_of(job: Job) -> str:
 
 def has_failed_items(job: Job) -> bool:
     """Return whether a map's job has succeeded although some of its items have failed."""
-    return job.state == "succeeded" and bool(_FAILED.search(job.detail) and map_of(job))
+    return job.state == "succeeded" and bool(map_of(job) and failures_in(job.detail)[0])
 
 
 def has_several_items(job: Job) -> bool:
@@ -83,7 +80,7 @@ def progress_of(jobs: Iterable[MapJob]) -> MapProgress:
     total, succeeded, failed = None, 0, 0
     failures: dict[int, str] = {}
     for job in sorted(jobs, key=lambda job: job.id):
-        if re.fullmatch(_NUMBER, job.labels.get(TOTAL, "")):
+        if re.fullmatch(NUMBER, job.labels.get(TOTAL, "")):
             total = int(job.labels[TOTAL])
         if not (given := _RANGE.fullmatch(job.labels.get(RANGE, ""))):
             continue
@@ -108,7 +105,5 @@ def _counts(job: MapJob, items: range) -> tuple[int, int, Iterable[int]]:
         return 0, len(items), items[:LISTED_BY_JOB]
     if job.state != "succeeded":
         return 0, 0, ()
-    failed, left = _FAILED.search(job.detail), _LEFT.search(job.detail)
-    count = int(failed[1]) if failed else 0
-    listed = map(int, re.findall(_NUMBER, failed[2])) if failed else ()
-    return len(items) - count - (int(left[1]) if left else 0), count, listed
+    failed, listed = failures_in(job.detail)
+    return len(items) - failed - left_in(job.detail), failed, listed
