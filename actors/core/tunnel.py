@@ -86,7 +86,9 @@ def running_attempt(view: View, job_id: str, task: int) -> str:
     """Return the key of the attempt to which a tunnel can lead now. Raises NotFound, Conflict."""
     job = view.get(keys.job(job_id)) if is_id(job_id) else None
     if job is None:
-        raise NotFound(f"there is no job {job_id!r}", remedy="`jobctl job list` lists the jobs.")
+        raise NotFound(
+            f"there is no job with the id {job_id!r}", remedy="`jobctl job list` lists the jobs."
+        )
     if task >= job.record.tasks:
         raise NotFound(
             f"job {job_id} has no task {task}: it has {job.record.tasks}, numbered from 0"

@@ -35,7 +35,9 @@ async def view_of(gateway: Gateway, job_id: str) -> View:
         past = await gateway.past.find(job_id)
         if past is not None:
             return past
-    raise NotFound(f"there is no job {job_id!r}", remedy="`jobctl job list` lists the jobs.")
+    raise NotFound(
+        f"there is no job with the id {job_id!r}", remedy="`jobctl job list` lists the jobs."
+    )
 
 
 async def check_present(gateway: Gateway, job_id: str) -> None:

@@ -36,7 +36,8 @@ async def _own_job(call: Call[Any, Any]) -> str:
         entry = past.get(keys.job(job_id))
     if entry is None or not (job_id == caller or is_child(entry.record, caller)):
         raise NotFound(
-            f"there is no job {job_id!r}", remedy="An isolated job sees only its own children."
+            f"there is no job with the id {job_id!r}",
+            remedy="An isolated job sees only its own children.",
         )
     return OWN
 

@@ -221,6 +221,13 @@ def test_a_chain_without_an_end_is_cut(served: Facade, monkeypatch: pytest.Monke
     assert (found[0], len(found)) == (("job", "lost"), 7)
 
 
+def test_a_name_is_not_said_to_be_missing_where_only_an_id_counts(served: Facade) -> None:
+    served.api("POST", "/jobs", {"name": "train", "type": "command", "cmd": "true"})
+    for path in ("", "/why", "/explain"):
+        refused = served.api("GET", f"/jobs/train{path}").json["detail"]
+        assert refused == "there is no job with the id 'train'"
+
+
 def test_what_there_is_not_is_not_found(served: Facade) -> None:
     nobody: Any = served.do(served.node.new_id)
     assert [served.api("GET", f"/{kind}/{nobody}/why").status for kind in ("jobs", "runs")] == [
