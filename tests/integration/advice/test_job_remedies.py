@@ -497,6 +497,14 @@ def test_missing_import(reader, follow):
     follow(DEPLOY, editing("`dependencies`", "job()", "job(dependencies=['greeting'])", "tasks.py"))
 
 
+def test_other_app_name(reader, follow):
+    deployed(reader, "staging")
+    by_variable = read(reader, "tasks.py").replace("'staging'", "os.getenv('STAGE', 'live')")
+    reader.write({"tasks.py": f"import os\n{by_variable}"})
+    given = "'live'), environment={'STAGE': 'staging'}"
+    follow(f"STAGE=staging {DEPLOY}", editing("`environment`", "'live')", given, "tasks.py"))
+
+
 def test_other_python(reader):
     deployed(reader, "versioned")
     # This machine may have only one Python, so the deployer pretends to have another.

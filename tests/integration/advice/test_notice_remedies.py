@@ -49,6 +49,8 @@ FOLLOWED_ELSEWHERE = {
     "test_descendants_get_the_contents_that_the_function_lists_or_it_gets_a_warning",
     "moved_tag": "integration/containers/test_image_tags.py::"
     "test_a_digest_keeps_the_code_of_a_queued_job",
+    "not_kept_for_resume": "integration/containers/test_builds.py::"
+    "test_a_job_that_starts_in_the_root_keeps_its_saves_as_advised",
     "other_secret_key": "integration/python/test_deployed.py::"
     "test_a_django_site_needs_only_a_narrow_token",
     "outdated_image": "integration/containers/test_image_tags.py::"
@@ -101,7 +103,6 @@ WITHOUT_COMMAND = [
     "hidden_sent_files",
     "history_unavailable",
     "ignored_fetch_option",
-    "ignored_in_pool",
     "ignored_locale",
     "impossible_filter",
     "incomplete_dataset",
@@ -118,10 +119,8 @@ WITHOUT_COMMAND = [
     "no_majority",
     "node_ignores_project_files",
     "nonstandard_call",
-    "not_kept_for_resume",
     "older_nodes",
     "other",
-    "other_app_name",
     "outdated_code",
     "own_file_replaced",
     "partial_copy",

@@ -240,6 +240,18 @@ def test_unread_batch(spec, follow):
     follow(APPLY, setting("stdin"))
 
 
+@pytest.mark.parametrize(
+    ("words", "old", "new"),
+    [
+        ("remove it", "preempt: true", " "),
+        ("only the number", "resources: {gpu: {count: 1, memory: 8GiB}}", "resources: {gpu: 1}"),
+    ],
+)
+def test_ignored_in_pool(spec, follow, words, old, new):
+    spec(f"{JOB}{ELSEWHERE}placement: {{pool: big}}\n{old}")
+    follow(SUBMIT, editing(words, old, new))
+
+
 def test_unkept_folder(reader, follow):
     reader.write({"train.py": ""})
     pod = "jobctl run -d --image python --pool big --resumable --set 'ignore=[no_fitting_node]'"

@@ -376,6 +376,22 @@ def test_a_resume_as_another_user_gets_a_warning_whose_remedy_works(node, tmp_pa
     assert "--user" not in newest_log(node)
 
 
+@pytest.mark.parametrize(("start", "saves"), [("/app", "."), ("/", "$JOBD_CHECKPOINT")])
+def test_a_job_that_starts_in_the_root_keeps_its_saves_as_advised(node, tmp_path, start, saves):
+    def train(start: str, saves: str, *flags: str) -> str:
+        command = f"echo saved >>{saves}/model; cat {saves}/model; exit 3"
+        (tmp_path / "Dockerfile").write_text(f"FROM {IMAGE}\nWORKDIR {start}\nCMD {command}")
+        Laptop(node, tmp_path)("run", *flags, "--build", ".", code=3)
+        return newest_log(node)
+
+    said = train("/", ".", "--name", "root", "--resumable")
+    assert "WORKDIR such as /app, or save to $JOBD_CHECKPOINT [not_kept_for_resume]" in said
+    train(start, saves, "--resume", "root")
+    said = train(start, saves, "--resume", "root")
+    assert "saved\nsaved" in said
+    assert ("[not_kept_for_resume]" in said) == (start == "/")  # JobD can't know where a job saves
+
+
 def test_a_build_replaces_the_image_of_a_resumed_job_without_a_warning(node, tmp_path) -> None:
     jobctl = Laptop(node, tmp_path)
     (tmp_path / "Dockerfile").write_text(f"FROM {IMAGE}")
