@@ -209,8 +209,7 @@ class ContainerSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         if self.engine and self.docker_host and self.engine != self.docker_host:
             raise ConfigError(
                 "execution.container.engine and execution.container.docker_host name different "
-                "engines",
-                remedy="Remove one of the two keys.",
+                "engines"
             )
 
     @property
@@ -317,8 +316,7 @@ class ExecutionSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
                 )
             if name.startswith("JOBD_") or name == "CUDA_VISIBLE_DEVICES":
                 raise ConfigError(
-                    f"execution.inherit_env: jobs can't inherit {name}, which JobD manages",
-                    remedy="Remove it from the list.",
+                    f"execution.inherit_env: jobs can't inherit {name}, which JobD manages"
                 )
 
 
@@ -405,7 +403,7 @@ def _put(merged: dict[str, Any], key: str, value: Any, place: str) -> None:
     for section in sections:
         merged = merged.setdefault(section, {})
         if not isinstance(merged, dict):
-            raise ConfigError(f"{key} (from {place}) is not a known key", remedy="remove it")
+            raise ConfigError(f"{key} (from {place}) is not a known key")
     if not sections:
         raise ConfigError(
             f"{key} (from {place}) is not a known key",

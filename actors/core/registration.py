@@ -134,8 +134,7 @@ def _owned(view: View, name: str) -> Registration | None:
         if entry is None and view.get(key) is not None:
             raise Conflict(
                 f"{name} is an existing {keys.kind(key)} that was not registered by a JavaScript "
-                "job",
-                remedy="choose another name",
+                "job"
             )
     return entry.record if entry is not None else None
 

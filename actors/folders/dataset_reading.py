@@ -118,9 +118,7 @@ def _target_of(top: str, path: str) -> os.stat_result:
     """Follow a link, unless it leads to a folder through which the scan has reached it."""
     status = Path(top, path).stat()
     if any(os.path.samestat(status, Path(top, above).stat()) for above in Path(path).parents):
-        raise InvalidInput(
-            f"the link {path!r} leads to a folder that contains it", remedy="Remove the link."
-        )
+        raise InvalidInput(f"the link {path!r} leads to a folder that contains it")
     return status
 
 

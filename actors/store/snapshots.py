@@ -222,7 +222,7 @@ def _sending(context: Context, index: int) -> Tell:
 
 
 def _gone(id_: str) -> NotFound:
-    return NotFound(f"the snapshot {id_} no longer exists", remedy="request a new snapshot")
+    return NotFound(f"the snapshot {id_} no longer exists")
 
 
 def _page(store: StateStore, after: str) -> list[Row]:

@@ -86,18 +86,13 @@ class ClusterSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
             check_address("cluster.advertise", self.advertise)
         twice = [peer for peer, count in Counter(peers).items() if count > 1]
         if twice:
-            raise ConfigError(
-                f"cluster.bootstrap_peers lists {twice[0]} twice", remedy="list each node once"
-            )
+            raise ConfigError(f"cluster.bootstrap_peers lists {twice[0]} twice")
         if peers and self.role == "worker":
             raise ConfigError(
                 "cluster.bootstrap_peers is set, but cluster.role is worker", remedy=_WORKER_PEERS
             )
         if peers and not self.enabled:
-            raise ConfigError(
-                "cluster.bootstrap_peers is set, but cluster.enabled is false",
-                remedy="remove one of the two settings",
-            )
+            raise ConfigError("cluster.bootstrap_peers is set, but cluster.enabled is false")
         if self.failure_timeout_ms < 3 * self.heartbeat_interval_ms:
             raise ConfigError(
                 f"cluster.failure_timeout_ms {self.failure_timeout_ms} is below three heartbeats"

@@ -30,7 +30,7 @@ def urls_of(text: str) -> tuple[str, ...]:
     """Split a list of URLs at its commas. Raises InvalidInput if it has none."""
     if urls := tuple(url.strip() for url in text.split(",") if url.strip()):
         return urls
-    raise InvalidInput(f"{text!r} does not contain a node URL", remedy="Give the node's URL.")
+    raise InvalidInput(f"{text!r} does not contain a node URL")
 
 
 def base_url(url: str) -> str:

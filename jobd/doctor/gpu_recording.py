@@ -20,17 +20,12 @@ _DIES_S: Final = 10
 def save_recording(file: Path, environment: Mapping[str, str]) -> str:
     """Record in a separate process, and return a summary. Raises InvalidInput, NotFound."""
     if not has_driver(environment):
-        raise NotFound(
-            "this machine has no NVIDIA driver to record",
-            remedy="Run `jobd doctor` without --save-gpu to check the installation.",
-        )
+        raise NotFound("this machine has no NVIDIA driver to record")
     command = [sys.executable, "-I", "-m", "actors.backends.gpu", "--record", str(SECONDS)]
     try:
         output = file.open("wb")
     except OSError as error:
-        raise InvalidInput(
-            f"{file} can't be written: {error.strerror}", remedy="Choose another file."
-        ) from None
+        raise InvalidInput(f"{file} can't be written: {error.strerror}") from None
     with output:
         process = subprocess.Popen(command, stdout=output, env=environment)  # noqa: S603
     try:

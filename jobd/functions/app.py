@@ -117,7 +117,7 @@ class App:
         is_same_module = known.get("module") == spec.get("module")
         is_edit = is_same_module and known.get("code") != spec.get("code")
         if known != whole and not is_edit:
-            raise ValueError(f"{self.name} already has a schedule {name}; choose another name")
+            raise ValueError(f"{self.name} already has a schedule {name}")
         self._schedules[whole["name"]] = whole
 
     def deploy(

@@ -69,7 +69,7 @@ class Version:
         """Record a function under its own name."""
         name, signature = definition.name, definition.signature
         if name in self._functions:
-            raise TypeError(f"{self._app} has two functions named {name}; rename one of them")
+            raise TypeError(f"{self._app} has two functions named {name}")
         if unfit := definition.keys().keys() & {"trigger", "tasks"}:
             self._say(f"{name} can't be called by name, because it has `{min(unfit)}`")
             return

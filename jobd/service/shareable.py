@@ -46,7 +46,7 @@ def shareable(text: str, layout: Layout, environment: Mapping[str, str]) -> Path
     except (OSError, ValueError) as error:
         cause = str(getattr(error, "strerror", error))
     if cause:
-        raise ConfigError(f"{text!r} can't be shared: {cause}", remedy="Name another folder.")
+        raise ConfigError(f"{text!r} can't be shared: {cause}")
     if danger := _danger(folder, layout):
         raise ConfigError(
             f"{folder} can't be shared, because it {danger}",
@@ -64,7 +64,7 @@ def ask_for_folders(layout: Layout, environment: Mapping[str, str]) -> tuple[Pat
         try:
             return (shareable(text, layout, environment),)
         except ConfigError as error:
-            click.echo(f"{error.message}. {error.remedy}\n")
+            click.echo(f"{error.message}. {error.remedy}".rstrip() + "\n")
     return ()
 
 

@@ -60,7 +60,7 @@ def changed(settings: Mapping[str, str], change: Change) -> dict[str, str]:
         if key not in REMOTE_KEYS:
             raise InvalidInput(_not_remote(key), remedy=_instead_of(key))
         if key in change.set and key in change.unset:
-            raise InvalidInput(f"{key} is both set and unset", remedy="Give the key only once.")
+            raise InvalidInput(f"{key} is both set and unset")
     after = {key: text for key, text in settings.items() if key not in change.unset}
     after |= {key: ",".join(map(str.strip, text.split(","))) for key, text in change.set.items()}
     if len(encoded(after)) > limits.OVERLAY_BYTES:

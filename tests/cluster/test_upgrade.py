@@ -50,7 +50,7 @@ def test_one_node_after_the_other(tmp_path: Path) -> None:
                 with pytest.raises(Refused, match="doesn't support this feature") as caught:
                     node.submit(cmd="true", labels={"is": "new"})
                 assert caught.value.status == 409
-                assert "jobctl cluster" in caught.value.body["remedy"]
+                assert "upgrade every node" in caught.value.body["remedy"]
         until(lambda: levels(cluster) == {SCHEMA + 1})
         until(lambda: versions(first) == [NAME] * 3)
         assert first.ended(first.submit(cmd="true", labels={"is": "new"}))["state"] == "succeeded"

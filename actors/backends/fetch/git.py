@@ -174,7 +174,7 @@ class _Git:
                     start_new_session=True,
                 )
             except FileNotFoundError:
-                raise InvalidInput(f"the node has no {argv[0]}", remedy="install it") from None
+                raise InvalidInput(f"the node has no {argv[0]}") from None
         with process:
             try:
                 yield process

@@ -43,7 +43,7 @@ def move_to_front(view: View, work: Work, now_ms: int) -> Txn | None:
     if job.state == "running" and not work.spec.fanned_out:
         if job.front_ms:
             return None  # the request may be a repeat of the request that started the job
-        raise Conflict(_has_started(work), remedy="`jobctl queue` lists the waiting jobs")
+        raise Conflict(_has_started(work))
     return _change(work, "updated", now_ms, {"next": True}, front_ms=now_ms)
 
 

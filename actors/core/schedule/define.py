@@ -51,7 +51,7 @@ def define_schedule(
     schedules, and InvalidInput for the reserved name.
     """
     if name == _UPCOMING:
-        raise InvalidInput(f"{name} can't be the name of a schedule", remedy="choose another name")
+        raise InvalidInput(f"{name} can't be the name of a schedule")
     key = keys.schedule(name)
     entry = view.get(key)
     if entry is None:

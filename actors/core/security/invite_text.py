@@ -100,7 +100,7 @@ def _parse(text: str) -> PersonInvite | NodeInvite:
             remedy="Use the whole text that `jobctl invite` printed.",
         )
     if len(found) > 1:
-        raise InvalidInput(f"the text contains {len(found)} invites", remedy="Give only one.")
+        raise InvalidInput(f"the text contains {len(found)} invites")
     value = _unframed(found[0])
     try:
         invite: PersonInvite | NodeInvite = msgspec.msgpack.decode(

@@ -92,7 +92,7 @@ class Problems:
         listed = self.listed(place)
         if len(listed) == SPEC_PROBLEMS:
             listed.append(Problem("$", 0, 0, f"validation stopped after {SPEC_PROBLEMS} problems"))
-        raise InvalidSpec(listed, remedy=keys_remedy(kind) if kind else "Correct the YAML or JSON.")
+        raise InvalidSpec(listed, remedy=keys_remedy(kind) if kind else "")
 
 
 def keys_remedy(kind: str) -> str:

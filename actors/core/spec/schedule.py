@@ -163,9 +163,7 @@ def recurrence_of(
         return None
     named = [key for key in ("cron", "every", "every_secs", "every_ms") if given.get(key)]
     if "cron" in found and "every_ms" in found:
-        problems.add(
-            (*path, named[1]), f"{named[0]} and {named[1]} can't be combined; use only one of them"
-        )
+        problems.add((*path, named[1]), f"{named[0]} and {named[1]} can't be combined")
     elif not named:
         problems.add(path, "`cron` or `every` is missing")
     if "every_ms" in found:

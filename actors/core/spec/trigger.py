@@ -57,7 +57,7 @@ def _read(value: Any, path: Path, problems: Problems) -> Trigger | None:
             f"{given[0]} can't be combined with other keys; a job has only one trigger",
         )
     if len(once) > 1:
-        problems.add(path, "at and delay can't be combined; use only one of them")
+        problems.add(path, "at and delay can't be combined")
     if not recurring or given:
         return Trigger(**once, **sources)
     for key in _ONCE:

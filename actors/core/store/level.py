@@ -72,7 +72,7 @@ def not_yet(view: View, txn: Txn) -> Conflict | None:
         return None
     older = _older(view, txn)
     too_old = "run an older version that doesn't support this feature"
-    upgrade = "upgrade every node; `jobctl cluster` shows the cluster schema version as `level`"
+    upgrade = "upgrade every node"
     if older:
         away = [node.name for node, is_up in older if node.remote_upgrades and not is_up]
         names = ", ".join(node.name for node, _ in older)

@@ -178,8 +178,5 @@ def _claim(view: View, name: str, key: str) -> Check:
         return absent(key)
     if held.record != name:
         what = "path" if keys.kind(key) == "webhook" else "group"
-        raise Conflict(
-            f"the {what} {keys.last(key)} belongs to the trigger {held.record}",
-            remedy=f"choose another {what}",
-        )
+        raise Conflict(f"the {what} {keys.last(key)} belongs to the trigger {held.record}")
     return at(key, held.revision)

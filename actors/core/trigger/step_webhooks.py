@@ -49,9 +49,7 @@ def define_step_webhooks(
     for name, webhook in wanted.items():
         if name not in own and (taken := view.get(keys.trigger(name))):
             owner = f"the pipeline {other}" if (other := pipeline_of(taken.record)) else name
-            raise Conflict(
-                f"the path {webhook.path} belongs to {owner}", remedy="choose another path"
-            )
+            raise Conflict(f"the path {webhook.path} belongs to {owner}")
         if name not in own or own[name].webhook != webhook:
             record = TriggerRecord(
                 principal=principal,

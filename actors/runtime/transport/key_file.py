@@ -49,7 +49,5 @@ def make_key_file(path: Path, secret: bytes = b"") -> Curve:
             f"{path} already exists", remedy="`jobd keys show` shows its public part"
         ) from None
     except OSError as error:
-        raise ConfigError(
-            f"{path} can't be written: {error.strerror}", remedy="choose another path"
-        ) from None
+        raise ConfigError(f"{path} can't be written: {error.strerror}") from None
     return made

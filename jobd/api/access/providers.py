@@ -156,7 +156,7 @@ def _check_provider(body: ProviderBody) -> None:
     if body.request_scopes is not None and not is_for_people:
         raise InvalidInput("`request_scopes` needs a `client_id`", remedy="Remove it for CI.")
     if body.client_auth and not body.client_secret:
-        raise InvalidInput("`client_auth` needs a `client_secret`", remedy="Give both or neither.")
+        raise InvalidInput("`client_auth` needs a `client_secret`")
     if body.ca:
         _check_ca(body.ca)
 

@@ -68,7 +68,7 @@ class JobFiles:
         elif job is not None:
             remedy = f"`jobctl job get {job_id}` shows how the job ended."
         else:
-            remedy = "Check the id. `jobctl job list` lists the jobs."
+            remedy = "`jobctl job list` lists the jobs."
         raise NotFound(f"there are no artifacts of {whose} {job_id}", remedy=remedy)
 
     async def _view_of(self, job_id: str) -> View:

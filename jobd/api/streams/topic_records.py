@@ -293,9 +293,7 @@ async def _fetch(
     offset, wait_s = query.offset or 0, wait_seconds(query.wait or "0")
     if query.since is not None:
         if query.offset is not None:
-            raise InvalidInput(
-                "`offset` can't be combined with `since`", remedy="Use only one of them."
-            )
+            raise InvalidInput("`offset` can't be combined with `since`")
         since_ms = moment_or_ago("since", query.since, call.clock())
         offset = await topics.offset_at(partition, max(since_ms, 0))
     fetched = await topics.fetch(partition, offset, max_bytes=max_bytes, wait_s=wait_s)

@@ -98,7 +98,7 @@ async def tail_topic(call: Call[TailQuery, None]) -> Stream:
     query = call.query
     topics = call.gateway.topics
     if query.last is not None and query.since is not None:
-        raise InvalidInput("`last` can't be combined with `since`", remedy="Give one of them.")
+        raise InvalidInput("`last` can't be combined with `since`")
     resumed = call.last_event_id and _ID.fullmatch(call.last_event_id)
     if resumed is None and call.last_event_id:
         raise InvalidInput(

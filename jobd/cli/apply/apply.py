@@ -46,7 +46,7 @@ from jobd.cli.base.output import (
     print_prose,
     warn,
 )
-from jobd.cli.base.remarks import remark, say_outcome
+from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.status_line import StatusLine
 from jobd.cli.local_paths import SpecFilesCommand
@@ -264,8 +264,6 @@ def plan(session: Session, files: tuple[str, ...], recursive: bool, form: str) -
             print_prose(form, _plan_lines(item, noun))
             if not is_screen():  # YAML can't be wrapped, and would bury the verdicts
                 print_lines(f"    {line}" for line in _yaml(item["spec"]))
-        if is_screen():
-            remark("To see the normalized specs, add -o yaml.")
         return
     named = [{"name": item["spec"]["name"], **item} for item, _ in plans]
     print_items(form, {"items": named}, kind="job", columns=_PLANNED, key="name")

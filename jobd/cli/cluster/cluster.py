@@ -197,7 +197,6 @@ def demote(session: Session, reference: str) -> None:
     if node["role"] == "worker":
         raise Failure(
             f"node/{reference} is already a worker",
-            remedy="`jobctl cluster members` shows which nodes are voters.",
             exit_code=CONFLICT,
         )
     if node["state"] != "up":

@@ -55,7 +55,6 @@ def retention(session: Session, /, form: str, **settings: str | None) -> None:
     _explain(changes, body)
     if form == "table":
         print_lines(_lines(body))
-        note("jobctl: for folders and checkpoints, see --help; to keep one job, use `job keep`")
     else:
         print_one(form, body, name="cluster/retention")
 

@@ -70,7 +70,7 @@ class Offer(NamedTuple):
         try:
             return msgspec.convert(given, TOOLS[name], strict=False)
         except msgspec.ValidationError as error:
-            raise Failure(str(error), remedy="Follow the tool's input schema.") from None
+            raise Failure(str(error)) from None
 
     def schemas(self, call: ToolCall) -> dict[str, dict[str, Any]]:
         """Fetch the input schemas of the granted pipelines that exist. Raises Failure."""

@@ -51,7 +51,7 @@ def bounded(text: str, hint: str, offset: int = 0) -> str:
 def page_of(text: str, offset: int) -> str:
     """Return a part of the response of a tool that takes `offset`. Raises Failure."""
     if offset > len(text):
-        raise Failure(f"the response has only {len(text)} characters", remedy="Lower the offset.")
+        raise Failure(f"the response has only {len(text)} characters")
     return bounded(text, "Repeat the call with offset={offset}.", offset)
 
 

@@ -93,7 +93,7 @@ def _check_counterparts(line: _Line) -> None:
     if problems:
         raise Failure(
             "\n".join(("some of Docker's flags don't carry over to a job", *problems)),
-            remedy="Change or remove these flags. `--set KEY=VALUE` sets any key of the spec.",
+            remedy="`--set KEY=VALUE` sets any key of the spec.",
             exit_code=USAGE,
         )
 

@@ -224,4 +224,4 @@ def _next_step(definition: dict[str, Any]) -> list[str]:
         return next_step("To see the log", f"jobctl logs {short(health['work'])}")
     if definition["starts"] and not definition["results"] and _noun(definition) != "server":
         return next_step("To start it now", f"jobctl start {name}")
-    return next_step("To see its spec", f"jobctl get {name} --spec")
+    return []

@@ -79,7 +79,7 @@ def _rule(line: str) -> _Rule:
     except re.error:
         raise InvalidInput(
             f"the pattern {line!r} in {DOCKERIGNORE} is malformed",
-            remedy="Correct it. To match a bracket itself, put a backslash before it.",
+            remedy="To match a bracket itself, put a backslash before it.",
         ) from None
     return _Rule(pattern, expression, excludes=not line.startswith("!"))
 

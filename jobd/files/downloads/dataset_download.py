@@ -30,7 +30,7 @@ def download_dataset(
 ) -> None:
     """Raises Conflict if the folder exists, Corrupt, InvalidInput, and ReadOnly for a full disk."""
     if os.path.lexists(folder):
-        raise Conflict(f"{folder} already exists", remedy="Name a new folder for the dataset.")
+        raise Conflict(f"{folder} already exists")
     entries = fetch_listing(read_chunks, digest)
     unfinished = _unfinished(folder, digest)
     try:

@@ -110,7 +110,7 @@ def _check_requirement(requirement: str, file: Path) -> None:
     try:
         checked_dependencies((requirement,))
     except ValueError as error:
-        raise InvalidInput(f"{file}: {error}", remedy="Correct or remove that line.") from None
+        raise InvalidInput(f"{file}: {error}") from None
 
 
 def _take_build_options(line: str, builds: dict[str, dict[str, Any]]) -> str:

@@ -199,9 +199,7 @@ def filling(path: Path, *, new_id: str, backup: str = "") -> Iterator[None]:
         except OSError as error:
             raise _unusable(path, error.strerror or str(error)) from None
         if found:
-            raise DataDirectory(
-                f"{path} is not empty: it contains {min(found)}", remedy="choose an empty directory"
-            )
+            raise DataDirectory(f"{path} is not empty: it contains {min(found)}")
         write_atomically(path / "format", f"{_UNFINISHED}\n".encode(), sync=True)
         try:
             yield

@@ -120,5 +120,5 @@ def _parsed(path: Path) -> tuple[AllowedKey, ...]:
                 AllowedKey(cast(Role, parts["role"]), parts["name"], key_of_text(parts["key"]))
             )
         except InvalidInput as error:
-            raise ConfigError(f"{path}:{number}: {error}", remedy="fix the line") from None
+            raise ConfigError(f"{path}:{number}: {error}") from None
     return tuple(found)

@@ -159,9 +159,7 @@ class ApiDoor(LoopActor):
         """Check that the caller may make a request, and return its route."""
         if not is_valid(self._gateway.view, caller, self._now_ms()):
             self._deny(message, caller, origin, "credential")
-            raise Unauthenticated(
-                f"the token {caller.token_id} is no longer valid", remedy="Use another token."
-            )
+            raise Unauthenticated(f"the token {caller.token_id} is no longer valid")
         route = self._routes.get(message.operation)
         if route is None:
             raise NotFound(

@@ -34,14 +34,14 @@ def test_a_quorum_size_that_is_not_given_lets_most_fail(
         ({"bootstrap_peers": THREE, "quorum_size": 3}, "cluster.quorum_size 3", "use 2"),
         ({"bootstrap_peers": ["node1"]}, "'node1' is not HOST:PORT", "node1:7800"),
         ({"bootstrap_peers": ["node1:0"]}, "'node1:0' is not HOST:PORT", "node1:7800"),
-        ({"bootstrap_peers": ["a:1", "a:1"]}, "lists a:1 twice", "once"),
+        ({"bootstrap_peers": ["a:1", "a:1"]}, "lists a:1 twice", ""),
         ({"advertise": "a"}, "cluster.advertise: 'a' is not", "node1:7800"),
         (
             {"bootstrap_peers": THREE, "role": "worker"},
             "is set, but cluster.role is worker",
             "--join",
         ),
-        ({"bootstrap_peers": THREE, "enabled": False}, "enabled is false", "remove one"),
+        ({"bootstrap_peers": THREE, "enabled": False}, "enabled is false", ""),
         (
             {"heartbeat_interval_ms": 3000, "failure_timeout_ms": 5000},
             "5000 is below three heartbeats (cluster.heartbeat_interval_ms 3000)",

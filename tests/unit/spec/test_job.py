@@ -110,7 +110,7 @@ def test_what_runs() -> None:
     assert job(cmd="a", args=["-b", "", "c\nd"]).argv == ("a", "-b", "", "c\nd")
     assert job(cmd=None, shell="one | line").argv == ("/bin/sh", "-c", "one | line")
     assert problems(cmd=None) == ["$.cmd cmd or shell is missing"]
-    assert problems(shell="x") == ["$.shell cmd and shell can't be combined; use only one of them"]
+    assert problems(shell="x") == ["$.shell cmd and shell can't be combined"]
     assert problems(cmd=None, shell="x", args=["y"]) == [
         "$.args args can only be used with cmd; put the arguments in the shell command"
     ]

@@ -70,7 +70,7 @@ def take_process_keys(values: Values, problems: Problems) -> None:
 
 def _normalize(written: Values, values: Values, problems: Problems) -> None:
     if written.get("shell") is not None and written.get("cmd") is not None:
-        problems.add(("shell",), "cmd and shell can't be combined; use only one of them")
+        problems.add(("shell",), "cmd and shell can't be combined")
     if written.get("shell") is not None and written.get("args") is not None:
         problems.add(
             ("args",), "args can only be used with cmd; put the arguments in the shell command"
