@@ -19,7 +19,6 @@ from jobd.files.local_paths import artifact_paths, entries_with, jobs_in
 from jobd.files.output_folders import OutputFolders, output_folders
 from jobd.notices import mention
 
-_SUPERSEDED: Final = "earlier downloads, in place of which the job gets artifacts"
 # It dates from 2000, so that `make` doesn't take the empty folder for an up-to-date target.
 _EMPTY_FOLDER: Final = os.stat_result(
     (stat.S_IFDIR, *[0] * 9), {"st_mtime_ns": 946_684_800 * 10**9}
@@ -70,8 +69,6 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
     if outputs == Outputs():
         return selection
     found = {entry.path: entry for entry in selection.found}
-    if superseded := [path for path in outputs.superseded if path in found]:
-        selection.left_out[_SUPERSEDED] = superseded
     found = _without(found, (*outputs.superseded, *outputs.in_workspace))
     if outputs.in_workspace and (ignored := selection.left_out.get(IGNORED)):
         downloads = set(outputs.in_workspace)

@@ -128,6 +128,7 @@ def test_a_name_brings_this_folders_model_beside_the_sent_files(node, jobctl, tm
         evaluate = ("--from-job", "pets", flag, ".", "--get", "out")
         ran = jobctl("run", "-d", *evaluate, "cat data model/w > out", code=0)
         assert artifacts(node, node.ended(ran.text.strip())["id"]) == {"out": b"catscats"}
+        assert "left out" not in ran.err
     assert (tmp_path / "cats/model/w").read_text() == "outdated"
     assert "no job has" in jobctl("run", "--from-job", "typo", "true").err
 

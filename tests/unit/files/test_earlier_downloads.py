@@ -177,7 +177,7 @@ def test_the_artifacts_of_a_job_take_the_place_of_earlier_downloads(top):
     download(top, "B", "model/900/w", "model/800/ignored.pt", "model/edited", "data")
     write(top, {".gitignore": "*.pt", "model/edited": "by me"})
     paths, said = send(top, {"files": [".", {"job": "A"}]}, artifacts_of={"A": ["model/"]}.get)
-    assert paths == {"data", "model", "model/edited"} and "model/900/w" in said
+    assert paths == {"data", "model", "model/edited"} and "model/900/w" not in said
 
 
 def test_ignored_data_that_is_added_is_not_reported(top):
