@@ -28,8 +28,8 @@ def left_files_fact(job: dict[str, Any]) -> str:
     is_resumable = job["state"] != "succeeded" and has_checkpoint(job)
     if is_resumable and len(places) == 1 and not places[0]["expires_at"]:
         return f"It saved {_paths(places[0])}."
-    if _is_plain_success(job):  # if there is advice, that names the files
-        return f"The node keeps {_until(places[0], 'until')}." if _has_only_checkpoints(job) else ""
+    if _is_plain_success(job):  # if the files are worth downloading, the advice names them
+        return ""
     kept = "; ".join(map(_description, places))
     return f"The job's node keeps {kept}." if kept else ""
 
@@ -45,7 +45,8 @@ def left_files_advice(client: Client, job: dict[str, Any]) -> Advice | None:
         return Advice("To see how to download them:", jobctl_line("get", job_id))
     command = f"jobctl job download {job_id} {_flags(job, places[0])}"
     if _is_plain_success(job):
-        lead = needing_run_scope(client, f"To download {_until(places[0], 'by')}")
+        deadline = f" by {when(places[0]['expires_at'])}" if places[0]["expires_at"] else ""
+        lead = needing_run_scope(client, f"To download {_paths(places[0])}{deadline}")
         return Advice(Advice(lead, command).in_one_line)
     return Advice(needing_run_scope(client, "To download"), command)
 
@@ -55,11 +56,6 @@ def _is_plain_success(job: dict[str, Any]) -> bool:
     is_resumable = job.get("spec", {}).get("checkpoint", {}).get("folder")
     is_plain = job["state"] == "succeeded" and not shown_notices(job)
     return bool(is_resumable) and is_plain and len(job.get("left_files", ())) == 1 and is_watched()
-
-
-def _until(left: dict[str, Any], preposition: str) -> str:
-    deadline = f" {preposition} {when(left['expires_at'])}" if left["expires_at"] else ""
-    return _paths(left) + deadline
 
 
 def _has_only_checkpoints(job: dict[str, Any]) -> bool:
