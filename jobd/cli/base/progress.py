@@ -92,10 +92,16 @@ def why_lines(why: dict[str, Any]) -> list[str]:
     subject = ", ".join(filter(None, (why.get("display_name"), f"job/{why['job']}")))
     lines = [f"{first} ({subject})"]
     lines += [f"  {line}" for line in map(because, why["reasons"]) if line != first]
+    return [*lines, *(f"  node {line}" for line in node_lines(why))]
+
+
+def node_lines(why: dict[str, Any]) -> Iterator[str]:
+    """Yield what each node lacks for a job, unless the job's own reason says that of all nodes."""
+    is_said = any(reason["code"] == "executor" for reason in why.get("reasons", ()))
     for node in why.get("nodes", ()):
-        if not node.get("irrelevant"):
-            lines += [f"  node {node['name']}: {because(reason)}" for reason in node["reasons"]]
-    return lines
+        for reason in () if node.get("irrelevant") else node["reasons"]:
+            if not (is_said and reason["code"] == "executor"):
+                yield f"{node['name']}: {because(reason)}"
 
 
 def _waits(job: dict[str, Any]) -> bool:

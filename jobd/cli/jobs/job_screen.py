@@ -42,6 +42,7 @@ from jobd.cli.base.job_text import (
     starter_text,
 )
 from jobd.cli.base.output import because
+from jobd.cli.base.progress import node_lines
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.screen_reads import if_available, last_lines, usable_id, usual_node_of
 from jobd.cli.base.session import Session
@@ -98,10 +99,7 @@ def _run_of(session: Session, job: _Job) -> dict[str, Any]:
 
 def _heading(session: Session, job: _Job, run: dict[str, Any], why: dict[str, Any]) -> list[str]:
     title = f"{run['pipeline']}/{job['step']}" if run and job["step"] else display_name(job)
-    causes = [cause_text(job), *map(because, why.get("reasons", ()))]
-    for node in why.get("nodes", ()):
-        if not node.get("irrelevant"):
-            causes += [f"{node['name']}: {because(reason)}" for reason in node["reasons"]]
+    causes = [cause_text(job), *map(because, why.get("reasons", ())), *node_lines(why)]
     standing = _standing(session, job)
     if job["finished_at"] and len(causes[0]) <= _SHORT_CAUSE_CHARS:
         standing = joined(standing, causes.pop(0), by=": ")

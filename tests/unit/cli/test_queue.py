@@ -127,6 +127,13 @@ def test_why_leaves_out_a_node_that_could_never_run_the_job():
     assert shown(small, busy, cordoned) == ["  node slots: no", "  node cordoned: no"]
 
 
+def test_why_says_only_once_that_no_node_can_run_a_type_of_job(served, jobctl):
+    job = jobctl("run", "-d", "--image", "alpine").text.strip()
+    said = jobctl("job", "why", job).text
+    assert "no node can run jobs of type container" in said
+    assert "the node can't run" not in said
+
+
 @pytest.mark.slow
 def test_a_display_name_refers_to_its_job(served, jobctl):
     sweep = "--sweep", "lr=1,2", "--sweep", "text=a b,c"
