@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
-from itertools import dropwhile
 from typing import Any, Final, NamedTuple
 
 from actors.core.text.unmatched import CHECK_THE_PATH, unmatched_note
@@ -16,13 +14,12 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import capitalized, joined, took
 from jobd.cli.base.ending import Advice, Ending, jobctl_line, write_ending
 from jobd.cli.base.job_text import cause_text, sentence
-from jobd.cli.base.progress import lines_of
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.screen_reads import hinted_id, last_lines
 from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.cli.jobs.follow import end_open_line
 from jobd.cli.jobs.left_files import folder_advice, left_files_advice, left_files_fact
-from jobd.cli.jobs.narrator import UV_ERROR, place_of, title_of
+from jobd.cli.jobs.narrator import place_of, title_of
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 from jobd.client.work_notices import shown_notices
@@ -30,7 +27,6 @@ from jobd.client.work_notices import shown_notices
 # With these reasons, the job's program never ran, so it is no news that it wrote nothing.
 _UNSTARTED: Final = ("image", "install", "login", "registry", "spawn")
 _LINE_CHARS: Final = 500
-_WORD: Final = re.compile(r"\w+")
 
 
 class Arrival(NamedTuple):
@@ -102,7 +98,7 @@ def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice 
         from jobd.cli.jobs.advice.old_paths import old_path_advice
 
         yield old_path_advice(client, job)
-    if job["reason"] == "install" and _has_more_in_log(client, job):
+    if job["reason"] == "install":
         yield Advice("To see the whole installation:", line_for(client, "logs", job["id"]))
     yield left_files_advice(client, job)
     if job["state"] == "failed" and job["reason"] not in _UNSTARTED and not stay.has_shown_log:
@@ -110,16 +106,6 @@ def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice 
     if has_succeeded and arrival.unmatched:
         yield folder_advice(client, job["id"])
     yield arrival.step
-
-
-def _has_more_in_log(client: Client, job: dict[str, Any]) -> bool:
-    """Return whether the job's detail leaves out a part of the installer's error."""
-    from jobd.cli.jobs.advice.missing_packages import end_of_log
-
-    lines = lines_of({"text": end_of_log(client, job["id"])})
-    error = " ".join(dropwhile(lambda line: not line.startswith(UV_ERROR), lines))
-    words = set(_WORD.findall(error.removeprefix("error")))
-    return not words or not words.issubset(_WORD.findall(job["detail"]))
 
 
 def _warnings(job: dict[str, Any], arrival: Arrival | None) -> list[Notice]:

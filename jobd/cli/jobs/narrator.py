@@ -22,7 +22,7 @@ from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
 _HELD_RECORDS: Final = 30
-UV_ERROR: Final = ("error", "\u00d7")
+_UV_ERROR: Final = ("error", "\u00d7")
 _UV_WARNING: Final = "warning:"
 
 
@@ -139,7 +139,7 @@ def _is_from_jobd(record: dict[str, Any]) -> bool:
 
 
 def _has_error(record: dict[str, Any]) -> bool:
-    return any(text.startswith(UV_ERROR) for text in lines_of(record))
+    return any(text.startswith(_UV_ERROR) for text in lines_of(record))
 
 
 def title_of(job: dict[str, Any]) -> str:

@@ -111,16 +111,7 @@ def test_an_installation_leaves_one_line_or_one_error(terminal, node, folder, tm
         assert text.count("No solution found") == 1, text
         assert not re.search("warning|You have Python", text), text
     assert lines[1].startswith("✗ Failed to start: uv failed: ")
-    assert "whole installation" not in "\n".join([*lines, piped.err])
-
-    (broken := tmp_path / "broken").mkdir()
-    (broken / "backend.py").write_text("print('the compiler is missing'); raise OSError('no cc')")
-    backend = 'requires = []\nbuild-backend = "backend"\nbackend-path = ["."]'
-    (broken / "pyproject.toml").write_text(f"[build-system]\n{backend}")
-    (folder / "a.py").write_text(script.replace("tiny==%s", f"broken @ {broken.as_uri()}"))
-    _, lines = terminal.run(f"jobctl {run} a.py")
-    assert not any("the compiler is missing" in text for text in lines)
-    assert any("the compiler is missing" in text for text in terminal.run(lines[-1])[1])
+    assert any("Creating virtual environment" in text for text in terminal.run(lines[-1])[1])
 
 
 def test_a_followed_pipeline_ends_with_the_log_of_its_failed_step(terminal, node, folder):
