@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -31,19 +31,22 @@ def with_upload_folders(spec: JobSpec, job_id: str, date: str) -> JobSpec:
     """Return a spec whose uploads have the values of their variables."""
     if spec.artifacts is None:
         return spec
+    uploads = tuple(
+        replace(upload, to=folder_of(upload, spec.environment, job_id, date))
+        for upload in spec.artifacts.uploads
+    )
+    return replace(spec, artifacts=replace(spec.artifacts, uploads=uploads))
+
+
+def folder_of(upload: Upload, environment: Mapping[str, str], job_id: str, date: str) -> str:
+    """Return an upload's `to` with the values of its variables."""
+    if not upload.has_variables:
+        return upload.to
     # A spec may repeat an earlier day. Any other text could lead into another job's folder.
-    if _DATE.fullmatch(own_date := spec.environment.get("JOBD_DATE", "")):
+    if _DATE.fullmatch(own_date := environment.get("JOBD_DATE", "")):
         date = own_date
     values = {"JOBD_DATE": date, "JOBD_JOB_ID": job_id}
-
-    def filled(upload: Upload) -> Upload:
-        if not upload.has_variables:
-            return upload
-        folder = _VARIABLE.sub(lambda found: values[found[1] or found[2]], upload.to)
-        return replace(upload, to=folder)
-
-    uploads = tuple(map(filled, spec.artifacts.uploads))
-    return replace(spec, artifacts=replace(spec.artifacts, uploads=uploads))
+    return _VARIABLE.sub(lambda found: values[found[1] or found[2]], upload.to)
 
 
 def unfilled(template: str, remedy: str) -> Notice:

@@ -66,7 +66,7 @@ def _detailed(client: Client, ended: dict[str, Any]) -> dict[str, Any]:
 def _ending(client: Client, job: dict[str, Any], stay: Stay) -> Ending:
     if job["state"] == "deleted":
         return Ending("failed", "The job was deleted", f"job {job['id']} deleted")
-    facts = [stay.arrival.fact if stay.arrival else "", left_files_fact(job)]
+    facts = [stay.arrival.fact if stay.arrival else "", _uploaded(job), left_files_fact(job)]
     step = None
     with suppress(JobdError):
         for advice in filter(None, _advice(client, job, stay)):
@@ -83,6 +83,21 @@ def _ending(client: Client, job: dict[str, Any], stay: Stay) -> Ending:
     unseen = [each for each in _warnings(job, stay.arrival) if each.code not in stay.shown_codes]
     excerpt = log_excerpt(client, job) if is_log_needed else ()
     return Ending(job["state"], headline, log_line, facts, step, unseen, excerpt)
+
+
+def _uploaded(job: dict[str, Any]) -> str:
+    """Tell a terminal where a job's artifacts went, unless one of their paths matched nothing."""
+    spec = job.get("spec", {})
+    uploads = (spec.get("artifacts") or {}).get("uploads")
+    if not (uploads and is_watched()) or job["state"] != "succeeded" or job["reason"] == "cached":
+        return ""
+    if any(notice["code"] == "unmatched_artifacts" for notice in job.get("notices", ())):
+        return ""
+    from actors.core.spec.upload_folders import folder_of, upload_of
+
+    values = spec.get("environment", {}), job["id"], job.get("date") or "$JOBD_DATE"
+    folders = [folder_of(upload_of(each["path"], each["to"]), *values) for each in uploads]
+    return f"Uploaded to {', '.join(dict.fromkeys(folders))}."
 
 
 def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice | None]:

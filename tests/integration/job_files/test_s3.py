@@ -3,6 +3,7 @@
 import hashlib
 import json
 import random
+import re
 from contextlib import closing
 
 import pytest
@@ -13,7 +14,7 @@ from actors.errors import Cancelled
 from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.job_files.seaweed import BUCKET, KEYS, WRITER_KEYS, running_s3
 from tests.integration.node_process import running, until
-from tests.support.jobctl import Jobctl
+from tests.support.jobctl import InProcess, Jobctl, answering
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -111,6 +112,24 @@ def test_each_run_can_have_a_folder_with_its_date_and_its_job(node, s3):
     found = objects(s3, "nights/")
     assert len(found) == 2
     assert list(found) == [data.decode() for data in found.values()]
+
+
+@pytest.mark.parametrize(
+    ("script", "is_uploaded"), [("touch n", True), ("true", False), ("touch n; false", False)]
+)
+def test_a_runs_last_line_says_where_its_artifacts_went(
+    node, s3, tmp_path, monkeypatch, capfdbinary, script, is_uploaded
+):
+    to = upload("n", "lines/$JOBD_DATE/$JOBD_JOB_ID/")
+    spec = {"name": "lines", "type": "command", "shell": script, "artifacts": to}
+    (tmp_path / "job.json").write_text(json.dumps(spec))
+    monkeypatch.setenv("JOBD_DATA", str(node.data))
+    monkeypatch.setenv("NO_COLOR", "1")
+    with answering():
+        said = InProcess(capfdbinary)("run", "-f", tmp_path / "job.json").err
+    assert ("Uploaded to" in said) == is_uploaded, said
+    if is_uploaded:
+        assert objects(s3, re.search(rf"s3://{BUCKET}/(\S+/)", said)[1]) == {"n": b""}, said
 
 
 def test_a_failed_attempt_replaces_no_object(node, s3):
