@@ -16,6 +16,7 @@ from actors.core.gpu.owner import Running
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.model.gpu import GpuGrant
 from tests.environments.ui.tab import PHONE
+from tests.integration.node_process import until
 from tests.unit.jobs.gpu_node import card
 
 GIB = 1 << 30
@@ -27,6 +28,7 @@ for step in range(1, 41):
     print({"loss": loss, "grad_norm": 1 + step % 3, "learning_rate": rate, "step": step})
 print("\\rtuning: 40%|####      | 40/100 [14:00<21:00, 21.00s/it]", end="")
 """
+USAGE_CHART = re.compile(r"^(CPU cores|Memory), peak \d")
 COLORS = "all => all.map((each) => each.style.color)"
 
 
@@ -78,6 +80,33 @@ def test_a_phone_shows_the_progress_and_the_loss(node, new_tab, tmp_path):
     tab.sees("loss NaN, best 0.4")
     node.call("POST", f"/jobs/{job}/cancel", {})
     expect(tab.main).not_to_contain_text("min left")
+
+
+def test_a_laptop_shows_the_progress_the_curves_and_the_log(node, new_tab):
+    lines = "printf 'Epoch %s/20 loss=0.3 val_loss=0.4 accuracy=0.9\\n' 1 2 3 4 5"
+    job = node.submit(shell=f"{lines}; sleep 600")
+
+    def has_usage_charts():
+        series = node.call("GET", f"/jobs/{job}/usage")["series"]
+        return sum(len(each["times"]) >= 3 for each in series) == 2
+
+    until(has_usage_charts, timeout_s=90)
+    tab = new_tab(node, viewport={"width": 1280, "height": 720})
+    tab.log_in(f"/job?id={job}")
+    tab.sees(re.compile(r"Memory[\d.]+ .iB"))
+    curves = tab.main.get_by_role("img", name="Curve of")
+    expect(curves).to_have_count(2)
+    last_line = tab.main.get_by_role("log").get_by_text("Epoch 5/20")
+    for part in (tab.main.get_by_role("progressbar"), *curves.all(), last_line):
+        expect(part).to_be_in_viewport(ratio=1)
+
+    usage = tab.main.get_by_role("img", name=USAGE_CHART)
+    tab.button("Show 3 more metrics").click()
+    expect(usage).to_have_count(2)
+    tab.button("Show fewer metrics").click()
+    expect(usage).to_have_count(0)
+    node.call("POST", f"/jobs/{job}/cancel", {})
+    expect(usage).to_have_count(2)
 
 
 def test_a_sweep_is_ranked_and_drawn_in_one_chart(tab):
@@ -195,7 +224,7 @@ def test_an_idle_gpu_does_not_look_full(memory_tab, sees_processes, shown):
 def test_a_job_keeps_the_charts_of_its_cpu_and_memory(tab):
     job = tab.node.submit(shell="sleep 600")
     tab.log_in(f"/job?id={job}")
-    charts = tab.main.get_by_role("img", name=re.compile(r"^(CPU cores|Memory), peak \d"))
+    charts = tab.main.get_by_role("img", name=USAGE_CHART)
     expect(charts).to_have_count(2, timeout=90_000)
     tab.node.call("POST", f"/jobs/{job}/cancel", {})
     tab.node.ended(job)

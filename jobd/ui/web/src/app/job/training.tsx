@@ -98,9 +98,17 @@ function Metric({ series }: { series: MetricSeries }) {
   return <Curves name={name} curves={curves} caption={figures} />;
 }
 
+interface MetricsProps extends JobMetrics {
+  /** The number of charts of usage that the button also shows. */
+  foldedUsage: number;
+  showsAll: boolean;
+  setShowsAll: (showsAll: boolean) => void;
+}
+
 /** The node puts the main metric first. Those that have no curve yet go last. */
-function Metrics({ series, truncated, unreachable }: JobMetrics) {
-  const [showsAll, setShowsAll] = useState(false);
+function Metrics(props: MetricsProps) {
+  const { series, truncated, unreachable, foldedUsage, showsAll, setShowsAll } = props;
+  const folded = series.slice(FIRST_CURVES).length + foldedUsage;
   const ordered = series.toSorted((a, b) => Number(isDrawn(b)) - Number(isDrawn(a)));
   const shown = ordered.slice(0, showsAll ? undefined : FIRST_CURVES);
   return (
@@ -112,9 +120,9 @@ function Metrics({ series, truncated, unreachable }: JobMetrics) {
       </div>
       <div className="row spread">
         {series.some(isDrawn) && <CurveSettings />}
-        {series.length > FIRST_CURVES && (
+        {folded > 0 && (
           <button onClick={() => setShowsAll(!showsAll)}>
-            Show {showsAll ? "fewer metrics" : count(series.length - FIRST_CURVES, "more metric")}
+            Show {showsAll ? "fewer metrics" : count(folded, "more metric")}
           </button>
         )}
       </div>
@@ -139,7 +147,11 @@ export function Training({ job, children }: { job: JobDetail; children: ReactNod
   );
   const usage = useUsage(job);
   const gpus = usage?.gpus ?? [];
-  const hasUsage = gpus.length > 0 || usage?.series?.some(hasChart);
+  const usageCharts = usage?.series?.filter(hasChart).length ?? 0;
+  const hasUsage = gpus.length > 0 || usageCharts > 0;
+  // Below curves, these charts would push the log off the screen. The facts show the current usage.
+  const foldedUsage = isRunning && data?.series.some(isDrawn) ? usageCharts : 0;
+  const [showsAll, setShowsAll] = useState(false);
   const progress = job.state !== "succeeded" && data?.progress;
   const hasMetrics = data !== undefined && data.series.length > 0;
   const isExpected = job.progress || Object.keys(job.metrics ?? {}).length > 0;
@@ -147,12 +159,12 @@ export function Training({ job, children }: { job: JobDetail; children: ReactNod
     <>
       {job.tasks > 1 && (progress || hasMetrics || hasUsage) && <h2>Task {task ?? 0}</h2>}
       {progress && <Progress {...progress} remaining_s={isRunning ? progress.remaining_s : null} />}
-      {hasMetrics && <Metrics {...data} />}
+      {hasMetrics && <Metrics {...data} {...{ foldedUsage, showsAll, setShowsAll }} />}
       {children}
       {gpus.map((use) => (
         <Gpu key={use.uuid} use={use} isRunning={isRunning} />
       ))}
-      {usage && <UsageCharts {...usage} />}
+      {usage && (showsAll || !foldedUsage) && <UsageCharts {...usage} />}
       {error && !data && isExpected && <Failure error={error} retry={refetch} />}
     </>
   );
