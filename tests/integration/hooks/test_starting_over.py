@@ -93,6 +93,26 @@ def test_the_best_value_is_that_of_the_attempt_that_has_started_over(node, tmp_p
     assert best_values(job) == (2, 2, 2)
 
 
+@pytest.mark.parametrize(("first", "best"), [(1, 2), (15, 1)])
+def test_a_resumed_job_keeps_the_earlier_best_unless_it_starts_over(node, tmp_path, first, best):
+    start, gate = tmp_path / "start", tmp_path / "gate"
+    script = TRAINING.format(first="$first", gate=gate).replace("/100", "/100 val_loss=$loss")
+    start.write_text("first=1 loss=1")
+    job = node.submit(shell=f". {start}{script}", checkpoint={"folder": True})
+    await_last_epoch(node, job, 1)
+    Jobctl(node.data)("cancel", job, code=0)
+    node.ended(job)
+    start.write_text(f"first={first} loss=2")
+    resumed = Jobctl(node.data)("retry", job, "--resume", code=0).text.strip()
+    interrupt(node, resumed, 1)
+    await_last_epoch(node, resumed, 2)
+    until(lambda: first > 1 or codes(node, resumed) == ["started_over"])
+    gate.touch()
+    node.ended(resumed)
+    (row,) = node.call("GET", f"/jobs/compare?job={resumed}")["items"]
+    assert row["results"]["val_loss.best"] == best
+
+
 def test_after_a_crash_only_the_script_that_does_not_resume_gets_the_notice(node, tmp_path):
     gate = tmp_path / "gate"
     resuming, forgetful = (

@@ -473,6 +473,18 @@ def test_a_jobs_screen_says_where_its_artifacts_go(served, jobctl, monkeypatch):
     assert re.search(r"Uploads +model to s3://models/today/\n", jobctl("get", job_id).text)
 
 
+@pytest.mark.parametrize("outcome", ["succeeded", "failed"])
+def test_only_a_success_says_that_it_has_uploaded(served, jobctl, monkeypatch, outcome):
+    artifacts = [{"path": "model", "to": "s3://models/$JOBD_DATE/"}]
+    spec = {"name": "train", "shell": "true", "artifacts": artifacts}
+    job_id = served.api("POST", "/jobs", spec).json["id"]
+    served.do(served.node.end, served.do(served.node.start, job_id), Ending(outcome, "exit"))
+    date = served.api("GET", f"/jobs/{job_id}").json["date"]
+    monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
+    said = jobctl("wait", job_id).err
+    assert (f"Uploaded to s3://models/{date}/." in said) == (outcome == "succeeded"), said
+
+
 def test_a_lower_age_names_costly_results_and_asks_on_a_terminal(served, jobctl, monkeypatch):
     job_id = jobctl("job", "create", "train", "--", "true").text.strip()
     attempt = served.do(served.node.start, job_id)

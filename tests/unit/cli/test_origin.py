@@ -176,6 +176,13 @@ def test_no_job_of_a_batch_gets_the_origin_of_another_folder(served, jobctl):
     assert [job["origin"] for job in served.api("GET", "/jobs").json["items"]] == [None, None]
 
 
+def test_a_batch_from_one_folder_has_that_origin(served, jobctl, cats):
+    Path("job.json").write_text(json.dumps(JOB))
+    jobctl("job", "batch", "-f", "job.json", "-f", "job.json", code=0)
+    jobs = served.api("GET", "/jobs").json["items"]
+    assert [job["origin"]["folder"] for job in jobs] == [str(cats)] * 2
+
+
 def test_a_half_upgraded_cluster_takes_the_job_without_origin_and_times(served, run):
     set_schema(served, 8)
     job_id, said = run("cats", "--send . make")

@@ -13,7 +13,7 @@ from actors.model.node import NodeRecord
 from jobd.api.jobs import job_details
 from jobd.api.jobs.job_details import _mark_irrelevant
 from jobd.cli.base.job_text import display_name, sentence
-from jobd.cli.base.progress import why_lines
+from jobd.cli.base.progress import node_lines, why_lines
 from jobd.cli.jobs import queue
 from tests.unit.http.members import set_level
 
@@ -125,6 +125,18 @@ def test_why_leaves_out_a_node_that_could_never_run_the_job():
 
     assert shown(small) == ["  node gpu: no"]
     assert shown(small, busy, cordoned) == ["  node slots: no", "  node cordoned: no"]
+
+
+@pytest.mark.parametrize(
+    ("cause", "lines"),
+    [("executor", ["pc: cordoned"]), ("queue", ["pc: executor", "pc: cordoned"])],
+)
+def test_a_node_keeps_the_reasons_that_the_job_does_not_give(cause, lines):
+    def reasons(*codes):
+        return [{"code": code, "message": code} for code in codes]
+
+    nodes = [{"name": "pc", "reasons": reasons("executor", "cordoned")}]
+    assert list(node_lines({"reasons": reasons(cause), "nodes": nodes})) == lines
 
 
 def test_why_says_only_once_that_no_node_can_run_a_type_of_job(served, jobctl):
