@@ -63,12 +63,12 @@ class Wakeups(StoreActor):
 
     def __init__(self, view: View) -> None:
         super().__init__(view)
-        self._waiters: dict[str, set[Callable[[], None]]] = {}
+        self._waiters: dict[str, dict[Callable[[], None], None]] = {}  # each in order of arrival
 
     @handles(Watch)
     def watch(self, message: Watch, context: Context) -> Effects:
         """Register a waiter, and wake it once in case it checked before it was registered."""
-        self._waiters.setdefault(message.job_id, set()).add(message.wake)
+        self._waiters.setdefault(message.job_id, {})[message.wake] = None
         message.wake()
         return self._follow(message.job_id)
 
@@ -77,7 +77,7 @@ class Wakeups(StoreActor):
         """Forget a waiter."""
         waiters = self._waiters.get(message.job_id)
         if waiters is not None:
-            waiters.discard(message.wake)
+            waiters.pop(message.wake, None)
             if not waiters:
                 del self._waiters[message.job_id]
         return self._follow(message.job_id)

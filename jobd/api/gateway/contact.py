@@ -31,7 +31,7 @@ class Contact:
         self._peers = peers
         self._clock = clock
         self._failure_timeout_ms = failure_timeout_ms
-        self._waiting: set[LoopFuture[Any]] = set()
+        self._waiting: dict[LoopFuture[Any], None] = {}  # in order, so that a simulation repeats
         self._streams: set[asyncio.Timeout] = set()  # that wait for their next items
         self._look: asyncio.TimerHandle | None = None
 
@@ -79,12 +79,12 @@ class Contact:
         """Wait for an answer. Raises AskTimeout as soon as the node is cut off."""
         if future.done or self._peers.voters() == (self._peers.node,):
             return await future
-        self._waiting.add(future)
+        self._waiting[future] = None
         self._look_soon()
         try:
             return await future
         finally:
-            self._waiting.discard(future)
+            self._waiting.pop(future, None)
 
     async def next_items(self, items: Awaitable[T]) -> T:
         """Wait for a stream's next items. Raises NoQuorum if none come to a cut-off node."""

@@ -34,6 +34,12 @@ def test_each_event_has_the_filter_of_its_time(fault: str) -> None:
     assert outcome.coverage["certain"] > outcome.coverage["concurrent"]
 
 
+@pytest.mark.slow
+def test_a_seed_repeats_its_run_although_many_requests_time_out_at_once() -> None:
+    first, *others = (run_edits(4, "unheard") for _ in range(4))
+    assert others == [first] * 3
+
+
 def _newest_filter(patch: pytest.MonkeyPatch) -> None:
     """An event that is examined late gets the newest filter."""
     patch.setattr(firing, "source_at", lambda record, _: record.events)
