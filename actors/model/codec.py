@@ -56,7 +56,7 @@ from actors.model.usual_node import UsualNode
 from actors.model.worker_starts import WorkerStarts
 from actors.model.workspace import Workspace
 
-SCHEMA: Final = 12  # the newest that this node reads
+SCHEMA: Final = 13  # the newest that this node reads
 
 RECORD_TYPES: Final[dict[str, Any]] = {
     "app": App,

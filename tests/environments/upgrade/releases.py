@@ -29,6 +29,7 @@ COMMITS = {
     "0.6.0": "aa14df18",
     "0.7.0": "26999f86",
     "0.8.0": "07ac6a4d",
+    "0.9.0": "7ab6a8a3",
 }
 _PACKAGES = Path(sysconfig.get_path("purelib", "venv", {"base": "."}))
 
