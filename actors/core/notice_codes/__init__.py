@@ -1,6 +1,7 @@
 """Explain the code of each `Notice`. `docs/reference/notices.md` is generated from these tables.
 
-A released code keeps its meaning, and stays in its table, because specs name it in `ignore`.
+A released code keeps its meaning. Once nothing reports it any more, it moves to `RETIRED`, because
+specs may still name it in `ignore`.
 """
 
 from __future__ import annotations
@@ -28,3 +29,8 @@ SECTIONS: Final = {
     "Clients and commands": clients.CODES,
 }
 CODES: Final = frozenset(code for section in SECTIONS.values() for code in section)
+RETIRED: Final[frozenset[str]] = frozenset(
+    {
+        "discarded_files",
+    }
+)

@@ -20,10 +20,10 @@ def unknown_codes(written: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield a warning for each code that silences nothing. A later release may know that code."""
     if not (codes := ignored_codes(written)):
         return
-    from actors.core.notice_codes import CODES  # few specs need these long tables
+    from actors.core.notice_codes import CODES, RETIRED  # few specs need these long tables
 
     for index, code in enumerate(codes):
-        if code not in CODES:
+        if code not in CODES and code not in RETIRED:
             remedy = suggestion(code, CODES) or "copy the code from the brackets after a warning"
             notice = Notice("unknown_code", f"no warning has the code {shown(code)}", remedy)
             yield ("ignore", index), notice

@@ -584,6 +584,10 @@ def test_an_unknown_code_gets_a_suggestion(clients):
     assert (warning["path"], warning["remedy"]) == ("$.ignore[0]", "did you mean unused_gpu?")
 
 
+def test_a_retired_code_is_accepted_in_silence(clients):
+    assert clients.http("POST /jobs", JOB | {"ignore": ["discarded_files"]}) == []
+
+
 def test_a_step_ignores_only_its_own_warnings(clients):
     quiet, lacking = {"ignore": ["unexpanded_variable", "missing_reference"]}, {"dataset": "no"}
     step = JOB | {"files": [lacking]}
