@@ -2,8 +2,8 @@
 
     python -m tests.unit.compatibility.listing CHECKOUT VERSION
 
-writes `released/VERSION.txt` from the code in CHECKOUT. The file has one entry for each route,
-schema, command, configuration section, metric and Python name:
+writes `released/VERSION.txt` from the code in CHECKOUT, in place of the previous release's file. It
+has one entry for each route, schema, command, configuration section, metric and Python name:
 
     jobctl sql: --max-rows --output --output=csv <1>
 
@@ -52,7 +52,7 @@ def surface(checkout: Path) -> set[Fact]:
     assert Path(import_module("jobd").__file__).parent == checkout / "jobd"
     routes = import_module("jobd.http.app").route_table()
     document = import_module("jobd.http.openapi").openapi(routes, "")
-    (metrics,) = checkout.glob("docs/*/metrics.md")  # its folder differs between releases
+    metrics = checkout / "docs/reference/metrics.md"
     return {
         *http_facts(document),
         *_command_facts("jobctl", import_module("jobd.cli.__main__").cli),
@@ -128,6 +128,8 @@ def main(checkout: Path, version: str) -> None:
     """Write the list of a release."""
     sys.path.insert(0, str(checkout))
     text = _HEADER.format(version=version) + render(surface(checkout))
+    for previous in RELEASED.glob("*.txt"):
+        previous.unlink()
     (RELEASED / f"{version}.txt").write_text(text, "utf-8")
 
 

@@ -1,20 +1,22 @@
-"""No route, field, flag, configuration key, metric or Python name of a release has disappeared."""
+"""The previous release's routes, fields, flags, keys, metrics and Python names still exist."""
 
 from __future__ import annotations
 
 import copy
 import json
 import pkgutil
-import re
 
 import pytest
 
 from tests.docs.pages import ROOT
 from tests.unit.compatibility.http_api import http_facts
-from tests.unit.compatibility.listing import RELEASED, parse, render, surface
+from tests.unit.compatibility.listing import RELEASED, Fact, parse, render, surface
 from tests.unit.compatibility.python_api import PUBLIC_MODULES
 
-VERSIONS = sorted(file.stem for file in RELEASED.glob("*.txt"))
+(LISTING,) = RELEASED.glob("*.txt")
+# What this version removes on purpose: a subject and a name of the listing, and the changelog's
+# words for them. A command takes its options along. Empty this table when you replace the listing.
+REMOVED: dict[Fact, str] = {}
 
 
 @pytest.fixture(scope="module")
@@ -22,33 +24,26 @@ def present():
     return surface(ROOT)
 
 
-def promised(version):
-    """Return the surface of a release, corrected where its openapi.json misled."""
-    text = (RELEASED / f"{version}.txt").read_text("utf-8")
-    if version == "0.1.0-preview":
-        # 0.1.0 has the same fields under the name Place. No request or response holds the name.
-        return parse(re.sub(r"\bWarned\b", "Place", text))
-    if version == "0.1.0":
-        # It described a job with the keys of a broadcast, which a node rejects in a job.
-        jobs = [f"schema {name}" for name in ("JobdJobSpec", "CommandJob", "ContainerJob", "JsJob")]
-        return {
-            (subject, name)
-            for subject, name in parse(text)
-            if subject not in jobs or not re.match(r"(broadcast|reduce)\b", name)
-        }
-    return parse(text)
+@pytest.fixture(scope="module")
+def released():
+    return parse(LISTING.read_text("utf-8"))
 
 
-@pytest.mark.parametrize("version", VERSIONS)
-def test_everything_in_a_release_is_still_there(version, present):
-    lost = render(promised(version) - present)
-    assert not lost, f"users of {version} rely on these names, so put them back:\n{lost}"
+def test_everything_in_the_release_is_still_there(released, present):
+    commands = {" ".join(fact) for fact in REMOVED}
+    lost = render(fact for fact in released - present - REMOVED.keys() if fact[0] not in commands)
+    assert not lost, f"users of {LISTING.stem} rely on these names, so put them back:\n{lost}"
 
 
-@pytest.mark.parametrize("version", [each for each in VERSIONS if each != "0.1.0-preview"])
-def test_the_enumerations_of_responses_have_no_new_values(version, present):
+def test_the_changelog_announces_each_removal(released, present):
+    assert REMOVED.keys() <= released - present
+    changelog = (ROOT / "CHANGELOG.md").read_text("utf-8")
+    news = changelog[: changelog.index(f"\n## {LISTING.stem}\n")]
+    assert [words for words in REMOVED.values() if f"`{words}`" not in news] == []
+
+
+def test_the_enumerations_of_responses_have_no_new_values(released, present):
     """Generated clients reject a whole response for one unknown value: add a field instead."""
-    released = promised(version)
     responses = {subject for subject, name in released if name.endswith("!")}
     closed = {(subject, name.partition("=")[0]) for subject, name in released if "=" in name}
     # The one exception, which docs/reference/compatibility.md describes.
@@ -66,10 +61,9 @@ def test_a_list_reads_back_as_it_was_written(present):
     assert parse(render(present)) == present
 
 
-def test_the_page_names_every_release_and_public_module():
+def test_the_page_names_the_release_and_every_public_module():
     page = (ROOT / "docs/reference/compatibility.md").read_text("utf-8")
-    assert VERSIONS
-    for name in (*VERSIONS, *PUBLIC_MODULES):
+    for name in (LISTING.stem, *PUBLIC_MODULES):
         assert f"\n| `{name}` |" in page
 
 
