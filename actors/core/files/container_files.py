@@ -18,7 +18,8 @@ FROM_CONTAINER: Final = "jobd-container"
 # A job that starts in / doesn't count these patterns among the files beside its code.
 SYSTEM_FOLDERS: Final = ("dev", "etc", "jobd", "root/.*", "run", "sbin", "tmp", "usr", "var")
 
-_TOPS: Final = {*SYSTEM_FOLDERS, "bin", "lib", "lib32", "lib64", "libexec", "libx32"}
+# Costly work keeps /tmp, where many examples save their models.
+_TOPS: Final = {*SYSTEM_FOLDERS, "bin", "lib", "lib32", "lib64", "libexec", "libx32"} - {"tmp"}
 _PACKAGES: Final = {"site-packages", *map(posixpath.basename, REPLACEABLE)}
 
 

@@ -147,8 +147,8 @@ def test_a_quota(node, cluster):
 
 
 SAVES = (
-    "mkdir -p ckpt cache .venv/lib; echo weights >ckpt/last.pt; echo 2 >edited; "
-    "touch cache/CACHEDIR.TAG cache/blob .venv/lib/package.py; echo ready"
+    "mkdir -p ckpt .cache .venv/lib; echo weights >ckpt/last.pt; echo 2 >edited; "
+    "touch .cache/CACHEDIR.TAG .cache/blob .venv/lib/package.py; echo ready"
 )
 WRITTEN = {"ckpt/last.pt": b"weights\n", "edited": b"2\n"}
 

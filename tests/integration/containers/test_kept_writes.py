@@ -20,8 +20,9 @@ from tests.support.jobctl import Laptop
 pytestmark = pytest.mark.skipif(ENGINE == "containerd", reason="CRI can't read a container")
 
 MIB = 2**20
-DOWNLOAD = """test -e $HF/blobs/1 && exit; echo downloading; mkdir -p $HF/blobs $HF/.locks
-touch $HF/CACHEDIR.TAG $HF/.locks/1; head -c 2097152 /dev/urandom >$HF/blobs/1"""
+DOWNLOAD = f"""blob=$HF/models--a/blobs/{"1" * 40}; test -e "$blob" && exit; echo downloading
+mkdir -p $HF/models--a/blobs $HF/.locks; touch $HF/CACHEDIR.TAG
+head -c 2097152 /dev/urandom >"$blob\""""
 FILL = "mkdir /out; dd if=/dev/zero of=/out/model bs=1M count={}"
 
 
@@ -82,6 +83,15 @@ def test_a_folder_that_stays_for_other_files_loses_its_cache(costly_node, engine
     assert used_bytes(*engine.directory.glob("data/**/volumes")) - before < MIB
 
 
+@pytest.mark.parametrize("folder", ["/jobd/work/models", "/tmp/models"])
+def test_a_model_stays_beside_its_base_model(costly_node, folder):
+    script = f"touch log; HF={folder}; {DOWNLOAD}; echo 1 >$HF/tuned"
+    job = ended(costly_node, script, artifacts=["log"])
+    assert [each["path"] for each in job["skipped_caches"]] == [f"{folder}/models--a"]
+    kept = f"jobd-container{folder}".removeprefix("jobd-container/jobd/work/")
+    assert kept_files(costly_node, job["id"])[f"{kept}/tuned"] == b"1\n"
+
+
 def test_secrets_volumes_and_the_checkpoint_are_not_copied(costly_node):
     node = costly_node
     node.call("PUT", "/secrets/key", b"swordfish", {"Content-Type": "application/octet-stream"})
@@ -130,7 +140,7 @@ def test_a_link_of_one_attempt_does_not_redirect_the_files_of_the_next(costly_no
 @outside_ci
 def test_a_quick_job_and_a_costly_one_without_files_leave_nothing(node, costly_node, engine):
     before = engine.things()
-    for each, script in ((node, "touch /model; false"), (costly_node, "touch /tmp/a; false")):
+    for each, script in ((node, "touch /model; false"), (costly_node, "touch /etc/a; false")):
         job = ended(each, script)
         until(lambda each=each, job=job: not work_directories(each, job["id"]))
         assert each.call("GET", f"/jobs/{job['id']}/folders")["items"] == []

@@ -28,7 +28,7 @@ from tests.support.jobctl import Laptop
 LONG = "é" + "x" * 120
 TRAIN = f"""set -e
 put() {{ for each; do mkdir -p "$(dirname "$each")"; echo "job $each" >"$each"; done; }}
-put model/w checkpoints/1 .state/step "odd/a b*[1]" odd/{LONG} hf/CACHEDIR.TAG hf/blobs/1
+put model/w checkpoints/1 .state/step "odd/a b*[1]" odd/{LONG} hf/CACHEDIR.TAG hf/models--a/refs/1
 put hf/../CACHEDIR.TAG .venv/lib/a.py "$OUT/final/w" /tmp/scratch
 touch -t 202001010000 checkpoints/1; ln model/w model/best
 ln -s 1 checkpoints/last; ln -s /etc/passwd odd/up; ln -s {"../" * 7}etc odd/far
@@ -83,19 +83,21 @@ SAMPLE = [("volume, --get", "crash"), ("image", "cancellation"), ("resumable", "
 
 def is_exempt(path: str, shape: Shape) -> bool:
     """Say whether a file is in a system folder or a cache, as `reference/containers.md` has it."""
-    if re.search(r"/(hf|\.venv)/|^/baked/", path):
+    if re.search(r"/(hf|\.venv)/", path):
         return True
     if path.endswith(("/odd/up", "/odd/far")):  # no download writes a link that leaves its folder
         return True
     if path.startswith(f"{shape.directory}/"):
         return False
-    if re.match(r"/(dev|etc|jobd|proc|run|sbin|sys|tmp|usr|var)/|/root/\.", path):
+    if re.match(r"/(dev|etc|jobd|proc|run|sbin|sys|usr|var)/|/root/\.", path):
         return True
     is_new = re.search(r"^/(bin|lib64)/|^/(home/me|srv/daemon)/\.|/site-packages/", path)
     return bool(is_new) and shape.released != "/"
 
 
 def kept_path(path: str, shape: Shape) -> str:
+    if path.startswith("/tmp/"):  # which isn't beside the code, even if that is in /
+        return f"jobd-container{path}"
     top = f"{shape.released.rstrip('/')}/"
     return (
         path.removeprefix(top)
@@ -191,9 +193,7 @@ def test_the_same_files(name, ending, engine, costly_node, tmp_path):
         kept = {path: data for path, data in kept.items() if not is_other(path)}
     else:
         skipped = {each["path"] for each in job["skipped_caches"]}
-        assert skipped - {"/baked"} == {
-            os.path.normpath(f"{shape.directory}/hf").replace("//", "/")
-        }
+        assert skipped == {os.path.normpath(f"{shape.directory}/hf").replace("//", "/")}
     assert kept == wanted
     assert job["left_files"]
     until(lambda: f"jobd-{job['id']}.00000.0001" not in engine.containers(), 20)

@@ -149,7 +149,7 @@ def test_a_deep_tree_is_packed_and_deleted(gateway, holder, tmp_path):
 
 WRITES = (
     "mkdir -p .venv ckpt; echo >.venv/lib; echo >a.pyc; echo >>edited; echo saved >ckpt/last; "
-    "ln -s ckpt/last best; echo >>key; mkdir hub; touch hub/CACHEDIR.TAG hub/blob; "
+    "ln -s ckpt/last best; echo >>key; mkdir .hub; touch .hub/CACHEDIR.TAG .hub/blob; "
 )
 WRITTEN = ["best", "ckpt/last", "edited"]
 

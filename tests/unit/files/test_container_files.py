@@ -43,7 +43,7 @@ SYSTEM = {
     "app/node_modules/a": "app/node_modules",
     "bin/a": "bin",
     "lib64/a": "lib64",
-    "tmp/a": "tmp",
+    "tmp/a": "",
     "root/.cache/pip/a": "root/.cache",
     "home/me/.bash_history": "home/me/.bash_history",
     "srv/me/.cache/a": "srv/me/.cache",
@@ -56,7 +56,7 @@ def test_the_system_folder_of_a_path(path, folder):
 
 
 class Exited:
-    """A container whose files have one byte each. Its image has a cache at /baked."""
+    """A container whose files have one byte each."""
 
     mounts, image_volumes = frozenset({"/app/data"}), frozenset()
 
@@ -64,22 +64,22 @@ class Exited:
         self.changes = lambda: frozenset(paths)
 
     homes, real_path = staticmethod(tuple), staticmethod(str)
-    has_file = staticmethod("/baked/CACHEDIR.TAG".__eq__)
 
     def size_of(self, folder, paths, hidden, until_s):
         return len(paths)
 
 
 def test_a_costly_container_keeps_its_model_but_neither_its_system_nor_its_caches(tmp_path):
-    models = {"/app/model", "/app/CACHEDIR.TAG", "/output/model"}
-    caches = {"/app/hf/CACHEDIR.TAG", "/app/hf/a", "/baked/a", "/root/.cache/hf/CACHEDIR.TAG"}
+    models = {"/app/model", "/app/CACHEDIR.TAG", "/tmp/model", "/out/CACHEDIR.TAG", "/out/model"}
+    caches = {"/app/.uv/CACHEDIR.TAG", "/app/.uv/a", "/root/.cache/hf/CACHEDIR.TAG"}
+    caches.add("/out/models--a/refs/main")
     places = Places(start="/app", others=("/app",), keeps_all=True)
     writes = Writes(Exited({*models, *caches, "/etc/a"}), tmp_path, places, Outcome())
     (search,) = writes.searches()
     assert (search.written.changed, search.into) == (models, "jobd-container")
     assert search.hidden == ("/app/data",)
     sizes = {each.path: each.size_bytes for each in writes.report().skipped}
-    assert sizes == {"/app/hf": 2, "/baked": 1, "/root/.cache/hf": 1}
+    assert sizes == {"/app/.uv": 2, "/out/models--a": 1, "/root/.cache/hf": 1}
 
 
 def test_the_files_beside_built_code_keep_their_paths_and_get_no_second_copy(tmp_path):
@@ -107,13 +107,13 @@ def test_only_an_absolute_artifact_makes_a_file_from_the_container_a_duplicate(p
 
 
 def test_the_caches_in_a_folder_are_measured_instead_of_counted():
-    artifacts = Artifacts(("/jobd/work/out/model",))
-    spec = JobSpec(name="a", type="container", cwd="/jobd/work/src", artifacts=artifacts)
-    folders = ("hf", "src", "out", "sent")
-    caches = FolderCaches(spec, [f"{each}/CACHEDIR.TAG" for each in folders], ["sent/a"])
+    artifacts = Artifacts(("/jobd/work/.out/model",))
+    spec = JobSpec(name="a", type="container", cwd="/jobd/work/.src", artifacts=artifacts)
+    folders = (".hf", ".src", ".out", ".sent", "models")
+    caches = FolderCaches(spec, [f"{each}/CACHEDIR.TAG" for each in folders], [".sent/a"])
     files = [WrittenFile(f"{each}/{name}", 2, 0) for each in folders for name in "ab"]
     assert list(caches.others(files)) == files[2:]
-    assert caches.measured == [SkippedCache("/jobd/work/hf", 4)]
+    assert caches.measured == [SkippedCache("/jobd/work/.hf", 4)]
 
 
 def test_a_record_of_the_last_release_has_no_caches():

@@ -216,8 +216,9 @@ async def test_long_work_leaves_its_files_for_a_day_even_if_it_cannot_name_them(
 async def test_a_cache_is_no_reason_to_keep_a_folder(tmp_path, others, stays):
     async with bench_in(tmp_path) as bench:
         bench.directories.fill(attempt := keys.attempt("long", 0, 1), [], None, bytes)
-        (top := bench.directories.path(attempt) / "files").joinpath("hf").mkdir()
-        for path in ("hf/.lock", "hf/CACHEDIR.TAG", "hf/blob", *others):
+        top = bench.directories.path(attempt) / "files"
+        (top / "hf/models--a/refs").mkdir(parents=True)
+        for path in ("hf/CACHEDIR.TAG", "hf/models--a/refs/1", "hf/models--a/refs/2", *others):
             (top / path).write_text("12345")
         exit_ = ExitRecord(reason="exit", code=0, started_ms=1, ended_ms=60_001)
         spec = JobSpec(name="j", type="command")
@@ -229,6 +230,23 @@ async def test_a_cache_is_no_reason_to_keep_a_folder(tmp_path, others, stays):
         assert left.caches == ((SkippedCache("hf", 15),) if is_found else ())
         assert (top / "hf").exists() != is_found
         assert all((top / path).exists() for path in others)
+
+
+@on_loop
+async def test_a_model_beside_a_cache_stays_although_the_node_is_in_a_hidden_folder(tmp_path):
+    (data := tmp_path / ".local").mkdir()
+    async with bench_in(data) as bench:
+        bench.directories.fill(attempt := keys.attempt("long", 0, 1), [], None, bytes)
+        models = bench.directories.path(attempt) / "files/models"
+        for path in ("CACHEDIR.TAG", "models--a/refs/main", "tuned/weights"):
+            (models / path).parent.mkdir(parents=True, exist_ok=True)
+            (models / path).write_text("12345")
+        exit_ = ExitRecord(reason="exit", code=0, started_ms=1, ended_ms=60_001)
+        spec = JobSpec(name="j", type="command")
+        left = await bench.folders.leave(attempt, spec, exit_, Ending("succeeded", "exit"))
+        await bench.kept.settle(attempt, False)
+        assert sorted(path.name for path in models.iterdir()) == ["CACHEDIR.TAG", "tuned"]
+        assert left.caches == (SkippedCache("models/models--a", 5),)
 
 
 @on_loop

@@ -34,7 +34,7 @@ SENT = [
     FileEntry("jobd/work/src/a.py", "file", 3, modified_ns=50 * 10**9),
     FileEntry("jobd/work/link", "symlink", target="src"),
 ]
-TAGS = {f"{folder}/CACHEDIR.TAG": (0, 0) for folder in ("cache", "src", "run", "out")}
+TAGS = {f"{folder}/CACHEDIR.TAG": (0, 0) for folder in (".cache", "src", "run", "out")}
 # A path, its size and time, and whether it returns. The job has started at 100.
 FILES = {
     "new": ("model.pt", (3, 50), True),
@@ -46,7 +46,7 @@ FILES = {
     "a link to a longer name": ("link", (4, 100), True),
     "a secret": ("key", (0, 100), False),
     "a package": (".venv/a.py", (1, 100), False),
-    "a cache": ("cache/blob", (1, 100), False),
+    "a cache": (".cache/blob", (1, 100), False),
     "a tag beside sent files": ("src/model.pt", (1, 100), True),
     "a tag in the job's directory": ("run/model.pt", (1, 100), True),
     "a tag among artifacts": ("out/model.pt", (1, 100), True),
@@ -57,7 +57,7 @@ FILES = {
 def test_only_the_jobs_own_files_return(name):
     path, stamp, returns = FILES[name]
     sizes, caches = written_sizes(TAGS | {path: stamp}, LAUNCH, SENT, 100)
-    assert caches == {"cache": stamp[0] if name == "a cache" else 0}
+    assert caches == {".cache": stamp[0] if name == "a cache" else 0}
     assert sizes.get(path) == (stamp[0] if returns else None)
 
 

@@ -126,9 +126,6 @@ class Contents(Protocol):
     ) -> int:
         """Add up the sizes of some files in a folder, until the monotonic clock has a time."""
 
-    def has_file(self, path: str) -> bool:
-        """Return whether there is a file or a link at a path."""
-
     def real_path(self, path: str) -> str:
         """Return a path without the links in it."""
 

@@ -16,10 +16,9 @@ import time
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import cached_property
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from actors import limits
-from actors.backends.job_files.sent_files import folders_above
 from actors.backends.job_supervisor.containers.engine import Contents, Search, Written
 from actors.backends.job_supervisor.containers.environment import HOME
 from actors.backends.job_supervisor.containers.places import (
@@ -29,15 +28,13 @@ from actors.backends.job_supervisor.containers.places import (
     sent_stamps,
 )
 from actors.backends.job_supervisor.containers.work import is_within
-from actors.core.files.caches import CACHE_TAG, Caches, is_cache_tag
+from actors.core.files.caches import Caches, is_cache_tag
 from actors.core.files.container_files import FROM_CONTAINER, SYSTEM_FOLDERS, system_folder_of
 from actors.core.files.kept import CacheReport
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE, REPLACEABLE
 from actors.core.text.artifact_paths import all_as_collected, as_collected, base_of, relative_only
 from actors.model.leftovers import SkippedCache
-
-_PROBED_FOLDERS: Final = 32  # for a tag from the image; each costs a request to the engine
 
 
 class Outcome(NamedTuple):
@@ -180,26 +177,16 @@ class Writes:
 
     @cached_property
     def _tags(self) -> list[str]:
-        """The tags that the job has written, and those from its image above its files."""
+        """The tags that the job has written."""
         paths: Iterable[str] = self._changed
         if not self._keeps_all:
             paths = (e for e in paths if self._code and is_within(e, [self._code]))
             paths = (e for e in paths if not self._system_folder_of(e))
         packages = Patterns(REPLACEABLE)
-        tags = [path for path in paths if is_cache_tag(path) and not packages.covers(path[1:])]
-        return [*tags, *self._tags_from_image(tags)] if self._keeps_all else tags
+        return [path for path in paths if is_cache_tag(path) and not packages.covers(path[1:])]
 
-    def _tags_from_image(self, written: Sequence[str]) -> Iterator[str]:
-        known = self._caches_of(written)
-        paths = (path[1:] for path in self._changed - self._contents.mounts)
-        unknown = (e for e in paths if not (known.around(e) or self._system_folder_of(f"/{e}")))
-        folders = {f"/{folder}" for folder in folders_above(unknown)} - self._own
-        outermost = sorted(folders, key=lambda folder: (folder.count("/"), folder))
-        tags = (f"{folder}/{CACHE_TAG}" for folder in outermost[:_PROBED_FOLDERS])
-        return filter(self._contents.has_file, tags)
-
-    def _caches_of(self, tags: Sequence[str]) -> Caches:
-        places = self._places
+    def _caches(self) -> Caches:
+        places, tags = self._places, self._tags
         if not tags:
             return Caches(())
         bases = {places.work, places.start, *places.others}
@@ -210,9 +197,9 @@ class Writes:
     @cached_property
     def _cached(self) -> dict[str, list[str]]:
         """The written paths in each cache."""
-        caches, found = self._caches_of(self._tags), dict[str, list[str]]()
-        for path in self._changed:
-            if cache := caches.around(path):
+        found: dict[str, list[str]] = {}
+        for path, cache in self._caches().sort(self._changed, lambda path: path[1:]):
+            if cache:
                 found.setdefault(f"/{cache}", []).append(path)
         return found
 

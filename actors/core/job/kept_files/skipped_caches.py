@@ -35,8 +35,8 @@ class FolderCaches:
 
     def others(self, files: Iterable[WrittenFile]) -> Iterator[WrittenFile]:
         """Yield the files that are in no cache, and measure the caches."""
-        for file in files:
-            if cache := self._caches.around(file.path):
+        for file, cache in self._caches.sort(files, lambda file: file.path):
+            if cache:
                 self._sizes[cache] = self._sizes.get(cache, 0) + file.size_bytes
             else:
                 yield file

@@ -72,10 +72,6 @@ class DockerContents:
         search = Search(folder, Patterns(["."]), hidden, written)
         yield from Matches(self._client, self._id, search).files()
 
-    def has_file(self, path: str) -> bool:
-        """Return whether there is a file or a link at a path."""
-        return self._size_at(path) is not None
-
     def _size_at(self, path: str) -> int | None:
         with suppress(HTTPError):  # Podman can't describe some links
             found = stat_of(self._client, self._id, path)
