@@ -880,7 +880,8 @@ CACHED_BYTES: Final = 128 * 1024 * 1024
 FOLDER_KEEP_S: Final = 24 * 3600
 # How long a working directory is kept if its artifacts could not be collected.
 UNCOLLECTED_KEEP_S: Final = 24 * 3600
-# Folders of cheap failures on one node. Beyond that, the job name with the most loses its oldest.
+# Folders of cheap failures on one node, and as many of other cheap jobs that wrote files. Beyond
+# that, the job name with the most loses its oldest.
 KEPT_FOLDERS: Final = 20
 # The run time from which a job without a checkpoint or a GPU leaves its uncollected files behind.
 COSTLY_WORK_S: Final = 60

@@ -50,7 +50,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     is_superseded: bool = False
     is_file_set: bool = False
     is_second_copy: bool = False  # neither the original nor the last copy
-    is_failure: bool = False  # only for the record of a job or run
+    is_failure: bool = False  # for the record of a job or run, and for a cheap folder
     kept_until_ms: int = 0  # by `jobctl job keep`
 
     @property
@@ -101,8 +101,8 @@ class Rank(NamedTuple):
 def tier_of(result: Result, now_ms: int) -> Tier:
     """Return the tier of a result."""
     worth = worth_of(result, now_ms)
-    may_be_retried = result.is_failure and worth == Worth.CHEAP
-    return Tier(worth, is_last=may_be_retried, is_main_copy=not result.is_second_copy)
+    may_be_wanted = result.is_failure and worth == Worth.CHEAP
+    return Tier(worth, is_last=may_be_wanted, is_main_copy=not result.is_second_copy)
 
 
 def rank_of(tier: Tier, oldest: tuple[int, str], count: int, size_bytes: int | None) -> Rank:

@@ -9,10 +9,6 @@ CODES: Final[dict[str, str]] = {
         "A durable function returned while some of its children were unfinished, so they were "
         "cancelled."
     ),
-    "discarded_files": (
-        "A quick job without `artifacts` wrote files beside the code that you sent, and they were "
-        "deleted with its folder."
-    ),
     "empty_output": "A step or a pipeline's `outputs` use the output of a step that wrote none.",
     "failed_download": "A job didn't succeed, and the files of `--get` couldn't be downloaded.",
     "fresh_start": (

@@ -35,7 +35,9 @@ from actors.model.ids import id_time_ms
 from actors.model.job import TERMINAL, Job
 from actors.model.keeping import FOREVER_MS, Deletion, FolderId, Reason
 
-Limit = Literal["failed", "left", ""]  # `KEPT_FOLDERS`, `LEFT_FOLDERS`, or neither
+# `KEPT_FOLDERS` applies to the cheap failures and, separately, to the other quick attempts, so that
+# neither kind displaces the other. `LEFT_FOLDERS` applies to the folders that are "left".
+Limit = Literal["failed", "quick", "left", ""]
 
 
 class FolderAge(NamedTuple):
@@ -118,9 +120,12 @@ def _group(
     if any(folder.is_uncollected for folder in folders):
         # The folder may have the only copy of the job's artifacts.
         return FolderGroup(folders, job_id, replace(result, is_promised=True), "")
-    if result.is_costly or first.is_left:
+    if result.is_costly or (first.is_left and is_job_folder(first.attempt)):
         return FolderGroup(folders, job_id, result, "left", has_only_sent_files=is_cheap)
-    return FolderGroup(folders, job_id, result, "failed", has_only_sent_files=is_cheap)
+    if first.is_left:
+        return FolderGroup(folders, job_id, result, "quick")
+    failure = replace(result, is_failure=True)
+    return FolderGroup(folders, job_id, failure, "failed", has_only_sent_files=is_cheap)
 
 
 def _job(view: View, job_id: str) -> Job | None:
@@ -186,6 +191,7 @@ def surplus(
         elif worth < Worth.KEPT:
             counted[group.limit].append(group.result)
     excess = beyond(counted["failed"], now_ms, count=limits.KEPT_FOLDERS)
+    excess += beyond(counted["quick"], now_ms, count=limits.KEPT_FOLDERS)
     excess += beyond(counted["left"], now_ms, count=limits.LEFT_FOLDERS)
     by_key = {group.result.key: group for group in groups}
     going.extend((by_key[result.key], "limit") for result in excess)

@@ -17,7 +17,6 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import addresses
-from actors.core.files.volumes import linked_volumes
 from actors.core.job.attempt.launch import with_checkpoint
 from actors.core.job.caching.reuse import without_worker_files
 from actors.core.job.files.moves import awaited_by, keeps_copies
@@ -35,7 +34,7 @@ from actors.core.job.kept_files.artifacts import (
 from actors.core.job.kept_files.folder_fate import (
     folder_fate,
     is_left_in_pool,
-    may_forget_artifacts,
+    needs_directory,
     was_given_up,
 )
 from actors.core.job.origin.run_date import date_of
@@ -78,13 +77,6 @@ class FilesStep(msgspec.Struct, frozen=True):
 
     attempt: str
     step: _Step
-
-
-def needs_directory(spec: JobSpec) -> bool:
-    """Return whether the node prepares a job's working directory, instead of its job supervisor."""
-    if linked_volumes(spec):
-        return True
-    return without_worker_files(spec).needs_files or spec.artifacts is not None or spec.is_resumable
 
 
 class AttemptFiles:
@@ -291,7 +283,7 @@ class AttemptFiles:
         """Return whether the finish has to wait for `keep`."""
         if "keep" in self._done:
             return False
-        if self._spec.checkpoint is not None or may_forget_artifacts(self._spec, exit_, ending):
+        if self._spec.checkpoint is not None:
             return True
         if may_return_its_input(self._spec, ending) or is_left_in_pool(self._spec, exit_, ending):
             return True

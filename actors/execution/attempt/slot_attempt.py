@@ -14,10 +14,11 @@ from actors import addresses
 from actors.core import job
 from actors.core.consumer.input import BatchInput
 from actors.core.job.attempt.launch import ending
+from actors.core.job.kept_files.folder_fate import needs_directory
 from actors.core.store.view import View
 from actors.execution.attempt.attempt_archive import AttemptArchive
 from actors.execution.attempt.attempt_end import AttemptEnd
-from actors.execution.attempt.attempt_files import AttemptFiles, needs_directory
+from actors.execution.attempt.attempt_files import AttemptFiles
 from actors.execution.attempt.attempt_secrets import AttemptSecrets
 from actors.execution.attempt.attempt_supervisor import AttemptSupervisor
 from actors.execution.attempt.finish_route import FinishRoute

@@ -25,7 +25,6 @@ from actors.core.job.files.leftovers import (
     LEFT_IN_POOL,
     UNWRITTEN,
     Tally,
-    discarded_notice,
     own_folder,
     stranded_notice,
 )
@@ -48,7 +47,6 @@ from actors.core.job.kept_files.folder_fate import (
     are_artifacts_saved,
     folder_fate,
     is_left_in_pool,
-    may_forget_artifacts,
     summary_of,
     was_given_up,
     with_recorded_times,
@@ -88,7 +86,6 @@ from actors.runtime import Clock
 
 _log: Final = logging.getLogger(__name__)
 _ALL: Final = (".",)
-_VISIBLE: Final = ("[!._]*",)
 _LINKING_SCHEMA: Final = 12  # an earlier release would let a job write through the links
 _WARNINGS: Final = 3  # about the artifacts of earlier attempts
 
@@ -294,7 +291,7 @@ class AttemptFolders:
                 *await self.path_warnings(attempt, spec),
             )
             return Leftovers(warnings=warnings, has_state=True)
-        left = await self._keep_folders(attempt, spec, exit_, ending, bool(stray_notices))
+        left = await self._keep_folders(attempt, spec, exit_, ending)
         left = await self._with_caches(attempt, spec, exit_, left)
         if stray_notices:
             left = left or Leftovers()
@@ -347,7 +344,7 @@ class AttemptFolders:
             return True
 
     async def _keep_folders(
-        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending, has_strays: bool
+        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
     ) -> Leftovers | None:
         """Keep the folders of an attempt that has ended. Costly work waits for room to do that."""
         if awaited_by(self._view, attempt):
@@ -355,11 +352,9 @@ class AttemptFolders:
         exit_ = with_recorded_times(self._view, attempt, exit_)
         work_ms = work_of(spec, exit_, ending)
         try:
-            if may_forget_artifacts(spec, exit_, ending) and not has_strays:
-                return await self._discarded(attempt, spec, exit_)
             left = Leftovers()
             if not spec.is_resumable and (has_own_folder(spec) or exit_.left_in):
-                left = await self._leave_own(attempt, spec, exit_, ending, has_strays)
+                left = await self._leave_own(attempt, spec, exit_, ending)
             if spec.checkpoint is not None:
                 left = await self._leave_shared(attempt, spec, work_ms, ending, left)
             if exit_.warning:
@@ -371,16 +366,10 @@ class AttemptFolders:
                 raise
             _log.warning("the folder of %s can't be marked as kept: %s", attempt, error.message)
             return None
-        return left if work_ms else None
-
-    async def _discarded(self, attempt: str, spec: JobSpec, exit_: ExitRecord) -> Leftovers | None:
-        """Name the written files in a folder that won't be kept."""
-        await self.kept.take(attempt, exit_.left_in)
-        tally = await self._tally_own(Selection(attempt, _VISIBLE), spec, is_saved=False)
-        if not (tally.files or tally.caches):
-            return None
-        warnings = (discarded_notice(tally),) if tally.files else ()
-        return Leftovers(warnings=warnings, caches=tuple(tally.caches))
+        if work_ms:
+            return left
+        # Nothing records the deletion of a cheap folder, so only its node can say that it is there.
+        return Leftovers(caches=left.caches) if left.caches else None
 
     async def leave_without_slot(self, attempt: str, exit_: ExitRecord) -> None:
         """Keep the folder of an attempt that was given up while this node was stopped."""
@@ -395,12 +384,7 @@ class AttemptFolders:
         await self.old_paths.retire_after(attempt, spec)
 
     async def _leave_own(
-        self,
-        attempt: str,
-        spec: JobSpec,
-        exit_: ExitRecord,
-        ending: Ending,
-        has_strays: bool = False,
+        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
     ) -> Leftovers:
         await self.kept.take(attempt, exit_.left_in)
         warnings, is_carried = [], None
@@ -408,13 +392,11 @@ class AttemptFolders:
             own = Selection(attempt, all_as_collected(spec.artifacts.paths), is_artifacts=True)
             warnings = await self._stranded(own) if ending.artifacts is not None else []
             is_carried = has_ended_cleanly(ending) and await self._carry(own)
-        fate = partial(
-            folder_fate, spec, exit_, ending, is_carried=is_carried, has_strays=has_strays
-        )
+        fate = partial(folder_fate, spec, exit_, ending, is_carried=is_carried)
         stay, tally = fate(), Tally()
         if stay is None or not (stay.is_uncollected or self.kept.keep_ms):
             return Leftovers()
-        if stay.work_ms:
+        if stay.work_ms or not stay.has_failed:
             is_saved = are_artifacts_saved(ending, is_carried)
             tally = await self._tally_own(Selection(attempt, _ALL), spec, is_saved=is_saved)
             stay = fate(has_own_files=bool(tally))

@@ -501,7 +501,7 @@ class KeptFolders:
         groups = await self._groups()
         unmeasured = []
         for group in groups:
-            if group.limit != "failed" and not group.result.is_needed:
+            if group.limit not in ("failed", "quick") and not group.result.is_needed:
                 unmeasured += [folder.attempt for folder in group.folders if not folder.size_bytes]
         if unmeasured:
             for name, size in (await self._measure(unmeasured)).items():

@@ -87,9 +87,8 @@ async def list_job_folders(call: Call[FoldersQuery, None]) -> Reply:
     """List the working directories that nodes keep of a job's attempts.
 
     A folder is kept after a failure or a loss, if a pattern has matched no artifact, or if the
-    artifacts could not be collected. It is also kept if it has uncollected files, and the job has a
-    checkpoint or a GPU, or ran for a minute. A resumable job has one folder, which is listed under
-    its last attempt.
+    artifacts could not be collected. It is also kept if the job wrote other files than its
+    artifacts. A resumable job has one folder, which is listed under its last attempt.
 
     After a restore, an admin also gets the folders that the backup didn't know, or with
     `checkpoint` only such checkpoints. These stay beyond `expires_at`, until you prune them.
@@ -304,8 +303,7 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
         )
     else:
         remedy = (
-            "A node keeps a folder only after a failure or an unmatched pattern, or with the "
-            "uncollected files of a job that has a checkpoint or a GPU, or ran for a minute. It "
+            "A node keeps a folder only after a failure, or for files that aren't artifacts. It "
             "does so for a day by default, and longer for costly work while it has room."
         )
     whose = f"attempt {n} of " if n else ""

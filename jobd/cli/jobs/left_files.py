@@ -103,9 +103,18 @@ def note_left_files(client: Client, job: dict[str, Any]) -> None:
             f"  jobctl job download {hinted_id(client, job['id'])} {flags}",
         )
         mention_tensorboard(job["id"], f" {flags}", left["paths"])
+    if _may_have_unrecorded_folder(job):
+        mention_folder(client, job["id"])
     if caches := job.get("skipped_caches"):
         named = dict.fromkeys(f"{e['path']} ({size_text(e['size_bytes'])})" for e in caches)
         note(f"jobctl: the job's node didn't keep these caches: {', '.join(named)}")
+
+
+def _may_have_unrecorded_folder(job: dict[str, Any]) -> bool:
+    """Only its node knows whether it keeps the files of a quick job."""
+    if job.get("left_files") or "checkpoint" in job.get("spec", {}):
+        return False
+    return job["state"] in ("succeeded", "cancelled")
 
 
 def mention_tensorboard(job_id: str, flags: str, paths: Sequence[str]) -> None:

@@ -139,12 +139,6 @@ def test_credentials_in_env_file(reader, follow):
     follow(f"jobctl run --env-file e -- {check}", store, use)
 
 
-def test_discarded_files(reader, follow):
-    reader.write({"a.sh": "echo 1 >model"})
-    follow("jobctl run --send . -- sh a.sh", adding("--get", "--get model"))
-    assert read(reader, "model") == "1\n"
-
-
 def test_mixed_downloads(reader, follow):
     reader.write({"a.sh": "mkdir -p run; echo $1 >run/best; touch run/epoch-$1"})
     done(reader, "jobctl run --send a.sh --get run -- sh a.sh 1")

@@ -62,7 +62,7 @@ class TestContainers(FolderScenarios):
     in_ci = (
         FolderScenarios.test_the_newest_written_artifact_outlasts_interruptions,
         FolderScenarios.test_sent_files_keep_their_times_and_still_count_as_sent,
-        FolderScenarios.test_a_short_job_names_the_files_that_go_with_its_folder,
+        FolderScenarios.test_a_quick_job_keeps_what_it_wrote,
         FolderScenarios.test_a_resumable_job_continues_in_its_folder,
         FolderScenarios.test_the_place_of_a_secret_is_no_artifact,
     )

@@ -104,10 +104,14 @@ class CodeScenarios:
         way.jobctl("job", "download", job_id, "--folder", "--to", "kept", code=0)
         assert way.read("kept/config", "kept/model/w") == ["job\n", "job\n"]
 
-    def test_cheap_work_names_the_files_that_go_and_leaves_nothing(self, way):
+    def test_cheap_work_keeps_its_folder_only_if_it_wrote_there(self, way):
         assert "warning" not in way.run("true").err
-        assert "with these files: w;" in way.run("touch w").err
         until(lambda: not work_directories(way.node, way.job["id"]))
+        ran = way.run("echo job >w")
+        assert "warning" not in ran.err and "--folder" not in ran.err
+        assert "--folder" in way.jobctl("get", way.job["id"], code=0).err
+        way.jobctl("job", "download", way.job["id"], "--folder", "--to", "kept", code=0)
+        assert way.read("kept/w") == ["job\n"]
 
     def test_a_failure_keeps_what_it_wrote(self, way):
         way.run("echo job >log; exit 3", code=3)

@@ -94,18 +94,26 @@ class FolderScenarios:
         assert kept_files(node, job_id) == {"w": b"new\n"}
 
     @pytest.mark.parametrize("is_cancelled", [False, True])
-    def test_a_short_job_names_the_files_that_go_with_its_folder(self, node, is_cancelled):
-        self.check_discarded_files(node, is_cancelled, **self.code(node, {"code": b""}))
+    def test_a_quick_job_keeps_what_it_wrote(self, node, is_cancelled):
+        self.check_quick_folder(node, is_cancelled, **self.code(node, {"code": b""}))
 
-    def check_discarded_files(self, node, is_cancelled, **spec):
-        job_id = self.submit(node, f"touch model .cache; {WAITS if is_cancelled else ''}", **spec)
+    def check_quick_folder(self, node, is_cancelled, **spec):
+        job_id = self.submit(node, f"echo >.model; {WAITS if is_cancelled else ''}", **spec)
         if is_cancelled:
             until(lambda: "up\n" in log_of(node, job_id))
             node.call("POST", f"/jobs/{job_id}/cancel")
         assert node.ended(job_id)["state"] == ("cancelled" if is_cancelled else "succeeded")
-        (warning,) = node.job(job_id)["file_warnings"]
-        assert "these files: model;" in warning
+        assert (left(node, job_id), node.job(job_id)["file_warnings"]) == ({}, [])
+        assert kept_files(node, job_id)[".model"] == b"\n"
+        node.call("DELETE", f"/jobs/{job_id}")
         until(lambda: not work_directories(node, job_id))
+
+    def test_a_quick_job_keeps_its_folder_only_for_files_beside_its_artifacts(self, node):
+        spec = self.code(node, {"code": b""}) | {"artifacts": ["table"]}
+        with_plot = succeeded(node, self.submit(node, "echo >table; echo >plot", **spec))
+        without = succeeded(node, self.submit(node, "echo >table", **spec))
+        until(lambda: not work_directories(node, without))
+        assert kept_files(node, with_plot)["plot"] == b"\n"
 
     def test_a_job_that_fails_only_for_its_output_keeps_its_folder(self, node):
         script = 'echo >model; truncate -s 65M "$JOBD_OUTPUT"'

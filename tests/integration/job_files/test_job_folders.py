@@ -30,8 +30,8 @@ class TestCommands(FolderScenarios):
         assert kept_files(node, job_id) == {".model": b"model\n"}
 
     @pytest.mark.parametrize("is_cancelled", [False, True])
-    def test_a_short_job_names_the_files_of_its_temporary_directory(self, node, is_cancelled):
-        self.check_discarded_files(node, is_cancelled)
+    def test_a_short_job_keeps_the_files_of_its_temporary_directory(self, node, is_cancelled):
+        self.check_quick_folder(node, is_cancelled)
 
     def test_a_users_own_directory_is_resumed_and_never_freed(self, node, tmp_path):
         spec = {"checkpoint": RESUMABLE, "cwd": str(tmp_path)}

@@ -76,7 +76,7 @@ def test_a_timeout_keeps_the_folder(node, limit):
 
 
 def test_the_failed_tasks_of_a_fan_out_download_into_numbered_folders(node, tmp_path):
-    shell = ": > a; : > b; [ $JOBD_TASK_INDEX = 0 ]"
+    shell = ": > a; [ $JOBD_TASK_INDEX = 0 ] || ! : > b"
     job_id = node.submit(shell=shell, artifacts=["a"], tasks=3, fail_fast=False)
     node.ended(job_id)
     ran = Laptop(node, tmp_path)("job", "download", job_id, "--folder", "b")

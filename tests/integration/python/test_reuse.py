@@ -84,7 +84,7 @@ def test_each_call_has_its_own_log_files_usage_and_outcome(calls):
     assert calls.log("print(1), os.system('echo 2')") == "1\n2\n"
     assert calls.job("object()")["reason"] == "output"
     writer = calls.job("open('left', 'w').close(), os.chdir('/')")
-    assert "these files: left" in calls.node.job(writer["id"])["file_warnings"][0]
+    assert calls.node.call("GET", f"/jobs/{writer['id']}/folders")["items"]
     assert calls.value("os.listdir()") == ["main.py"]
     assert calls.value("loop_id()") == calls.value("loop_id()")
     jobs = [calls.job(text)["id"] for text in ("sum(range(10**7))", "0")]

@@ -19,7 +19,7 @@ from actors.core.retention.folder_limits import (
 )
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ExitRecord
-from actors.core.worth import Worth, worth_of
+from actors.core.worth import Worth, in_order, worth_of
 from actors.errors import Conflict
 from actors.model import keys
 from actors.model.cause import Cause
@@ -104,6 +104,23 @@ def test_quick_failures_displace_only_each_other(given):
     model = ended(given, "train", 1, work_ms=61_000)
     typos = [ended(given, "train", ms) for ms in (2, 3, 4)]
     assert going(given, [model, *typos]) == [(typos[0].job_id, "limit")]
+
+
+@pytest.mark.limits(KEPT_FOLDERS=1)
+def test_quick_successes_and_quick_failures_do_not_displace_each_other(given):
+    plots = [ended(given, "plot", ms, is_left=True) for ms in (1, 4)]
+    typos = [ended(given, "backup", ms) for ms in (2, 3)]
+    gone = going(given, [*plots, *typos])
+    assert gone == [(typos[0].job_id, "limit"), (plots[0].job_id, "limit")]
+
+
+def test_the_folder_of_a_quick_success_gives_way_before_that_of_a_failure(given):
+    typo, plot = (
+        ended(given, "a", 1, size_bytes=9),
+        ended(given, "b", 2, is_left=True, size_bytes=1),
+    )
+    results = [group.result for group in groups_of(given.state, NODE, [typo, plot], DEFAULT)]
+    assert [each.key for each in in_order(results, 0, by_size=True)] == [plot.attempt, typo.attempt]
 
 
 def test_no_size_deletes_a_promised_folder(given):

@@ -27,7 +27,6 @@ from actors.core.job.kept_files.folder_fate import (
     Stay,
     folder_fate,
     is_left_in_pool,
-    may_forget_artifacts,
     was_given_up,
     with_recorded_times,
 )
@@ -138,24 +137,35 @@ NO_FILES, CARRIED, NOT_CARRIED = (
         "costly work that wrote nothing": (ended(ms=MINUTE), NO_FILES, GOES),
         "a costly failure that wrote nothing": (ended("failure", MINUTE), NO_FILES, AS_FAILURE),
         "a suspended function runs again": (ended("suspension", MINUTE), {}, GOES),
-        "a notice points to stray files": (ended(), {"has_strays": True}, FOR_A_LOOK),
-        "all artifacts were collected": (collected(files=SENT), {}, GOES),
+        "a quick job wrote only artifacts": (collected(files=SENT), NO_FILES, GOES),
+        "a quick job wrote more than artifacts": (collected(), {}, FOR_A_LOOK),
+        "a quick job wrote beside its code": (ended(files=SENT), {}, FOR_A_LOOK),
+        "so did a cancelled job": (ended("cancel", files=SENT), {}, FOR_A_LOOK),
+        "and a function": (ended(files=SENT, type="python", backend=FUNCTION), {}, FOR_A_LOOK),
+        "a quick job wrote in a temporary folder": (ended(left_in="/t"), {}, FOR_A_LOOK),
+        "a quick job only read its code": (ended(files=SENT), NO_FILES, GOES),
+        "a cancel came before the start": (ended("cancel", files=SENT, started_ms=0), {}, GOES),
+        "the next attempt writes the files again": (ended("drain", files=SENT), {}, GOES),
         "costly work wrote only artifacts": (collected(ms=MINUTE), NO_FILES, GOES),
         "costly work wrote more than artifacts": (collected(ms=MINUTE), {}, AS_COSTLY),
         "a pattern matched nothing": (collected(saved=PARTLY_MATCHED), {}, AS_FAILURE),
         "only a sent folder matched": (collected(saved=ONLY_FOLDERS, files=SENT), {}, AS_FAILURE),
-        "the job made an empty folder": (collected(saved=ONLY_FOLDERS), {}, GOES),
+        "the job made an empty folder": (collected(saved=ONLY_FOLDERS), NO_FILES, GOES),
         "costly files were skipped": (
             collected(ms=MINUTE, saved=WITH_SKIPPED),
             NO_FILES,
             FOR_A_LOOK,
         ),
-        "cheap files were skipped": (collected(saved=WITH_SKIPPED), {}, GOES),
+        "cheap files were skipped": (collected(saved=WITH_SKIPPED), NO_FILES, GOES),
         "a failure whose artifacts were collected": (collected("failure"), {}, AS_FAILURE),
         "a failure whose artifacts were not": (collected("failure", saved=None), {}, AS_ONLY_COPY),
         "nor those of a cancelled job": (collected("cancel", saved=None), {}, AS_ONLY_COPY),
         "a drained attempt has no artifacts yet": (collected("drain", saved=None), {}, GOES),
-        "the job folder has its artifacts": (collected("cancel", saved=None), CARRIED, GOES),
+        "the job folder has its artifacts": (
+            collected("cancel", saved=None),
+            CARRIED | NO_FILES,
+            GOES,
+        ),
         "they didn't reach the job folder": (
             collected("drain", saved=None),
             NOT_CARRIED,
@@ -171,29 +181,6 @@ NO_FILES, CARRIED, NOT_CARRIED = (
 )
 def test_the_fate_of_a_folder(attempt, facts, fate):
     assert folder_fate(*attempt, **facts) == fate
-
-
-@table(
-    {
-        "a quick command with sent code": (ended(files=SENT), True),
-        "a quick script": (ended(files=SENT, type="python"), True),
-        "a cancelled job": (ended("cancel", files=SENT), True),
-        "a temporary folder with files": (ended(left_in="/t"), True),
-        "nothing was sent or left": (ended(), False),
-        "a function returns its result": (
-            ended(files=SENT, type="python", backend=FUNCTION),
-            False,
-        ),
-        "so does a module": (ended(files=SENT, type="wasm"), False),
-        "the job has artifacts": (collected(files=SENT), False),
-        "the files stay in its cwd": (ended(files=SENT, cwd="/srv"), False),
-        "it was cancelled before it started": (ended("cancel", files=SENT, started_ms=0), False),
-        "the next attempt writes them again": (ended("drain", files=SENT), False),
-        "costly work keeps its folder": (ended(ms=MINUTE, files=SENT), False),
-    }
-)
-def test_who_is_warned_of_discarded_files(attempt, is_warned):
-    assert may_forget_artifacts(*attempt) is is_warned
 
 
 def in_pool(how="success", ms=1000, **fields):

@@ -204,7 +204,14 @@ USED = replace(JOB_FOLDER, work_ms=HOUR)
     {
         "a cheap failure": (job("failed"), OWN_FOLDER, DAY, CHEAP, "failed"),
         "costly work": (job(), TRAINED, DAY, COSTLY_RESULT, "left"),
-        "left files don't displace failures": (job(), marker(is_left=True), DAY, CHEAP, "left"),
+        "left files don't displace failures": (job(), marker(is_left=True), DAY, CHEAP, "quick"),
+        "a job folder without work": (
+            SUCCESS,
+            replace(JOB_FOLDER, used_by=ATTEMPT, is_left=True),
+            DAY,
+            CHEAP,
+            "left",
+        ),
         "its record has gone": ({}, TRAINED, DAY, ON_TIME, "left"),
         "the only copy of cheap artifacts": (
             job("failed"),

@@ -12,7 +12,6 @@ import pytest
 from actors import limits
 from actors.backends.job_supervisor.containers.tags import replaced_by_pull
 from actors.core.dag.wait import skip_lost_events
-from actors.core.files.kept import WrittenFile
 from actors.core.health.empty_results import empty_artifacts
 from actors.core.history.history import EndedJob
 from actors.core.job import Ending
@@ -24,7 +23,7 @@ from actors.core.job.kept_files.artifacts import Collected, with_artifacts
 from actors.core.job.kept_files.skipped_caches import volume_advice
 from actors.core.job.kept_files.stray_files import stray_notice
 from actors.core.job.stopping.stop_reasons import DRAINED
-from actors.core.notice_codes import CODES, SECTIONS, jobs
+from actors.core.notice_codes import CODES, RETIRED, SECTIONS, jobs
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import SHUTDOWN, ExitRecord
 from actors.core.text import stored_notices
@@ -91,19 +90,12 @@ def idles_on_its_gpu(node, attempt):
     node.end(attempt, SUCCESS)
 
 
-def _model():
-    tally = leftovers.Tally()
-    tally.count([WrittenFile("model.pt", 1, 1)])
-    return tally
-
-
 # Each row ends an attempt as its slot would. The sentences are those that 0.7.0 stores.
 FINISHED = {
     "abandoned_children": ends(
         detail="warning: the function returned before these children had finished, so they were "
         "cancelled: mail; call result() or cancel() on each call"
     ),
-    "discarded_files": leaves(leftovers.discarded_notice(_model())),
     "fresh_start": has_record(fresh_start=FreshStart(0, 2, "cloud", "pc", False)),
     "left_usual_node": has_record(move_warning="the job names /srv, but ran on node cloud"),
     "mixed_datasets": ends(
@@ -549,7 +541,7 @@ def test_the_list_is_bounded(served, jobctl):
 
 def test_a_run_keeps_its_notices_without_its_jobs_and_in_the_history(served):
     work = KINDS["item"](served, JOB)
-    finish(served, FINISHED["discarded_files"])
+    finish(served, FINISHED["stranded_artifacts"])
     before = listed(served, work)
     for key, _ in list(served.node.state.scan(keys.JOBS)):
         evict_keys(served, keys.last(key), [key])
@@ -561,7 +553,7 @@ def test_a_narrow_token_gets_only_the_notices_of_work_that_it_can_read(served):
     others = KINDS["sub-run"](served, JOB)
     token = served.api("POST", "/tokens", {"name": "shop", "only": ["pipeline/work"]}).json["token"]
     run_id = served.api("POST", "/pipelines/work/trigger", {}, token=token).json["run_id"]
-    finish(served, FINISHED["discarded_files"])
+    finish(served, FINISHED["stranded_artifacts"])
     served.do(settle, served.node)
     assert served.api("GET", others.path, token=token).status == 404
     own = served.api("GET", f"/runs/{run_id}", token=token).json
@@ -585,7 +577,7 @@ def test_each_code_is_explained_once_and_none_exists_only_as_a_phrase():
     written = {code for path in sources for code in _literal_codes(path)}
     unexplained = sorted(written - CODES - {""})
     assert not unexplained, f"Explain {unexplained} in a module of actors/core/notice_codes."
-    only_phrases = set(stored_notices._CODES_BY_WORDS.values()) - written
+    only_phrases = set(stored_notices._CODES_BY_WORDS.values()) - written - RETIRED
     assert not only_phrases, f"store a Notice for {sorted(only_phrases)}, not only a sentence"
     repeated = [code for code in CODES if sum(code in each for each in SECTIONS.values()) > 1]
     assert not repeated, f"Explain {repeated} in only one module of actors/core/notice_codes."

@@ -82,16 +82,6 @@ class Tally:
         return tuple(map(shown_path, paths))
 
 
-def discarded_notice(tally: Tally) -> Notice:
-    """Return the notice about the written files of a short job."""
-    return Notice(
-        "discarded_files",
-        "the job's temporary working directory was deleted with these files: "
-        f"{named_paths(tally.paths, tally.files)}",
-        "to keep them, use `artifacts` or --get",
-    )
-
-
 def unreplaced_notice(paths: Sequence[str]) -> Notice:
     """Return the notice about sent files that the job had written itself."""
     return Notice(

@@ -1,7 +1,7 @@
 """Decide until when a node keeps a folder. `actors/core/files/kept.py` describes the two kinds.
 
 An attempt's folder stays after a failure or a loss, or if a pattern matched no artifact. Any other
-folder in which costly work has written files is *left* for the same time. A folder with uncollected
+folder in which a job has written files is *left* for the same time. A folder with uncollected
 artifacts may be their only copy, so it stays for at least a day.
 
 Nobody can read a folder while its machine sleeps or its node is stopped, so that time postpones the

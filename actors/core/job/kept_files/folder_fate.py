@@ -9,6 +9,8 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from actors.core.files.volumes import linked_volumes
+from actors.core.job.caching.reuse import without_worker_files
 from actors.core.job.finish import Ending
 from actors.core.job.kept_files.artifacts import has_artifacts, has_own_folder, has_record, work_of
 from actors.core.job.stopping.stop_reasons import TOTAL_TIMEOUT
@@ -36,13 +38,11 @@ def folder_fate(
     *,
     is_carried: bool | None = None,
     has_own_files: bool = True,
-    has_strays: bool = False,
 ) -> Stay | None:
     """Return the terms on which the folder of an ended attempt stays, or None if it may go.
 
     `is_carried` says whether its artifacts have reached the job folder, if they had to.
     `has_own_files` is false once a search has found no written file that exists nowhere else.
-    With `has_strays`, a notice tells the user to fetch files from it.
     """
     has_folder = has_own_folder(spec) or bool(exit_.left_in)
     if not has_folder or exit_.reason == "spawn":
@@ -56,24 +56,28 @@ def folder_fate(
             return Stay(work_ms, has_failed=True, is_uncollected=True)
     if work_ms and has_own_files:
         return Stay(work_ms, has_failed)
-    if needs_a_look or has_failed or has_strays:
+    if needs_a_look or has_failed:
         return Stay(0, has_failed)
+    if has_own_files and _may_have_left_files(spec, exit_, ending):
+        return Stay(0, has_failed=False)
     if work_ms and ending.artifacts is not None and ending.artifacts.skipped:
         return Stay(0, has_failed)
     return None
 
 
-def may_forget_artifacts(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
-    """Return whether to warn a job without artifacts of the files that go with its folder."""
-    if spec.artifacts is not None or not has_own_folder(spec):
-        return False
-    is_program = spec.type in ("command", "container", "python") and "function" not in spec.backend
-    may_have_files = bool(exit_.left_in) or (is_program and bool(spec.start_files))
-    if not may_have_files or not exit_.started_ms:
-        return False
+def _may_have_left_files(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
+    """Return whether the folder of a quick attempt is worth a search for written files."""
     if ending.outcome not in ("succeeded", "cancelled"):  # a repetition writes them again
         return False
-    return folder_fate(spec, exit_, ending) is None
+    # A job supervisor hands over its temporary directory only if that has files.
+    return bool(exit_.started_ms) and (bool(exit_.left_in) or needs_directory(spec))
+
+
+def needs_directory(spec: JobSpec) -> bool:
+    """Return whether the node prepares a job's working directory, instead of its job supervisor."""
+    if linked_volumes(spec):
+        return True
+    return without_worker_files(spec).needs_files or spec.artifacts is not None or spec.is_resumable
 
 
 def is_left_in_pool(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
