@@ -210,8 +210,7 @@ class FolderContents:
     @refusing(_WHAT)
     def given_paths(self, folder: str) -> list[str]:
         """Return the paths in a folder on or above which the tag of a cache doesn't count."""
-        directory = self._work.path(folder)
-        return [*read_sent(directory).files, *read_cache_report(directory).void_tags]
+        return list(read_sent(self._work.path(folder)).files)
 
     def skipped_caches(self, attempt: str) -> Sequence[SkippedCache]:
         """Return the caches that weren't copied out of an attempt's container."""

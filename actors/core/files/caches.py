@@ -56,7 +56,7 @@ class Caches:
     def __init__(
         self, files: Iterable[str], own: Iterable[str] = (), artifacts: Iterable[str] = ()
     ) -> None:
-        self._tagged = {posixpath.dirname(path) for path in files if is_cache_tag(path)} - {""}
+        self._tagged = {posixpath.dirname(path) for path in files if is_cache_tag(path)}
         self._own = {folder for path in own for folder in _down_to(path)} if self._tagged else set()
         self._artifacts = Patterns(artifacts)
         self._hidden = set(filter(self._may_go, filter(self._is_hidden, self._tagged)))
@@ -67,7 +67,8 @@ class Caches:
         return any(posixpath.basename(path).startswith(".") for path in others)
 
     def _may_go(self, folder: str) -> bool:
-        return folder not in self._own and not self._artifacts.may_cover_inside(folder)
+        is_own = not folder or folder in self._own
+        return not is_own and not self._artifacts.may_cover_inside(folder)
 
     def sort(
         self, files: Iterable[_File], path_of: Callable[[_File], str]
@@ -75,6 +76,7 @@ class Caches:
         """Yield each of the job's written files with the outermost cache around it, or with "".
 
         Hugging Face's files come last, because their cache is a folder without any other file.
+        A tag in no cache is left out, because it is no result either.
         """
         if not self._tagged:
             yield from ((file, "") for file in files)
@@ -91,13 +93,15 @@ class Caches:
                 mixed.update(_down_to(posixpath.dirname(path)))
                 yield file, ""
         for file, folders in fetched:
-            yield file, next((e for e in folders if e not in mixed and self._may_go(e)), "")
+            cache = next((e for e in folders if e not in mixed and self._may_go(e)), "")
+            if cache or not is_cache_tag(path_of(file)):
+                yield file, cache
 
     def _hub_folders_around(self, path: str) -> list[str]:
         """Return the folders around a file of Hugging Face, from the tagged one inward."""
-        folders = list(_down_to(posixpath.dirname(path)))
+        folders = ["", *_down_to(posixpath.dirname(path))]
         for depth, folder in enumerate(folders):
-            if folder in self._tagged and _HUB_FILE.fullmatch(path, len(folder) + 1):
+            if folder in self._tagged and _HUB_FILE.fullmatch(path[len(folder) :].lstrip("/")):
                 return folders[depth:]
         return []
 

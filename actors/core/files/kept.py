@@ -85,10 +85,9 @@ class WrittenFile(NamedTuple):
 
 
 class CacheReport(msgspec.Struct, frozen=True):
-    """The caches that weren't copied out of a container, and the copied tags, which don't count."""
+    """The caches that weren't copied out of a container."""
 
     skipped: tuple[SkippedCache, ...] = ()
-    void_tags: tuple[str, ...] = ()  # beside the job's code, by their paths in the kept folder
 
 
 class Selection(msgspec.Struct, frozen=True):

@@ -121,7 +121,7 @@ def test_a_download_names_the_files_whose_names_are_not_utf8(
 def test_a_tag_on_the_directory_or_above_an_artifact_hides_nothing(costly_node):
     script = "mkdir -p /out/m; touch CACHEDIR.TAG w /out/CACHEDIR.TAG /out/m/w /out/state"
     job = ended(costly_node, script, cwd="/app/src", artifacts=["/out/m"])
-    paths = {"app/src/CACHEDIR.TAG", "app/src/w", "out/CACHEDIR.TAG", "out/state"}
+    paths = {"app/src/w", "out/state"}
     assert kept_files(costly_node, job["id"]).keys() == {f"jobd-container/{e}" for e in paths}
     assert job["skipped_caches"] == []
 

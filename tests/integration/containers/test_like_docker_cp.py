@@ -83,7 +83,7 @@ SAMPLE = [("volume, --get", "crash"), ("image", "cancellation"), ("resumable", "
 
 def is_exempt(path: str, shape: Shape) -> bool:
     """Say whether a file is in a system folder or a cache, as `reference/containers.md` has it."""
-    if re.search(r"/(hf|\.venv)/", path):
+    if re.search(r"/(hf|\.venv)/|/CACHEDIR\.TAG", path):
         return True
     if path.endswith(("/odd/up", "/odd/far")):  # no download writes a link that leaves its folder
         return True
@@ -189,7 +189,7 @@ def test_the_same_files(name, ending, engine, costly_node, tmp_path):
     if ending == "success" and "model/" in shape.flags:  # a success keeps no second copy
         kept |= {f"jobd-container/app/{p}": data for p, data in artifacts(pc, job["id"]).items()}
     if name in ("sent", "resumable"):  # the working directory stays as it is
-        is_other = re.compile(r"(hf|\.venv)/|train\.sh|Dockerfile").match
+        is_other = re.compile(r"(hf|\.venv)/|train\.sh|Dockerfile|CACHEDIR").match
         kept = {path: data for path, data in kept.items() if not is_other(path)}
     else:
         skipped = {each["path"] for each in job["skipped_caches"]}

@@ -89,7 +89,7 @@ def test_fetched_files_are_no_cache_without_their_tag():
 )
 def test_no_cache_contains_a_file_of_the_job(mine):
     found = caches_of(in_models(mine))
-    assert (found[f"models/{mine}"], found["models/CACHEDIR.TAG"]) == ("", "")
+    assert (found[f"models/{mine}"], found.get("models/CACHEDIR.TAG")) == ("", None)
     assert not any(f"models/{mine}".startswith(f"{cache}/") for cache in found.values())
     assert found[f"models/{REPO}/refs/main"].startswith(f"models/{REPO}")
 
@@ -97,7 +97,11 @@ def test_no_cache_contains_a_file_of_the_job(mine):
 @pytest.mark.parametrize(("own", "artifacts"), [(["models/sent"], []), ([], ["models/tuned"])])
 def test_a_folder_with_sent_files_or_artifacts_loses_only_the_fetched_ones(own, artifacts):
     entries = {f"models/{name}" for name in (".locks", REPO, "datasets--squad", "blobs")}
-    assert set(caches_of(in_models(), own, artifacts).values()) == {"", *entries}
+    assert set(caches_of(in_models(), own, artifacts).values()) == entries
+
+
+def test_the_top_is_no_cache_even_if_it_has_only_fetched_files():
+    assert set(caches_of(FETCHED).values()) == {".locks", REPO, "datasets--squad", "blobs"}
 
 
 def test_fetched_files_that_you_asked_for_are_no_cache():

@@ -70,9 +70,9 @@ class Exited:
 
 
 def test_a_costly_container_keeps_its_model_but_neither_its_system_nor_its_caches(tmp_path):
-    models = {"/app/model", "/app/CACHEDIR.TAG", "/tmp/model", "/out/CACHEDIR.TAG", "/out/model"}
+    models = {"/app/model", "/tmp/model", "/out/model"}
     caches = {"/app/.uv/CACHEDIR.TAG", "/app/.uv/a", "/root/.cache/hf/CACHEDIR.TAG"}
-    caches.add("/out/models--a/refs/main")
+    caches |= {"/app/CACHEDIR.TAG", "/out/CACHEDIR.TAG", "/out/models--a/refs/main"}
     places = Places(start="/app", others=("/app",), keeps_all=True)
     writes = Writes(Exited({*models, *caches, "/etc/a"}), tmp_path, places, Outcome())
     (search,) = writes.searches()
@@ -88,7 +88,6 @@ def test_the_files_beside_built_code_keep_their_paths_and_get_no_second_copy(tmp
     writes = Writes(Exited(paths), tmp_path, places, Outcome())
     code, rest = writes.searches()
     assert (code.base, code.into, rest.written.changed) == ("/app", "", {"/output/model"})
-    assert writes.report().void_tags == ("src/CACHEDIR.TAG",)
 
 
 @pytest.mark.parametrize(("keeps_all", "is_costly"), [(False, True), (True, False)])

@@ -195,28 +195,29 @@ class Writes:
         return Caches((tag[1:] for tag in tags), own, artifacts)
 
     @cached_property
-    def _cached(self) -> dict[str, list[str]]:
-        """The written paths in each cache."""
+    def _by_cache(self) -> dict[str, list[str]]:
+        """The written paths in each cache. All others are under "/"."""
         found: dict[str, list[str]] = {}
         for path, cache in self._caches().sort(self._changed, lambda path: path[1:]):
-            if cache:
-                found.setdefault(f"/{cache}", []).append(path)
+            found.setdefault(f"/{cache}", []).append(path)
         return found
 
     @cached_property
+    def _cached(self) -> dict[str, list[str]]:
+        return {cache: paths for cache, paths in self._by_cache.items() if cache != "/"}
+
+    @cached_property
     def _uncached(self) -> frozenset[str]:
-        return self._changed.difference(*self._cached.values())
+        return frozenset(self._by_cache.get("/", ()))
 
     def report(self) -> CacheReport:
-        """Measure the caches for a bounded time, and list the tags that don't count."""
+        """Measure the caches for a bounded time."""
         until_s = time.monotonic() + limits.LEFT_FILES_SEARCH_S
         skipped = tuple(
             SkippedCache(cache, self._contents.size_of(cache, paths, self._node_mounts, until_s))
             for cache, paths in sorted(self._cached.items(), key=lambda each: len(each[1]))
         )
-        void = self._uncached.intersection(self._tags) if self._code else ()
-        beside_code = (tag for tag in void if is_within(tag, [self._code]))
-        return CacheReport(skipped, tuple(posixpath.relpath(e, self._code) for e in beside_code))
+        return CacheReport(skipped)
 
 
 def _takes(search: Search, path: str) -> bool:
