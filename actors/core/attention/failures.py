@@ -10,7 +10,6 @@ from actors.core.attention.item import Item
 from actors.core.attention.same_work import as_text, descriptions_of
 from actors.core.attention.seen import is_seen
 from actors.core.health.apps import app_of
-from actors.core.health.empty_results import empty_upload
 from actors.core.health.origin import origin_of
 from actors.core.health.results import is_inconclusive, result_of
 from actors.core.health.subjects import notifies, subject_name
@@ -23,7 +22,7 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthFinding, HealthRecord, shortened
 from actors.model.job import Job
-from actors.model.run import RUN_SUCCEEDED, Run
+from actors.model.run import Run
 from actors.model.spec import JobSpec
 from actors.model.unprocessed import UNPROCESSED_SCHEMA
 
@@ -83,34 +82,20 @@ class PastFailures:
             is_recent = failure.finding.at_ms > self._from_ms
             if is_recent and not self._is_dealt_with(key, failure.input):
                 same_input = (subject, failure.input) if failure.input else (key,)
-                same_work = self._same_as_success(key) or (same_input,)
-                found = _Failure(subject, "", failure.input, failure.finding, same_work)
+                found = _Failure(subject, "", failure.input, failure.finding, (same_input,))
                 self._failures.setdefault(key, found)
 
     def _is_dealt_with(self, key: str, own_input: str) -> bool:
         """An event or a backfill's day is still unprocessed, even if you have watched it fail."""
         return not own_input and is_seen(self._view, key)
 
-    def _same_as_success(self, key: str) -> tuple[object, ...]:
-        """Let a repeat repair work that has succeeded, but was recorded for its empty upload."""
-        entry = self._view.get(key)
-        work = entry.record if entry is not None else None
-        if not isinstance(work, Job | Run) or work.state not in RUN_SUCCEEDED:
-            return ()
-        if isinstance(work, Run):
-            return self._same_work(key, work, None)
-        self.job_names.add(work.name)
-        spec = self._view.get(keys.spec(keys.last(key)))
-        return self._same_work(key, work, spec.record if spec is not None else None)
-
     def add_success(self, key: str, work: Job | Run, spec: JobSpec | None = None) -> None:
         """Take a successful job with its spec, or a successful run."""
         if work.since_ms <= self._from_ms or _is_part(work):
             return
-        if not empty_upload(self._view, key):  # which its health record lists as a failure
-            self._note_original(key, work)
-            for each in self._first(key), *self._same_work(key, work, spec):
-                self._successes[each] = max(work.since_ms, self._successes.get(each, 0))
+        self._note_original(key, work)
+        for each in self._first(key), *self._same_work(key, work, spec):
+            self._successes[each] = max(work.since_ms, self._successes.get(each, 0))
 
     def items(self) -> Iterator[Item]:
         """Yield an item for each definition, and for each name of plain jobs."""

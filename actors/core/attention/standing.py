@@ -7,7 +7,6 @@ from typing import Final
 
 from actors.core.attention.item import Item
 from actors.core.health.assess import schedule_of
-from actors.core.health.empty_results import empty_artifacts
 from actors.core.health.skipped_days import backfill_advice, skipped_days
 from actors.core.health.subjects import subject_name
 from actors.core.store.view import View
@@ -51,20 +50,6 @@ def standing_problem(view: View, subject: str, health: HealthRecord) -> Item | N
     if problem == health.last:  # the latest of its failures
         return item._replace(since_ms=problem.at_ms, failures=health.failures)
     return item._replace(since_ms=health.since_ms or problem.at_ms)
-
-
-def empty_success(view: View, subject: str, health: HealthRecord, from_ms: int) -> Item | None:
-    """Return a warning if a definition's latest run has recently succeeded without its files."""
-    if keys.kind(subject) not in ("schedule", "trigger", "pipeline"):
-        return None
-    last = health.last
-    if last is None or last.state != "succeeded" or last.at_ms <= from_ms:
-        return None
-    detail = empty_artifacts(view, last.work)
-    if not detail:
-        return None
-    name = subject_name(view, subject)
-    return Item(subject, name, "left no files", detail, last.at_ms, "warning", last.work)
 
 
 def rejected_request(key: str, trigger: TriggerRecord, from_ms: int) -> Item | None:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import islice
-from typing import Any, Final
+from typing import Any
 
 import msgspec
 
@@ -13,7 +12,6 @@ from actors.core.dag.missing_values import gaps_in_text, with_warnings
 from actors.core.dag.notices import with_notices
 from actors.core.dag.states import move_run
 from actors.core.dag.template import TemplateError
-from actors.core.dag.unmatched_notes import notes_of_run
 from actors.core.dag.values import Values
 from actors.core.dag.verdict import verdict
 from actors.core.job.usual_node.learning import record_success
@@ -24,7 +22,6 @@ from actors.errors import Busy, TooLarge
 from actors.model import keys
 from actors.model.run import RUN_SUCCEEDED, RunState
 
-_NOTES: Final = 8
 _WORDS: dict[RunState, str] = {
     "succeeded": "completed",
     "succeeded_with_warnings": "completed",
@@ -49,10 +46,6 @@ def end_run(draft: Draft) -> None:
             state, reason, detail = "failed", "outputs", str(error)
         except (Busy, TooLarge) as error:
             state, reason, detail = "failed", "outputs", error.message
-    if state in RUN_SUCCEEDED:
-        steps = {name: draft.steps[name] for name in draft.plan.graph.nodes}
-        notes = islice(notes_of_run(draft.view, draft.run_id, steps), _NOTES)
-        detail = "; ".join(filter(None, (detail, *notes)))
     if run.node and state in RUN_SUCCEEDED:
         held = combined(held, record_success(draft.view, keys.pipeline(run.pipeline), run.node))
     if run.slot:

@@ -12,7 +12,6 @@ from actors.core.dag.standing import Census
 from actors.core.dag.states import move_step
 from actors.core.dag.step_start import needed_of
 from actors.core.dag.stored_steps import stored_steps
-from actors.core.dag.unmatched_notes import note_of_job, note_of_map
 from actors.core.dag.verdict import why_it_ended
 from actors.core.dag.wait import awaited
 from actors.core.job.output import output_notice
@@ -45,8 +44,6 @@ def _by_job(view: View, step: Step, now_ms: int) -> Step | None:
         return None
     state: StepState = job.state if job.state in ("succeeded", "cancelled") else "failed"
     detail = failure_text(job) if state == "failed" else job.detail
-    if state == "succeeded" and (job.tasks > 1 or job.reason == CACHED):  # no attempt's detail
-        detail = "; ".join(filter(None, (detail, note_of_job(view, step.job))))
     if warning := output_notice(view, step.job, job):
         step = replace(step, warnings=bounded(view, (*step.warnings, warning)))
     return _finish(step, state, now_ms, job.reason, detail)
@@ -122,8 +119,6 @@ def end_of_map(draft: Draft, name: str, step: Step, *, stopped: bool) -> Step | 
     if state == "failed" and census.failed is not None:
         index, first = census.failed
         detail = f"{detail}; item {index}: {why_it_ended(first)}"
-    if state == "succeeded" and (note := note_of_map(draft.view, draft.run_id, name)):
-        detail = f"{detail}; {note}"
     if census.warnings is not None:
         index, warnings = census.warnings
         of_item = (

@@ -35,7 +35,6 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.health.apps import failed_deploy, result_of_call
 from actors.core.health.delays import behind_waiters, delay_of, has_slept, with_obstacle
-from actors.core.health.empty_results import empty_upload
 from actors.core.health.failed_days import failed_days
 from actors.core.health.origin import REGULAR, Origin, origin_of
 from actors.core.health.results import is_inconclusive, listed, result_of, with_log
@@ -246,11 +245,7 @@ def _result(view: View, subject: str, key: str, work: Job | Run) -> _Result | No
         return (finding, Origin(True, f"a call of {work.name}")) if finding else None
     if key != subject and is_inconclusive(view, key, work):
         return None
-    result = result_of(view, key, work)
-    is_saved_work = key != subject
-    if is_saved_work and result.state == "succeeded" and (problem := empty_upload(view, key)):
-        result = replace(result, state="failed", detail=problem)
-    return result, origin_of(view, key, work.cause)
+    return result_of(view, key, work), origin_of(view, key, work.cause)
 
 
 def _counted(

@@ -10,6 +10,7 @@ Rules:
 - The job finishes, under `at(job)`, when no task is open and either all tasks exist or a stop or
   cancel ended their creation. In the second case the next task must be `absent`, because a stale
   `Census` may miss the newest tasks.
+- If enough tasks have succeeded, but none has a result that the job needs, the job fails.
 """
 
 from __future__ import annotations
@@ -17,9 +18,10 @@ from __future__ import annotations
 import msgspec
 
 from actors import limits
+from actors.core.job.kept_files.missing_results import why_fan_out_fails
 from actors.core.job.states import first, move
 from actors.core.job.stopping.stop_reasons import EXPIRED, TOTAL_TIMEOUT, cancel_text
-from actors.core.job.work import Work, load_job, put
+from actors.core.job.work import Work, brief, load_job, put
 from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import View
 from actors.model import keys
@@ -75,7 +77,7 @@ def advance(view: View, job_id: str, now_ms: int, members: Census | None = None)
         txn = _cancel_members(view, work, now_ms)
         if txn is not None or counted.open:
             return txn
-        return _end(work, counted, now_ms)
+        return _end(view, work, counted, now_ms)
     failed = counted.made - counted.open - counted.of("succeeded")
     if spec.fail_fast and counted.open and failed > spec.tasks - spec.needed:
         stop = msgspec.structs.replace(work.job, stop=True)
@@ -83,7 +85,7 @@ def advance(view: View, job_id: str, now_ms: int, members: Census | None = None)
     if counted.made < spec.tasks:
         room = (spec.parallelism or spec.tasks) - counted.open
         return _make_members(work, counted.made, room, now_ms) if room > 0 else None
-    return None if counted.open else _end(work, counted, now_ms)
+    return None if counted.open else _end(view, work, counted, now_ms)
 
 
 def _make_members(work: Work, made: int, room: int, now_ms: int) -> Txn:
@@ -116,13 +118,13 @@ def _cancel_members(view: View, work: Work, now_ms: int) -> Txn | None:
     return Txn(tuple(checks), tuple(ops), tuple(events), now_ms) if ops else None
 
 
-def _end(work: Work, members: Census, now_ms: int) -> Txn:
+def _end(view: View, work: Work, members: Census, now_ms: int) -> Txn:
     """Decide how the job ends. A cancel counts only if it kept a task from its own end."""
     spec, succeeded = work.spec, members.of("succeeded")
     cut_short = members.made < spec.tasks or members.of("cancelled") > 0
     detail = f"{succeeded} of {spec.tasks} tasks succeeded, {spec.needed} needed"
     if not cut_short and succeeded >= spec.needed:
-        job = move(work.job, "succeed", "succeeded", now_ms=now_ms, reason="tasks", detail=detail)
+        job = _end_by_results(view, work, detail, now_ms)
     elif work.job.cancel_ms and cut_short:
         job = _end_as_asked(work.job, now_ms)
     else:
@@ -131,6 +133,12 @@ def _end(work: Work, members: Census, now_ms: int) -> Txn:
     if members.made < spec.tasks:
         checks = (*checks, absent(keys.task(work.job_id, members.made)))
     return Txn(checks, (put(work.key, job),), (work.ended(job),), now_ms)
+
+
+def _end_by_results(view: View, work: Work, counts: str, now_ms: int) -> Job:
+    if why := brief(why_fan_out_fails(view, work.job_id, work.spec)):
+        return move(work.job, "fail", "failed", now_ms=now_ms, reason="artifacts", detail=why)
+    return move(work.job, "succeed", "succeeded", now_ms=now_ms, reason="tasks", detail=counts)
 
 
 def _end_as_asked(job: Job, now_ms: int) -> Job:

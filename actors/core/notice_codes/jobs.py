@@ -56,7 +56,10 @@ CODES: Final[dict[str, str]] = {
         "A container filled a large [cache](files.md#kept-folders) outside its volumes, so each "
         "run downloads those files again."
     ),
-    "unmatched_artifacts": ("A path of `artifacts` or `--get` matched no file."),
+    "unmatched_artifacts": (
+        "A path of `artifacts` or `--get` matched no file. The job fails, unless it ignores this "
+        "code."
+    ),
     "unmoved_checkpoint": (
         "The job's checkpoint can't move to another node, so the job waits for the node that has "
         "it."

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Literal, NamedTuple
 
 from msgspec.structs import replace
@@ -18,6 +19,7 @@ from actors.core.job.files.checkpoint import custody_of, directory_of, is_kept, 
 from actors.core.job.files.leftovers import own_folder
 from actors.core.job.files.moves import earlier_move
 from actors.core.job.files.workspace import unfinished_runs, workspace_of
+from actors.core.job.kept_files.artifacts import has_record
 from actors.core.job.work import Work, load, load_job
 from actors.core.placement import Reason
 from actors.core.retention.remaining import possible_files
@@ -100,7 +102,9 @@ def of_workspace(view: View, node: str, workspace_id: str) -> Iterator[SoleCopy]
 def _folders(view: View, work: Work, now_ms: int) -> Iterator[SoleCopy]:
     """Yield the folders with files of costly work, or with artifacts that weren't collected."""
     record, since_ms = work.record, now_ms - limits.UNCOLLECTED_KEEP_S * 1000
-    sizes = {e.n: 0 for e in record.last if e.reason == "artifacts" and e.ended_ms > since_ms}
+    failed = (e.n for e in record.last if e.reason == "artifacts" and e.ended_ms > since_ms)
+    attempt_of = partial(keys.attempt, work.job_id, work.task_index)
+    sizes = {n: 0 for n in failed if not has_record(view, attempt_of(n))}
     known = possible_files(view, work)
     sizes |= {left.attempt: left.size_bytes for left in known if left.place == "folder"}
     for n, size_bytes in sizes.items():

@@ -1,10 +1,11 @@
-"""The note about artifacts that a job didn't leave, in the details of the job, its step and run."""
+"""The note about artifacts that a job didn't leave, as its node and jobctl word it."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from typing import Final
 
+OPTIONAL_RESULTS: Final = "unmatched_artifacts"  # the code that `ignore` needs for them
 UNMATCHED: Final = "no artifact matches "
 CHECK_THE_PATH: Final = "check where the job writes, relative to its working directory"
 

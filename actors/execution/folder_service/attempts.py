@@ -9,6 +9,7 @@ import logging
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import islice
 from pathlib import Path
 from typing import Final, Protocol
 
@@ -51,6 +52,7 @@ from actors.core.job.kept_files.folder_fate import (
     was_given_up,
     with_recorded_times,
 )
+from actors.core.job.kept_files.missing_results import most_similar
 from actors.core.job.kept_files.skipped_caches import (
     FolderCaches,
     as_recorded,
@@ -87,6 +89,7 @@ from actors.runtime import Clock
 _log: Final = logging.getLogger(__name__)
 _ALL: Final = (".",)
 _LINKING_SCHEMA: Final = 12  # an earlier release would let a job write through the links
+_COMPARED_FILES: Final = 1000  # with the patterns that have no result
 _WARNINGS: Final = 3  # about the artifacts of earlier attempts
 
 
@@ -277,6 +280,17 @@ class AttemptFolders:
         return warnings[:_WARNINGS]
 
     # -- after the exit
+
+    async def similar_files(
+        self, folder: str, spec: JobSpec, patterns: Sequence[str]
+    ) -> tuple[str, ...]:
+        """Return the written files that some patterns without a result may have been meant for."""
+        found = (file.path for file in self._search(Selection(folder, ("[!.]*",))))
+        written = islice(filter(own_files(spec, is_saved=True), found), _COMPARED_FILES)
+        try:
+            return await self._threads.run_long("check", lambda _: most_similar(patterns, written))
+        except JobdError:
+            return ()
 
     async def leave(
         self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -24,9 +24,14 @@ from actors.core.job.kept_files.artifacts import (
     secret_places,
     works_in_job_folder,
 )
+from actors.core.job.kept_files.missing_results import (
+    lacks_result,
+    needs_results,
+    unmatched_patterns,
+)
 from actors.core.job.work import Work, brief
 from actors.core.python.variables import RESULT_FILES
-from actors.core.text.artifact_paths import all_as_collected, as_collected, relative_only
+from actors.core.text.artifact_paths import all_as_collected, relative_only
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, JobdError, ReadOnly
 from actors.execution.folder_service.attempts import AttemptFolders
@@ -95,23 +100,31 @@ class ArtifactCollector:
                 problem=f"its artifacts{size} could not be kept ({final_cause(error)}); {stay}",
                 is_cancelled=isinstance(error, Busy) and is_stopping(),
             )
-        record = await files.threads.run(_record_of, packed, spec.artifacts)
-        if not (has_succeeded and spec.artifacts.uploads):
+        folder = self._folders.job_folder_of(attempt) if works_in_job_folder(spec) else attempt
+        record = await files.threads.run(self._record_of, packed, spec.artifacts, folder)
+        if not has_succeeded:
             return Collected(record)
+        collected = Collected(record, lacks_result=lacks_result(spec, record))
+        if record.unmatched and needs_results(spec):
+            similar = await self._folders.similar_files(folder, spec, record.unmatched)
+            collected = replace(collected, similar=similar)
+        if collected.lacks_result or not spec.artifacts.uploads:
+            return collected
         task = keys.attempt_parts(attempt)[1] if spec.fanned_out else None
         try:
             links = await self._uploads.write(spec.artifacts.uploads, packed, task, files)
         except Exception as error:
             problem = f"its artifacts were kept, but could not be uploaded: {final_cause(error)}"
             return Collected(record, problem)
-        return Collected(record, links=tuple(map(brief, links[:SKIPPED_TOLD])))
+        return replace(collected, links=tuple(map(brief, links[:SKIPPED_TOLD])))
 
     async def collect_late(self, run: Work, files: NodeFiles) -> tuple[Notice, ...]:
         """Store the artifacts of a workspace's finished run, or return why they are lost."""
         assert run.spec.artifacts is not None, "only a job with artifacts has them collected"
         try:
             packed = await patiently(run.job_id, partial(self._take_changes, run.spec, files))
-            record = await files.threads.run(_record_of, packed, run.spec.artifacts)
+            folder = workspace_folder(run.job.workspace)
+            record = await files.threads.run(self._record_of, packed, run.spec.artifacts, folder)
             await self._folders.workspaces.keep_artifacts(run.job_id, record)
         except Exception as error:
             return (lost_artifacts_notice(run.job_id, final_cause(error)),)
@@ -183,24 +196,19 @@ class ArtifactCollector:
         own = Selection(attempt, all_as_collected(paths), is_artifacts=True)
         return self._folders.with_carried(packed, own, folder, store, check)
 
-
-def _record_of(packed: Packed, artifacts: Artifacts) -> ArtifactRecord:
-    """Return the record of artifacts. The finish adds the attempt and the times."""
-    paths = [each.path for each in packed.entries] + [each.path for each in packed.skipped]
-    return ArtifactRecord(
-        set=packed.summary.digest,
-        files=packed.summary.files,
-        size_bytes=packed.summary.size_bytes,
-        unmatched=tuple(_unmatched(artifacts, packed, paths)),
-        skipped=first_skipped(packed.skipped),
-        has_result=any(path.startswith(f"{RESULT_FILES}/") for path in paths),
-    )
-
-
-def _unmatched(artifacts: Artifacts, packed: Packed, paths: Sequence[str]) -> Iterator[str]:
-    """Yield the patterns without a match. An empty folder is no match for an upload."""
-    uploaded = {upload.path for upload in artifacts.uploads}
-    files = [entry.path for entry in packed.entries if entry.kind == "file"]
-    for pattern in artifacts.paths:
-        if Patterns([as_collected(pattern)]).unmatched(files if pattern in uploaded else paths):
-            yield pattern
+    def _record_of(self, packed: Packed, artifacts: Artifacts, folder: str) -> ArtifactRecord:
+        """Return the record of a folder's artifacts. The finish adds the attempt and the times."""
+        skipped = [each.path for each in packed.skipped]
+        paths = [each.path for each in packed.entries] + skipped
+        given: set[str] = set()
+        if any(entry.kind == "directory" for entry in packed.entries):
+            with suppress(JobdError):  # the job then counts as the creator of its folders
+                given.update(self._folders.contents.given_paths(folder))
+        return ArtifactRecord(
+            set=packed.summary.digest,
+            files=packed.summary.files,
+            size_bytes=packed.summary.size_bytes,
+            unmatched=tuple(unmatched_patterns(artifacts, packed.entries, skipped, given)),
+            skipped=first_skipped(packed.skipped),
+            has_result=any(path.startswith(f"{RESULT_FILES}/") for path in paths),
+        )

@@ -14,7 +14,6 @@ from actors.core.attention.item import Item
 from actors.core.attention.lost_results import LostResults
 from actors.core.attention.pauses import is_paused, is_settled_by_pause
 from actors.core.attention.standing import (
-    empty_success,
     failing_delivery,
     rejected_request,
     standing_items,
@@ -80,7 +79,6 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     queued = live.of_queue(gateway, now_ms, stuck, has_disk_item=has_disk_item)
     items += [each async for each in queued if each.subject not in known]
     items += [each async for each in _of_webhooks(gateway, from_ms)]
-    items += [each async for each in _of_artifacts(gateway, from_ms)]
     items += [each async for each in _of_usual_nodes(gateway, from_ms)]
     items += await reminders(view, from_ms)
     items += await _of_usual_waits(gateway, now_ms)
@@ -186,13 +184,6 @@ async def _of_webhooks(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
     async for key, entry in paced(walk(gateway.view, keys.TRIGGERS)):
         trigger = gateway.webhooks.counts.added_to(keys.last(key), entry)
         if item := rejected_request(key, trigger, from_ms):
-            yield item
-
-
-async def _of_artifacts(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
-    async for key, entry in paced(walk(gateway.view, keys.HEALTH)):
-        subject = key.removeprefix(keys.HEALTH)
-        if item := empty_success(gateway.view, subject, entry.record, from_ms):
             yield item
 
 

@@ -131,6 +131,12 @@ def is_lost_upload(step: Mapping[str, Any]) -> bool:
     return _name_of(step) == _UPLOAD and not artifacts_of(step)
 
 
+def may_upload_nothing(step: Mapping[str, Any]) -> bool:
+    """Return whether a step succeeds on GitHub even if one of its paths has no file."""
+    is_strict = mapping(step.get("with")).get("if-no-files-found") == "error"
+    return len(artifacts_of(step)) > (1 if is_strict else 0)
+
+
 def artifacts_of(step: Mapping[str, Any]) -> list[str]:
     """Return the paths that a step uploads, if `artifacts` can express them all."""
     text = text_of(mapping(step.get("with")).get("path")) if _name_of(step) == _UPLOAD else ""

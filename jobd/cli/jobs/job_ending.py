@@ -13,7 +13,7 @@ from jobd.cli.base import failure
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import capitalized, joined, took
 from jobd.cli.base.ending import Advice, Ending, jobctl_line, write_ending
-from jobd.cli.base.job_text import cause_text, sentence
+from jobd.cli.base.job_text import cause_text, lacks_result, sentence
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.screen_reads import hinted_id, last_lines
 from jobd.cli.jobs.advice.typed_line import TypedLine
@@ -105,22 +105,28 @@ def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice 
     arrival, has_succeeded = stay.arrival or Arrival(), job["state"] == "succeeded"
     if has_succeeded and arrival.error:
         return  # the error follows, with its own remedy
-    if not has_succeeded and job.get("spec"):
+    if lacks_result(job):
+        yield from _missing_result_advice(client, job)
+    elif not has_succeeded and job.get("spec"):
         from jobd.cli.jobs.advice.remedies import remedies
 
         yield from remedies(client, job, stay.typed)
-    if has_succeeded and arrival.unmatched and job.get("spec"):
-        from jobd.cli.jobs.advice.old_paths import old_path_advice
-
-        yield old_path_advice(client, job)
     if job["reason"] == "install":
         yield Advice("To see the whole installation:", line_for(client, "logs", job["id"]))
     yield left_files_advice(client, job)
     if job["state"] == "failed" and job["reason"] not in _UNSTARTED and not stay.has_shown_log:
         yield Advice("To see its log:", line_for(client, "logs", job["id"]))
-    if has_succeeded and arrival.unmatched:
-        yield folder_advice(client, job["id"])
     yield arrival.step
+
+
+def _missing_result_advice(client: Client, job: dict[str, Any]) -> Iterator[Advice | None]:
+    """The job has done its work, so the result is probably at another path."""
+    from jobd.cli.jobs.advice.old_paths import old_path_advice
+
+    if job.get("spec"):
+        yield old_path_advice(client, job)
+    yield left_files_advice(client, job)
+    yield folder_advice(client, job["id"])
 
 
 def _warnings(job: dict[str, Any], arrival: Arrival | None) -> list[Notice]:
@@ -139,6 +145,8 @@ def _download_notice(job: dict[str, Any], arrival: Arrival, listed: set[str]) ->
     if arrival.error and not has_succeeded:  # after a success, that error ends the command
         return Notice("failed_download", arrival.error.message, arrival.error.remedy)
     if not arrival.unmatched or listed & {"unmatched_artifacts", "unwritten_artifacts"}:
+        return None
+    if lacks_result(job):  # its own sentence names the paths
         return None
     if not (has_succeeded or arrival.fact):  # the failure explains that nothing has arrived
         return None

@@ -25,6 +25,7 @@ class Row:
     load: str  # a shell command that prints the results
     flags: tuple[str, ...] = EVERYTHING
     fault: str = "interrupt"
+    state: str = "succeeded"
     download: tuple[str, ...] = ()  # flags of `job download`
     image: str = "tools"  # or `user`, with USER 1001, or `app`, with WORKDIR /app
     places: tuple[str, ...] = (*COMMANDS, *CONTAINERS)
@@ -169,6 +170,7 @@ ROWS = (
         start="mkdir model; echo weights >model/last",
         load="cat model/last",
         flags=("--send", ".", "--get", "modle/"),
+        state="failed",
         download=("--folder",),
     ),
 )

@@ -77,7 +77,7 @@ def test_a_job_ends_with_the_results_of_a_shell_or_has_warned(place_name, place,
     if warning:
         assert warning in " ".join(jobctl("job", "get", job).both.split())
         return
-    assert node.job(job)["state"] == "succeeded", (node.job(job)["detail"], log_of(node, job))
+    assert node.job(job)["state"] == row.state, (node.job(job)["detail"], log_of(node, job))
     assert not submitted.err.count("warning") + len(node.job(job)["file_warnings"])
     with place.without_machine(job) if fault == "lose_after_success" else nullcontext():
         jobctl("job", "download", "--force", job, *row.download, code=0)

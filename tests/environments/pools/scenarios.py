@@ -240,7 +240,10 @@ class Faults:
             f"echo second > model; {FOREVER}"
         )
         checkpoint, files = {"folder": True, "copy_every": "1s"}, [{"secret": "key"}]
-        job = node.run(script, checkpoint=checkpoint, files=files, artifacts=["found", "key"])
+        optional = {"ignore": ["unmatched_artifacts"]}  # a secret file is no artifact
+        job = node.run(
+            script, checkpoint=checkpoint, files=files, artifacts=["found", "key"], **optional
+        )
         assert "no save has been copied yet" in node.job(job)["copy_problem"]
         for save in ("first\n", "second\n"):
             until(lambda save=save: is_copied(node, job, save), 180)

@@ -34,6 +34,7 @@ for name, data in {{
 @pytest.fixture(scope="module")
 def job(node):
     command = {"cmd": sys.executable, "args": ["-c", WRITE_FILES]}
+    command["ignore"] = ["unmatched_artifacts"]
     job = node.submit(name="train", artifacts=["out/", "*.csv"], **command)
     assert node.ended(job)["state"] == "succeeded", node.logs(job)
     return job
@@ -79,7 +80,12 @@ def test_each_task_has_its_own_files(tab, node):
 
 
 @pytest.mark.parametrize(
-    "more", [{}, {"artifacts": ["*.csv"]}, {"output_schema": {"type": "null"}}]
+    "more",
+    [
+        {},
+        {"artifacts": ["*.csv"], "ignore": ["unmatched_artifacts"]},
+        {"output_schema": {"type": "null"}},
+    ],
 )
 def test_a_large_output_is_downloaded_under_the_name_of_its_job(tab, more):
     text = '"' + "7" * 160_000 + '"'

@@ -152,7 +152,7 @@ def interruptions() -> Iterator[Case]:
 def missing_artifacts() -> Iterator[Case]:
     for way in ("", "--project .", "--workspace ."):
         line = f"{way} --get modle -- touch model"
-        yield run(line, command("jobctl job files"), warning="unmatched_artifacts")
+        yield run(line, command("jobctl job files"))
     first = "jobctl run -d --name slow --get model 'sleep 2 && touch model'"
     second = "jobctl run --from-job slow -- cat model"
     yield Case(f"{first} && {second}", (_before("jobctl wait", second),))

@@ -67,6 +67,7 @@ def test_written_files_are_found_in_cwd_and_in_the_directory_of_the_image(node, 
         cwd="/srv",
         files=[earlier, beside],
         artifacts=["model/", "*.csv", "run.sh"],
+        ignore=["unmatched_artifacts"],
         **keys,
     )
     assert artifacts(node, succeeded(node, job_id)) == {"model/w": b"new\n", "copy.csv": b"image\n"}
@@ -134,7 +135,8 @@ def test_a_relative_volume_from_a_laptop_returns_its_results(node, tmp_path):
 
 def test_a_path_that_cannot_be_collected_is_named_before_the_work(node):
     line = "echo working; mkdir /out; touch /dev/shm/w /out/w; echo 1 >/jobd/work/x"
-    job_id = succeeded(node, submit(node, line, artifacts=["/dev/shm/w", "/out", "/jobd/work/x"]))
+    job_id = submit(node, line, artifacts=["/dev/shm/w", "/out", "/jobd/work/x"])
+    assert node.ended(job_id)["reason"] == "artifacts"
     before = log_of(node, job_id).partition("working")[0]
     assert "can't collect /dev/shm/w" in before
     assert "[uncollectable_artifact]" in before

@@ -30,8 +30,8 @@ def test_any_user_can_work_with_the_files_and_nothing_is_left_behind(engine, nod
     script = b"#!/bin/sh\nset -e; mkdir model; mv data/raw/in model/w; pwd > a.csv; : > data/no"
     files = [upload(node, {"train": script}), upload(node, {"in": LARGE}) | {"target": "data/raw"}]
     job_id = submit(node, "./train", user="1234", files=files, artifacts=["model/", "*.csv", "x/y"])
-    assert artifacts(node, succeeded(node, job_id)) == {"a.csv": b"/jobd/work\n", "model/w": LARGE}
-    assert node.job(job_id)["detail"] == "no artifact matches x/y"
+    assert node.ended(job_id)["detail"].startswith("no artifact matches x/y; the job wrote data/no")
+    assert artifacts(node, job_id) == {"a.csv": b"/jobd/work\n", "model/w": LARGE}
     assert kept_files(node, job_id, "path=data") == {"data/no": b""}
     node.call("DELETE", f"/jobs/{job_id}")
     until(lambda: is_cleared(engine, node, job_id))

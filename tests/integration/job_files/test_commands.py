@@ -31,7 +31,7 @@ def trained(node):
     code = upload(node, {"train.sh": script})
     data = upload(node, {"in.bin": LARGE}) | {"target": "data"}
     spec = {"cmd": "./train.sh", "files": [code, data], "artifacts": ["model/", "*.csv", "*.png"]}
-    return succeeded(node, node.submit(**spec))
+    return succeeded(node, node.submit(**spec, ignore=["unmatched_artifacts"]))
 
 
 def test_a_command_runs_among_its_files_and_leaves_only_its_artifacts(node, trained):
@@ -134,7 +134,8 @@ def test_a_cancelled_job_leaves_its_artifacts(node):
 def test_collecting_follows_no_link_and_skips_special_files(node, tmp_path):
     (tmp_path / "private").write_text("x")
     shell = f"ln -s {tmp_path} out; ln -s {tmp_path}/private p; mkfifo fifo; : > f; ln -s f near"
-    job_id = succeeded(node, node.submit(shell=shell, artifacts=["*", "out/private"]))
+    job_id = node.submit(shell=shell, artifacts=["*", "out/private"])
+    assert node.ended(job_id)["detail"].startswith("no artifact matches out/private;")
     listed = node.call("GET", f"/jobs/{job_id}/files")["items"]
     assert [(each["path"], each["target"]) for each in listed] == [("f", ""), ("near", "f")]
     (result,) = node.call("GET", f"/jobs/{job_id}/results")["items"]
@@ -152,7 +153,7 @@ def test_artifacts_that_cannot_be_kept_fail_the_job_and_stay_on_the_node(node):
     shell = "echo weights > model; truncate -s 300G sparse"
     job = node.ended(node.submit(shell=shell, artifacts=["."], retry={"max_attempts": 3}))
     assert (job["state"], job["reason"]) == ("failed", "artifacts")
-    succeeded(node, node.submit(cmd="true", artifacts=["."]))  # the slots have moved on
+    succeeded(node, node.submit(shell=": >a", artifacts=["."]))  # the slots have moved on
     (directory,) = work_directories(node, job["id"])
     assert "FILE_SET_BYTES" in job["detail"]
     assert f"jobctl job download {job['id']}" in job["detail"]

@@ -9,7 +9,6 @@ import pytest
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.job_files.pipelines import command, run
 from tests.integration.node_process import Refused, until
-from tests.support.jobctl import Jobctl
 
 pytestmark = pytest.mark.shares_node
 
@@ -99,28 +98,23 @@ def test_the_jobs_of_a_broadcast_get_its_files(node):
     assert artifacts(node, only_job(node, "everywhere")) == {"a": b"all"}
 
 
-def test_a_run_names_the_artifacts_that_its_steps_did_not_leave(node):
+def test_a_step_without_its_result_fails_its_run(node):
     typo = command(": > s.sql", artifacts=["s.sql", "x"])
     run(node, "inner", jobs={"a": typo})
     jobs = {
-        "fine": command(": > x", artifacts=["x"]),
         "map": typo | {"map": {"over": [1, 2]}},
         "one": typo,
         "sub": {"pipeline": "inner"},
         "tasks": typo | {"tasks": 2},
     }
-    run(node, "typos", jobs=jobs)
-    (ended,) = node.call("GET", "/runs?pipeline=typos")["items"]
-    places = ("map: item 0", "one", "sub: a", "tasks")
+    for name, step in jobs.items():
+        run(node, f"typo-{name}", jobs={"a": step, "b": command("true", needs=["a"])})
+        (ended,) = node.call("GET", f"/runs?pipeline=typo-{name}")["items"]
+        assert ended["state"] == "failed" and "no artifact matches x" in ended["detail"]
+
+
+def test_a_pipeline_can_make_the_results_of_its_steps_optional(node):
+    jobs = {"a": command("true", artifacts=["x"]), "b": command("true", files=[{"step": "a"}])}
+    run(node, "optional", jobs=jobs, ignore=["unmatched_artifacts"])
+    (ended,) = node.call("GET", "/runs?pipeline=optional")["items"]
     assert ended["state"] == "succeeded"
-    assert ended["detail"].split("; ") == [f"{each}: no artifact matches x" for each in places]
-
-
-def test_jobctl_shows_that_an_artifact_is_missing(node):
-    run(node, "typo", jobs={"a": command("true", artifacts=["x"])})
-    jobctl, note = Jobctl(node.data), "no artifact matches x"
-    waited = jobctl("pipeline", "trigger", "typo", "--wait")
-    assert (waited.code, f"warning: step a: {note}" in waited.err) == (0, True)
-    assert f"warning: step a: {note}" in jobctl("why", "run", "typo").text
-    assert f"warning: step a: {note}" in jobctl("runs", "graph", "typo").text
-    assert f"warning: {note}" in jobctl("logs", "typo/a").err

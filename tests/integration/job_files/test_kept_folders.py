@@ -30,7 +30,7 @@ def test_a_mistyped_get_prints_the_commands_that_fetch_the_results(node, tmp_pat
     jobctl = Laptop(node, tmp_path)
     ran = jobctl("run", "--get", "modle/", "--", "sh", "-c", "mkdir model; echo w > model/w")
     (listing,) = (line.split()[1:] for line in ran.err.splitlines() if "--folder" in line)
-    assert ran.code == 0 and b"model/w" in jobctl(*listing).out
+    assert ran.code == 1 and b"model/w" in jobctl(*listing).out
     assert " ".join(listing) in jobctl(*listing[:-1]).err  # there are no artifacts to list
     jobctl(*jobctl(*listing[:-1]).err.splitlines()[-1].split()[1:], code=0)
     assert (tmp_path / "model/w").read_text() == "w\n"

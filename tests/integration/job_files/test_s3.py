@@ -14,7 +14,7 @@ from actors.errors import Cancelled
 from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.job_files.seaweed import BUCKET, KEYS, WRITER_KEYS, running_s3
 from tests.integration.node_process import running, until
-from tests.support.jobctl import InProcess, Jobctl, answering
+from tests.support.jobctl import InProcess, answering
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -190,26 +190,8 @@ def test_an_interrupted_upload_leaves_no_parts(server, s3):
     assert objects(s3, "half/") == {}
 
 
-@pytest.mark.parametrize("kind", ["schedule", "saved", "pipeline"])
-def test_saved_work_whose_upload_matches_nothing_needs_attention(node, tmp_path, kind):
-    jobctl, source = Jobctl(node.data, tmp_path), tmp_path / "model"
-    job = {"type": "command", "shell": f"cp -r {source} .", "artifacts": upload("model/", "night/")}
-    spec, start = {
-        "schedule": (job | {"trigger": {"every": "24h"}}, ("trigger", "run")),
-        "saved": (job | {"trigger": "manual"}, ("trigger", "run")),
-        "pipeline": ({"jobs": {"train": job}}, ("pipeline", "trigger")),
-    }[kind]
-
-    def problems():
-        items = node.call("GET", "/attention")["items"]
-        return [item["detail"] for item in items if item["name"] == kind]
-
-    source.mkdir()
-    (tmp_path / "spec.json").write_text(json.dumps(spec | {"name": kind}))
-    jobctl("apply", "-f", "spec.json", code=0)
-    assert "no artifact matches model/" in jobctl(*start, kind, "--follow", code=0).both
-    until(problems)
-    assert f"nothing was uploaded to s3://{BUCKET}/night/" in problems()[0]
-    (source / "weights").touch()
-    jobctl(*start, kind, "--follow", code=0)
-    until(lambda: not problems())
+def test_a_job_with_nothing_for_its_bucket_fails_and_uploads_nothing(node, s3):
+    wanted = [*upload("model/", "night/"), *upload("log", "night/")]
+    job = node.ended(node.submit(shell="mkdir model; touch log", artifacts=wanted))
+    assert (job["state"], job["reason"]) == ("failed", "artifacts")
+    assert objects(s3, "night/") == {}

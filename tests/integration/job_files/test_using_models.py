@@ -173,7 +173,7 @@ def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp
     ran = jobctl("job", "download", "nightly", code=NOT_FOUND)
     assert "has left no artifacts" in ran.err and f"jobctl job download {half}" in ran.err
     empty = night("true", tasks=2)
-    assert "has left no artifacts" in jobctl("job", "download", empty, code=0).err
+    assert "has left no artifacts" in jobctl("job", "download", empty, code=66).err
     night('[ "$JOBD_TASK_INDEX" = 0 ] || echo one > backup', tasks=2)
     for _ in range(2):  # the second download finds its files in place
         assert "no artifacts" not in jobctl("job", "download", "nightly", code=0).err
@@ -192,8 +192,8 @@ def test_a_command_finds_my_output_folder_and_may_create_its_own_twice(jobctl, t
     (tmp_path / "mine").mkdir()
     for _ in range(2):
         jobctl("run", "--get=mine/", "--get=its/", "mkdir its && touch mine/w its/w", code=0)
-    assert "[unwritten_artifacts]" in jobctl("run", "--get=mine/", "true", code=0).err
-    partly = jobctl("run", "--get=mine/", "--get=w", "touch w", code=0)
+    assert "no artifact matches mine/" in jobctl("run", "--get=mine/", "true", code=1).err
+    partly = jobctl("run", "--get=mine/", "--get=w", "touch w", code=1)
     assert "no artifact matches mine/" in partly.err
 
 
@@ -207,9 +207,8 @@ def test_the_previous_model_does_not_pass_for_that_of_a_failure(jobctl):
     assert "wrote none of its artifacts" in evaluated.err
 
 
-def test_a_job_that_gets_no_file_from_another_has_a_warning(node, jobctl):
+def test_a_job_that_would_get_no_file_from_another_is_refused(node, jobctl):
     source = jobctl("run", "-d", "--get=w", "false", code=0).text.strip()
     node.ended(source)
-    assert (
-        "its artifacts contain no file" in jobctl("run", "--from-job", source, "true", code=0).err
-    )
+    refused = jobctl("run", "--from-job", source, "true")
+    assert refused.code and f"the artifacts of job {source} contain no file" in refused.err

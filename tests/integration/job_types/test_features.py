@@ -95,7 +95,8 @@ class Cell:
         assert artifacts(self.node, job_id) == {"out.txt": b"made"}
 
     def kept_folder(self):
-        job_id = succeeded(self.node, self.submit("write", artifacts=["otu.txt"]))
+        job_id = self.submit("write", artifacts=["otu.txt"])
+        assert "; the job wrote out.txt" in self.node.ended(job_id)["detail"]
         assert kept_files(self.node, job_id, "path=*.txt") == {"out.txt": b"made"}
 
     def cache(self):

@@ -91,7 +91,9 @@ def test_each_call_has_its_own_log_files_usage_and_outcome(calls):
     long, short = (calls.node.call("GET", f"/jobs/{each}/attempts")["items"][0] for each in jobs)
     assert short["cpu_ms"] < long["cpu_ms"]
     assert calls.value() == pid != calls.value(reuse=False)
-    assert "new process, because it uses artifacts" in calls.log("0", artifacts=["out"])
+    assert "new process, because it uses artifacts" in calls.log(
+        "open('out', 'w').close()", artifacts=["out"]
+    )
 
 
 @pytest.mark.parametrize("size", [0, 4030, 4031, 4096, 100_000])

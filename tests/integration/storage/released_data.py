@@ -514,7 +514,7 @@ def _fill_definitions(node: NodeProcess, programs: Path) -> dict[str, str]:
 def _fill_notices(node: NodeProcess, programs: Path) -> dict[str, str]:
     """Store notices of a job and a run, `ignore`, a call with its submitter, and a raised age."""
     unmatched = {"cmd": "true", "artifacts": ["absent"]}
-    warned = succeeded(node, node.submit(**unmatched))
+    warned = node.ended(node.submit(**unmatched))["id"]
     silenced = succeeded(node, node.submit(ignore=["unmatched_artifacts"], **unmatched))
     steps = {"only": {"type": "command", **unmatched}}
     node.call("PUT", "/pipelines/warned", {"name": "warned", "jobs": steps})

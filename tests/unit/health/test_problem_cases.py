@@ -16,7 +16,6 @@ from actors.core.alert.news import (
 )
 from actors.core.attention.failures import PastFailures
 from actors.core.attention.standing import (
-    empty_success,
     last_failure,
     rejected_request,
     standing_items,
@@ -48,12 +47,11 @@ from actors.model.health import (
 )
 from actors.model.hook import Alert, Delivery, HookRecord, Sending
 from actors.model.ids import make_id
-from actors.model.job_files import ArtifactRecord, Artifacts, Upload
 from actors.model.level import Level
 from actors.model.node import NodeProfile
 from actors.model.recurrence import Recurrence
 from actors.model.resources import Resources
-from actors.model.run import Run, Step
+from actors.model.run import Run
 from actors.model.schedule import Fire, Schedule
 from actors.model.session import Session
 from actors.model.spec import Placement, Trigger
@@ -190,12 +188,6 @@ def called(placed, name="work"):
     return placed._replace(job=replace(placed.job, name=name), spec=replace(placed.spec, name=name))
 
 
-def without_files(name):
-    return {
-        keys.artifacts(name, 0): ArtifactRecord(set="", files=0, size_bytes=0, unmatched=("out",))
-    }
-
-
 def seen(name):
     return {keys.SEEN_JOBS: SeenJobs((name,))}
 
@@ -207,7 +199,7 @@ def recorded(own_input="", work=X, at_ms=NOW - 2000, of=SCHEDULE):
 
 FAILURE, SUCCESS = called(failed()), called(succeeded())
 ONE = [("work", "failed", 1)]
-UPLOADS = {"artifacts": Artifacts(("out",), uploads=(Upload("out", "s3://b"),))}
+
 FAILED_RUN = run(state="failed", since_ms=NOW - 2000)
 OF_BACKUP, OF_RUN = [("backup", "failed", 1)], [("etl", "failed", 1)]
 OF_EVENT = [("backup", "failed for event 7-0", 1)]
@@ -241,7 +233,6 @@ ITEM = PYTHON | {"labels": {"map": make_id(NOW, 1)}}
     "nor another day": ([FAILURE, called(succeeded(environment={"JOBD_DATE": "1"}))], ONE),
     "fixed code does": ([FAILURE, called(succeeded(environment={"JOBD_CODE": "1"}))], []),
     "another job's child doesn't": ([FAILURE, called(succeeded(parent="p"))], ONE),
-    "nor an empty upload": ([FAILURE, called(succeeded(**UPLOADS)), without_files("y")], ONE),
     "a retry does": ([FAILURE, succeeded(retry_of="x")], []),
     "a failed retry counts once": ([FAILURE, called(failed("z", retry_of="x"))], ONE),
     "a cancelled retry in between": (
@@ -271,9 +262,6 @@ ITEM = PYTHON | {"labels": {"map": make_id(NOW, 1)}}
     "an event that is still pending": (
         [recorded("event 7-0", "", of=HOOK), delivered("pending", NOW)],
         OF_EVENT,
-    ),
-    "a repeat repairs an empty upload": (
-        [recorded(), called(succeeded("x", NOW - 2000, **UPLOADS)), without_files("x"), SUCCESS], []
     ),
 })  # fmt: skip
 def test_which_past_failures_need_attention(parts, expected):
@@ -342,26 +330,6 @@ def told(news="broken", ago_ms=HOUR, breaks=1):
 def test_which_lasting_problems_are_listed(health, expected):
     items = standing_items(cluster(daily()).state, SCHEDULE, health, NOW)
     assert [(item.problem, item.detail, item.since_ms) for item in items] == expected
-
-
-EMPTY = HealthFinding("succeeded", NOW, work=X)
-
-
-@cases({
-    "a recent success without files": (SCHEDULE, EMPTY, True),
-    "an app's call": (APP, EMPTY, False),
-    "no run yet": (SCHEDULE, None, False),
-    "a failure": (SCHEDULE, replace(EMPTY, state="failed"), False),
-    "an old success": (SCHEDULE, replace(EMPTY, at_ms=NOW - DAY), False),
-    "a job without patterns": (SCHEDULE, replace(EMPTY, work=keys.job("y")), False),
-    "a job that ignores the notice": (SCHEDULE, replace(EMPTY, work=keys.job("z")), False),
-    "a run's step": (SCHEDULE, replace(EMPTY, work=keys.run("r")), True),
-})  # fmt: skip
-def test_a_success_without_files_is_listed(subject, last, is_listed):
-    steps = {keys.step("r", "load"): Step(state="succeeded", since_ms=NOW, job="x")}
-    ignoring = succeeded("z", ignore=("unmatched_artifacts",))
-    state = cluster(without_files("x"), without_files("z"), ignoring, steps).state
-    assert bool(empty_success(state, subject, HealthRecord(last=last), NOW - DAY)) is is_listed
 
 
 WEBHOOK = WebhookSource(path="push", scheme="github")
@@ -707,9 +675,6 @@ NEVER = NOW + DAY
     "a failed backfill": (SCHEDULE, [daily(), failed(**BACKFILL)], ("failed", 1, 1)),
     "older nodes count it as a run": (
         SCHEDULE, [daily(), failed(**BACKFILL), level(7)], ("failed", 1, 0)
-    ),
-    "an empty upload": (
-        SCHEDULE, [daily(), succeeded(**FIRED, **UPLOADS), without_files("y")], ("failed", 1, 0)
     ),
     "a cancel repairs nothing": (
         SCHEDULE, [daily(), FAILS, job("y", "cancelled", **FIRED)], ("failed", 1, 0)

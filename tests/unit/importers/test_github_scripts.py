@@ -352,6 +352,21 @@ def test_a_scheduled_workflow_gets_inputs_variables_and_artifacts() -> None:
     pipeline_from_mapping(spec, now_ms=0)
 
 
+@pytest.mark.parametrize(
+    ("keys", "is_optional"),
+    [
+        ("path: out", True),
+        ("path: out, if-no-files-found: error", False),
+        ('path: "a\\nb", if-no-files-found: error', True),  # GitHub needs only one of them
+    ],
+)
+def test_an_upload_without_files_fails_only_where_it_does_on_github(keys, is_optional) -> None:
+    upload = f"{{uses: actions/upload-artifact@v4, with: {{{keys}}}}}"
+    text = f"on: workflow_dispatch\njobs:\n  j:\n    steps: [{{run: make}}, {upload}]"
+    (spec,) = read_workflow(text.encode()).specs
+    assert ("unmatched_artifacts" in str(spec)) is is_optional
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(("ref", "branch"), [("", "main"), ("refs/heads/a/b", "a/b")])
 def test_a_checkout_takes_a_computed_ref(ref: str, branch: str, tmp_path: Path) -> None:

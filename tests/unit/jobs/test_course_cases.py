@@ -321,13 +321,6 @@ def test_which_notices_a_job_has(parts, reads_tasks, codes):
     "a job that is gone": ([], []),
     "only those about artifacts": ([job("j", left=UNWRITTEN)], ["unwritten_artifacts"]),
     "a task's": ([ALL_DONE, task(0, "succeeded", left=UNWRITTEN)], ["unwritten_artifacts"]),
-    "a success without files": ([DONE, collected(0, "out")], ["unmatched_artifacts"]),
-    "a cancelled job without files": (
-        [job("j", "cancelled"), collected(0, "out")], ["unmatched_artifacts"]
-    ),
-    "a retry still has the files that have expired": ([DONE], []),
-    "one task has files": ([ALL_DONE, collected(0, "out"), collected(1, files=1)], []),
-    "one notice is enough": ([job("j", left=UNWRITTEN), collected(0)], ["unwritten_artifacts"]),
 })  # fmt: skip
 def test_which_notices_matter_to_a_user_of_the_artifacts(parts, codes):
     assert [notice.code for notice in artifact_notices(cluster(*parts).state, "j")] == codes

@@ -147,7 +147,7 @@ class Story:
 
     def _heard(self):
         said, self.site.said = "\n".join(self.site.said), []
-        codes = Counter(re.findall(r"\[(?!jobd|null)([a-z_]+)\]", said))
+        codes = Counter(re.findall(r"(?<!ignore: )\[(?!jobd|null)([a-z_]+)\]", said))
         # Only the released fields of a pipe may have a warning without a code.
         assert codes or not re.search(r"warning: |(^|\s)! ", said), said
         self.said = said

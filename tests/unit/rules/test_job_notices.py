@@ -12,7 +12,6 @@ import pytest
 from actors import limits
 from actors.backends.job_supervisor.containers.tags import replaced_by_pull
 from actors.core.dag.wait import skip_lost_events
-from actors.core.health.empty_results import empty_artifacts
 from actors.core.history.history import EndedJob
 from actors.core.job import Ending
 from actors.core.job.attempt import launch
@@ -480,14 +479,13 @@ def test_the_name_of_a_file_does_not_choose_a_code(served):
     assert [notice["code"] for notice in listed(served, work)] == ["unmatched_artifacts"]
 
 
-def test_ignore_clears_the_attention_list_and_outdates_no_job(served, jobctl):
+def test_ignore_outdates_no_job(served, jobctl):
     saved = JOB | {"name": "saved", "trigger": "manual"}
     keys_of_jobs = []
     for spec in (saved, saved | {"ignore": ["unmatched_artifacts"]}):
         served.api("POST", "/jobs", spec)
         keys_of_jobs.append(keys.job(jobctl("start", "saved", code=0).text.strip()))
         finish(served, FINISHED["unmatched_artifacts"])
-    assert [bool(empty_artifacts(served.node.state, key)) for key in keys_of_jobs] == [True, False]
     assert not served.api("GET", f"/jobs/{keys.last(keys_of_jobs[0])}").json["outdated"]
 
 

@@ -20,6 +20,7 @@ from actors.core.job.caching.cache_key import differences, key_of, parts_of, sec
 from actors.core.job.children.inheritance import kept_datasets
 from actors.core.job.files.artifact_records import keep_artifacts
 from actors.core.job.files.file_sets import is_up
+from actors.core.job.kept_files.missing_results import lacks_result
 from actors.core.job.origin.commits import with_commits
 from actors.core.job.output import keep_output
 from actors.core.job.work import Work, put
@@ -103,6 +104,8 @@ def _why_unusable(view: View, record: CachedResult, spec: JobSpec, job: Job) -> 
     assert spec.cache is not None, "the job was looked up"
     if job.submitted_ms >= min(record.expires_ms, record.created_ms + spec.cache.ttl_ms):
         return f"the result of job {record.job} was too old"
+    if lacks_result(spec, record.artifacts):  # that job's results were optional
+        return f"job {record.job} lacked one of its artifacts"
     for digest in _sets(record):
         if not any(is_up(view, node) for node in holders_of(view, digest)):
             return f"no node that was up had the artifacts of job {record.job}"

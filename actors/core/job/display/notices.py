@@ -12,6 +12,7 @@ from actors.core.job.files.checkpoint_wait import checkpoint_notices
 from actors.core.job.files.copies import copy_notice
 from actors.core.job.files.moves import where_earlier
 from actors.core.job.files.workspace_turns import failure_notice
+from actors.core.job.kept_files.missing_results import unmatched_by_all
 from actors.core.job.notice_groups import by_code, ignoring, listed, within
 from actors.core.job.output import output_notice, truncation_notice
 from actors.core.store.view import View
@@ -41,9 +42,6 @@ _REMEDIES: Final = {
     "unwritten_artifacts": CHECK_THE_PATH,
 }
 _ABOUT_ARTIFACTS: Final = ("stranded_artifacts", "unwritten_artifacts")
-_NO_FILES: Final = Notice(
-    "unmatched_artifacts", "its artifacts contain no file", "name a job that has left files"
-)
 
 
 def job_notices(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> list[NoticeGroup]:
@@ -82,9 +80,7 @@ def artifact_notices(view: View, job_id: str) -> list[Notice]:
     records: tuple[Job | Task, ...] = (job.record, *tasks)
     stored = (each for task in records if task.left for each in task.left.warnings)
     by_its_code = {notice.code: notice for notice in map(stored_notice, stored)}
-    notices = [with_remedy(by_its_code[code]) for code in _ABOUT_ARTIFACTS if code in by_its_code]
-    counts = {entry.record.files for _, entry in view.scan(keys.artifacts_of(job_id))}
-    return [_NO_FILES] if counts == {0} and not notices else notices
+    return [with_remedy(by_its_code[code]) for code in _ABOUT_ARTIFACTS if code in by_its_code]
 
 
 def with_remedy(notice: Notice) -> Notice:
@@ -103,21 +99,8 @@ def _of_job(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> Iterator
     if earlier_failure := failure_notice(job):
         yield earlier_failure
     is_readable = job.state == "succeeded" and (reads_tasks or job.tasks == 1)
-    if is_readable and (patterns := _unmatched(view, job_id, job)):
+    if is_readable and (patterns := unmatched_by_all(view, job_id, job.tasks)):
         yield Notice("unmatched_artifacts", unmatched_note(patterns))
-
-
-def _unmatched(view: View, job_id: str, job: Job) -> list[str]:
-    """Return the patterns that no task has matched. Often only one task writes the result."""
-    patterns: list[str] | None = None
-    for task in range(job.tasks):
-        if (entry := view.get(keys.artifacts(job_id, task))) is None:
-            continue
-        unmatched = entry.record.unmatched
-        patterns = [pattern for pattern in patterns or unmatched if pattern in unmatched]
-        if not patterns:
-            break
-    return patterns or []
 
 
 def _of_tasks(view: View, job_id: str) -> Iterator[NoticeGroup]:

@@ -22,6 +22,7 @@ from actors.core.job.keeping import why_deleted
 from actors.core.records.content import Change
 from actors.core.store.txn import Check, Op
 from actors.core.store.view import View
+from actors.core.text.unmatched import OPTIONAL_RESULTS
 from actors.errors import InvalidSpec, Problem
 from actors.limits import FILE_SOURCES
 from actors.model import keys
@@ -67,11 +68,28 @@ def check_sent(view: View, spec: JobSpec) -> tuple[Check, ...]:
     for source in spec.datasets:
         check_held(view, source.dataset, _with_contents(view, source).set)
     found = _resolved(view, spec.files)
+    _check_earlier_jobs(view, spec)
     sent = [each.set for each in found if each.set and not (each.job or each.dataset)]
     if (build := spec.build) is not None:
         sent.append(build.set)
     named = dict.fromkeys(as_seen(view, source.dataset) for source in spec.datasets)
     return (*named, *gain(view, "", sent, sent=True).checks)
+
+
+def _check_earlier_jobs(view: View, spec: JobSpec) -> None:
+    """Refuse artifacts without a file, because the job would run without what it has asked for."""
+    if OPTIONAL_RESULTS in spec.ignore:
+        return
+    for i, source in enumerate(spec.files):
+        if source.set or not source.job:
+            continue
+        sets = (view.get(keys.file_set(each.set)) for each in _of_job(view, source))
+        if not any(entry is None or entry.record.files for entry in sets):
+            problem = (
+                f"the artifacts of job {source.job} contain no file; name a job that has left "
+                f"files, or make them optional with `ignore: [{OPTIONAL_RESULTS}]`"
+            )
+            raise InvalidSpec([Problem(f"$.files[{i}]", 0, 0, problem)])
 
 
 def drop_files(view: View, owner: keys.Key[JobSpec]) -> tuple[Op, ...]:

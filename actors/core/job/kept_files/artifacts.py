@@ -11,6 +11,8 @@ Rules:
 5. With a plain `checkpoint`, each attempt has a new working directory. The artifacts that it wrote
    are carried over in the job folder, unless it failed or was lost, since they may then be partial.
    Each collection includes them, except where its own attempt has written a newer version.
+6. An attempt that lacks a result (`missing_results.py`) fails, is not retried and uploads nothing.
+   It keeps its folder and its other artifacts.
 """
 
 from __future__ import annotations
@@ -29,6 +31,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import REPLACEABLE, is_bytecode_or_metadata
 from actors.core.job.attempt import launch
 from actors.core.job.finish import LOST, Ending
+from actors.core.job.kept_files.missing_results import unmatched_notice
 from actors.core.job.waiting.poll import is_unmet_check
 from actors.core.job.work import brief, is_costly_run, load, put
 from actors.core.python.variables import RESULT_FILES
@@ -37,7 +40,6 @@ from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.text.artifact_paths import all_as_collected
-from actors.core.text.unmatched import unmatched_note
 from actors.model import keys
 from actors.model.job import Attempt
 from actors.model.job_files import ArtifactRecord
@@ -54,6 +56,7 @@ class Collected(msgspec.Struct, frozen=True):
     `is_lost` means that the problem is a restart of the machine, which is not the job's fault.
     `is_cancelled` means that the job was stopped while it waited for room for its artifacts.
     `links` are the symbolic links that an upload has left out.
+    `similar` are the written files that the patterns without a result may have been meant for.
     """
 
     artifacts: ArtifactRecord | None = None
@@ -61,6 +64,8 @@ class Collected(msgspec.Struct, frozen=True):
     is_lost: bool = False
     links: tuple[str, ...] = ()
     is_cancelled: bool = False
+    lacks_result: bool = False  # rule 6
+    similar: tuple[str, ...] = ()
 
 
 def has_artifacts(spec: JobSpec, exit_: ExitRecord) -> bool:
@@ -112,7 +117,12 @@ def with_artifacts(ending: Ending, collected: Collected) -> Ending:
     record, is_success = collected.artifacts, ending.outcome == "succeeded"
     notices = []
     if record is not None and record.unmatched and is_success:
-        notices.append(Notice("unmatched_artifacts", unmatched_note(record.unmatched)))
+        notice = unmatched_notice(record.unmatched, collected.similar)
+        if collected.lacks_result:
+            return replace(
+                ending, outcome="failed", reason="artifacts", detail=notice.message, output=None
+            )
+        notices.append(notice)
     if links := ", ".join(collected.links):
         notices.append(Notice("skipped_links", f"symbolic links were not uploaded: {links}"))
     detail = "; ".join(filter(None, (ending.detail, *(notice.text for notice in notices))))
