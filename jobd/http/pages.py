@@ -17,7 +17,6 @@ import re
 from functools import lru_cache
 from pathlib import Path
 from typing import Final, NamedTuple
-from urllib.parse import urlencode
 
 from aiohttp import web
 
@@ -38,18 +37,6 @@ _NOT_BUILT: Final = (
     "JobD is running, but its admin UI is not built.\n"
     "Run `jobctl ui build` on this node's machine, then reload this page.\n"
 )
-# The addresses of earlier releases live on in bookmarks and messages.
-_MOVED: Final = {
-    "pipelines": "definitions?kind=pipeline",
-    "schedules": "definitions?kind=schedule",
-    "triggers": "definitions",  # that list also had the saved jobs
-    "pipeline": "definition?kind=pipeline",
-    "schedule": "definition?kind=schedule",
-    "trigger": "definition?kind=trigger",
-    "pipelines/new": "definitions/new?tab=pipeline",
-    "schedules/new": "definitions/new?tab=schedule",
-    "triggers/new": "definitions/new?tab=trigger",
-}
 
 
 class _File(NamedTuple):
@@ -70,17 +57,9 @@ async def page_for(request: web.Request, export: Path) -> web.Response | None:
         return _respond(request, file, 200)
     if request.path != "/" and "text/html" not in request.headers.get("Accept", ""):
         return None
-    if address := _MOVED.get(request.path.strip("/")):
-        return _redirect(request, "../" * depth + address)
     if file := await asyncio.to_thread(_read, export, "/404.html", depth):
         return _respond(request, file, 404)
     return web.Response(text=_NOT_BUILT, status=404)
-
-
-def _redirect(request: web.Request, address: str) -> web.Response:
-    if query := urlencode(list(request.query.items()), errors="replace"):
-        address += ("&" if "?" in address else "?") + query
-    return web.Response(status=302, headers={"Location": address})
 
 
 def _respond(request: web.Request, file: _File, status: int) -> web.Response:

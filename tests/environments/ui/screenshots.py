@@ -124,7 +124,7 @@ def test_take_screenshots(cloud, run_id, new_tab, tmp_path):
     tab.sees("Download its files")
     take("training", 860)
 
-    tab.page.goto("/schedules")
+    tab.page.goto("/definitions?kind=schedule")
     tab.button("New definition").click()
     for label, value in SCHEDULE.items():
         tab.main.get_by_label(label, exact=True).fill(value)

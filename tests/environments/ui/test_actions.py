@@ -29,7 +29,7 @@ jobs:
 
 
 def test_a_pipeline_is_written_run_approved_and_rerun(tab: Tab) -> None:
-    tab.log_in("/pipelines/new")
+    tab.log_in("/definitions/new?tab=pipeline")
     tab.tolerate("422")
     tab.write(PIPELINE + "    timeot: 1m\n")
     tab.sees("Line 10, column 5")
@@ -82,7 +82,7 @@ def test_a_failure_stays_listed_when_another_step_of_that_name_succeeds(tab: Tab
 def test_a_schedule_is_backfilled_and_edited_without_losing_anothers_change(tab: Tab) -> None:
     node = tab.node
     spec = "name: nightly\ntype: command\nshell: echo {}\ntrigger: {{cron: 0 2 * * *}}\n".format
-    tab.log_in("/schedules/new")
+    tab.log_in("/definitions/new?tab=schedule")
     tab.button("Save").click()
     first, last = (f"{datetime.now(UTC) - timedelta(days):%F}T12:00" for days in (4, 2))
     tab.press("Backfill")
@@ -117,7 +117,7 @@ def test_the_calendar_shows_a_clock_change(node: NodeProcess, new_tab: Callable[
     node.submit(name="early", shell="true", trigger=trigger)
     tab = new_tab(node, timezone_id="Europe/Berlin")
     tab.page.clock.install(time="2035-03-23T12:00:00Z")
-    tab.log_in("/schedules")
+    tab.log_in("/definitions?kind=schedule")
     days = tab.main.get_by_role("listitem")
     expect(days.nth(1)).to_contain_text("early02:30")
     expect(days.nth(2)).to_contain_text(re.compile("Clocks go forward 1 h.*early03:"))

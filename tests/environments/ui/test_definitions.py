@@ -22,7 +22,7 @@ REPORT = {"name": "report", "type": "command", "cmd": "python3", "args": ["repor
 
 def test_a_saved_job_is_run_fixed_repeated_and_paused(tab: Tab) -> None:
     tab.node.submit(name="ship", shell="echo old $WHO", trigger="manual")
-    tab.log_in("/trigger?name=ship")
+    tab.log_in("/definition?kind=trigger&name=ship")
     tab.act("Run now", {"Variables": "WHO=ada", "Input, as JSON": '{"order": 7}'})
     expect(tab.main.get_by_role("log")).to_contain_text("old ada")
     first = tab.page.url
@@ -50,7 +50,7 @@ def test_a_pipelines_schedule_is_paused_on_its_page(tab: Tab) -> None:
     tab.node.call(
         "PUT", "/pipelines/p", {"name": "p", "trigger": {"every": "1h"}, "jobs": {"a": step}}
     )
-    tab.log_in("/pipeline?name=p")
+    tab.log_in("/definition?kind=pipeline&name=p")
     tab.act("Pause")
     assert tab.node.call("GET", "/schedules/p")["state"] == "paused"
     expect(tab.main.locator("header")).to_contain_text("■ paused")
@@ -126,7 +126,7 @@ def test_a_pipeline_is_run_with_the_inputs_of_its_schedule(memory_tab):
     spec = {"name": "etl", "inputs": inputs, "jobs": {"ask": {"gate": {}}}}
     schedule = {"every": "1h", "inputs": {"env": "prod"}}
     tab.node.call("PUT", "/pipelines/etl", spec | {"schedule": schedule})
-    tab.log_in("/schedule?name=etl")
+    tab.log_in("/definition?kind=schedule&name=etl")
     tab.press("Run now")
     expect(tab.dialog.get_by_label("env")).to_have_value("prod")
     tab.confirm()
@@ -204,7 +204,7 @@ def test_the_webhook_of_a_step_keeps_its_page(tab):
     webhook = {"path": "paid", "auth": {"scheme": "bearer", "secret": "key"}}
     step = {"type": "command", "cmd": "true", "trigger": {"webhook": webhook}}
     tab.node.call("PUT", "/pipelines/order", {"name": "order", "jobs": {"send": step}})
-    tab.log_in("/trigger?name=step.paid")
+    tab.log_in("/definition?kind=trigger&name=step.paid")
     tab.sees("/api/v1/webhooks/paid")
     tab.button("Definition").click()
     tab.sees("a step of pipeline order")

@@ -32,7 +32,7 @@ def test_only_one_module_parses_json():
 
 def test_inputs_outputs_and_query_results_keep_their_numbers(tab):
     tab.node.call("PUT", "/pipelines/build", PIPELINE.encode(), YAML)
-    tab.log_in("/pipeline?name=build")
+    tab.log_in("/definition?kind=pipeline&name=build")
     tab.button("Run now").click()
     expect(tab.dialog.get_by_label("build_id")).to_have_value(LONG_ID)
     expect(tab.dialog.get_by_label("ratio")).to_have_value("1.0")

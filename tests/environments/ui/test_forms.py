@@ -65,7 +65,7 @@ def test_the_arguments_of_an_earlier_job_have_a_field(memory_tab):
 def test_a_nightly_job_is_created_with_the_form(memory_tab):
     tab = memory_tab
     tab.tolerate("422")
-    tab.log_in("/schedules")
+    tab.log_in("/definitions?kind=schedule")
     tab.button("New definition").click()
     field(tab, "Name").fill("backup")
     field(tab, "Shell command").fill("restic backup: '#1'")
@@ -145,7 +145,7 @@ def test_a_pipeline_is_run_with_inputs_and_repeated_with_changes(memory_tab):
     def inputs_of_shown_run():
         return tab.node.call("GET", f"/runs/{tab.page.url.split('id=')[1]}")["inputs"]
 
-    tab.log_in("/pipeline?name=deploy")
+    tab.log_in("/definition?kind=pipeline&name=deploy")
     tab.button("Run now").click()
     expect(tab.dialog).to_contain_text(re.compile("The tag to deploy · Required.*Default: staging"))
     tab.dialog.get_by_label("target").select_option("production")
@@ -169,7 +169,7 @@ def test_inputs_that_the_schema_does_not_name_are_typed_as_json(memory_tab):
     inputs = {"additionalProperties": True}
     spec = {"name": "open", "inputs": inputs, "jobs": {"approval": {"gate": {}}}}
     tab.node.call("PUT", "/pipelines/open", spec)
-    tab.log_in("/pipeline?name=open")
+    tab.log_in("/definition?kind=pipeline&name=open")
     tab.act("Run now", {"Other inputs, as JSON": '{"ratio": 1.0}'})
     (run,) = tab.node.call("GET", "/runs")["items"]
     assert json.dumps(tab.node.call("GET", f"/runs/{run['id']}")["inputs"]) == '{"ratio": 1.0}'
@@ -178,7 +178,7 @@ def test_inputs_that_the_schema_does_not_name_are_typed_as_json(memory_tab):
 def test_the_editor_completes_keys_and_values(memory_tab):
     tab = memory_tab
     tab.tolerate("400", "422")
-    tab.log_in("/pipelines/new")
+    tab.log_in("/definitions/new?tab=pipeline")
     tab.write("name: a\njobs:\n  ask:\n    gate:\n      ")
     for typed, offered in (("on_t", "on_timeout"), ("app", "approve")):
         tab.page.keyboard.type(typed)
@@ -196,7 +196,7 @@ def test_the_editor_completes_keys_and_values(memory_tab):
 def test_the_editor_completes_inside_brackets(memory_tab):
     tab = memory_tab
     tab.tolerate("400", "422")
-    tab.log_in("/pipelines/new")
+    tab.log_in("/definitions/new?tab=pipeline")
     tab.write('jobs: {"ask": {gate: {description: "a, b", ')
     for typed, offered in (("on_t", "on_timeout"), ("app", "approve")):
         tab.page.keyboard.type(typed)
@@ -210,7 +210,7 @@ def test_the_editor_completes_inside_brackets(memory_tab):
 def test_a_pipelines_schedule_is_put_into_words_with_its_chosen_minute(memory_tab):
     tab = memory_tab
     tab.tolerate("400", "422")
-    tab.log_in("/pipelines/new")
+    tab.log_in("/definitions/new?tab=pipeline")
     tab.write("name: nightly\nschedule: H 3~3 * * *\njobs: {ask: {gate: {}}}")
     coming = tab.main.get_by_role("region", name="Next runs")
     expect(coming).to_contain_text(re.compile(r"At (03:\d\d), every day \(UTC\).* \1:00"))
@@ -231,7 +231,7 @@ def test_a_schema_with_references_gets_the_same_fields(memory_tab):
     inputs = {"$ref": "#/$defs/Order", "$defs": definitions}
     spec = {"name": "order", "inputs": inputs, "jobs": {"ask": {"gate": {}}}}
     tab.node.call("PUT", "/pipelines/order", spec)
-    tab.log_in("/pipeline?name=order")
+    tab.log_in("/definition?kind=pipeline&name=order")
     tab.button("Run now").click()
     expect(tab.dialog).to_contain_text("A Git tag · Required")
     tab.dialog.get_by_label("size", exact=True).select_option("large")
@@ -252,7 +252,7 @@ def test_an_input_shows_its_range_and_its_own_problems(tab):
     spec = {"name": "canary", "inputs": inputs, "jobs": {"ask": {"gate": {}}}}
     tab.node.call("PUT", "/pipelines/canary", spec)
     tab.tolerate("400")
-    tab.log_in("/pipeline?name=canary")
+    tab.log_in("/definition?kind=pipeline&name=canary")
     tab.button("Run now").click()
     tab.confirm({"canary_percent": "150", "cost centre": "north; east", "zones": "[1]"})
     percent, centre, zones = (tab.dialog.locator("label", has_text=name) for name in properties)
@@ -268,7 +268,7 @@ def test_a_text_input_keeps_its_line_breaks(tab):
     inputs = {"properties": {"prompt": {"type": "string"}}}
     jobs = {"ask": {"type": "command", "cmd": "true"}}
     tab.node.call("PUT", "/pipelines/poem", {"name": "poem", "inputs": inputs, "jobs": jobs})
-    tab.log_in("/pipeline?name=poem")
+    tab.log_in("/definition?kind=pipeline&name=poem")
     tab.main.locator("header button.main").click()
     tab.dialog.get_by_label("prompt", exact=True).fill("one\ntwo")
     tab.dialog.locator("button.main").click()

@@ -10,7 +10,6 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-import pytest
 from playwright.sync_api import expect
 
 from tests.environments.ui.tab import Tab
@@ -154,7 +153,7 @@ def test_a_slow_answer_and_an_error_say_what_to_do(tab: Tab) -> None:
 
     tab.tolerate("404")
     with tab.page.expect_response("**/v1/definitions/absent?*") as answer:
-        tab.page.goto("/pipeline?name=absent")
+        tab.page.goto("/definition?kind=pipeline&name=absent")
     problem = answer.value.json()
     paragraphs = tab.main.get_by_role("alert").locator("p")
     said = [problem[part].replace("`", "") for part in ("detail", "remedy")]
@@ -243,20 +242,6 @@ def test_the_search_reads_the_text_of_the_manual_whose_long_pages_list_their_sec
     expect(heading).not_to_be_in_viewport()
     last.click()
     expect(heading).to_be_in_viewport()
-
-
-@pytest.mark.parametrize(
-    ("address", "heading"),
-    [
-        ("guides/warm-classes", "Keep a model loaded"),
-        ("guides/python-apps#test-without-a-node", "Test without a node"),
-        ("README#maintain", "Maintain"),
-    ],
-)
-def test_an_old_address_of_the_manual_leads_to_its_section(tab, address, heading):
-    tab.log_in()
-    tab.page.goto(f"/manual?page={address}")
-    expect(tab.main.get_by_role("heading", name=heading, exact=True)).to_be_in_viewport()
 
 
 def test_an_editor_leads_to_the_examples(tab):

@@ -12,7 +12,7 @@ def test_the_calendar_and_the_backfill_follow_the_choice_of_times(node, new_tab)
         "PUT", "/schedules/daily", JOB | {"name": "daily", "trigger": {"cron": "30 20 * * *"}}
     )
     tab = new_tab(node, timezone_id="Asia/Tokyo")
-    tab.log_in("/schedules")
+    tab.log_in("/definitions?kind=schedule")
     calendar = tab.main.get_by_role("region", name="Calendar")
     expect(calendar).to_contain_text("Asia/Tokyo")
     expect(calendar).to_contain_text("05:30")
@@ -32,7 +32,7 @@ def test_the_calendar_and_the_backfill_follow_the_choice_of_times(node, new_tab)
 def test_a_paused_schedule_has_no_next_run(tab):
     tab.node.call("PUT", "/schedules/idle", JOB | {"name": "idle", "trigger": {"every": "1h"}})
     tab.node.call("POST", "/schedules/idle/pause")
-    tab.log_in("/schedules")
+    tab.log_in("/definitions?kind=schedule")
     expect(tab.row("idle").locator("td").last).to_have_text("\N{EN DASH}")
 
 

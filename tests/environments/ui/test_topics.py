@@ -86,7 +86,7 @@ def test_a_failed_batch_leads_to_its_group_which_redrives_it(tab: Tab, tmp_path:
     shell = f"[ -e {tmp_path}/mended ]"
     node.submit(name="price", shell=shell, retry={"max_attempts": 1}, trigger=trigger)
     produce(node, "carts", {"text": "chf"})
-    tab.log_in("/trigger?name=price")
+    tab.log_in("/definition?kind=trigger&name=price")
     tab.row("failed").get_by_role("link", name="price").click()
     tab.sees("carts, partition 0, offset 0")
     tab.button("Open consumer group").click()

@@ -42,7 +42,7 @@ def test_a_schedule_shows_only_its_own_results(memory_tab):
         run("/schedules/nightly/fire", None, seconds, outcome)
     run("/jobs", JOB, 90, "succeeded")
 
-    tab.log_in("/schedules")
+    tab.log_in("/definitions?kind=schedule")
     names = tab.main.locator("tbody td:first-child")
     expect(names).to_have_text(["another", "nightly"])
     tab.button("Name").click()

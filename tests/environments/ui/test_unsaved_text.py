@@ -44,7 +44,7 @@ def test_every_editor_keeps_its_text(memory_tab):
 def test_restored_text_does_not_overwrite_a_later_change(memory_tab):
     tab, yaml = memory_tab, {"Content-Type": "application/yaml"}
     tab.node.call("PUT", "/schedules/nightly", SPEC("first").encode(), yaml)
-    tab.log_in("/schedule?name=nightly&tab=definition")
+    tab.log_in("/definition?kind=schedule&name=nightly&tab=definition")
     tab.write(SPEC("mine"))
     tab.tolerate("401", "412")
     tab.end_session()

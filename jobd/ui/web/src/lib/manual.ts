@@ -1,13 +1,9 @@
 // The manual. The node serves its Markdown files beside the UI, so it matches the node's version.
 
-import moves from "./manual-moves.json";
 import { useRead } from "./queries";
 import { ROOT } from "./root";
 
 export const CONTENTS = "README";
-
-/** The pages and sections of earlier releases that have moved, each with its new address. */
-export const MOVES = new Map(Object.entries(moves));
 
 async function readPage(page: string) {
   if (!/^[\w/-]+$/.test(page)) throw new Error(`The manual has no page ${page}.`);

@@ -7,8 +7,7 @@ import { renderMarkdown, type Surroundings } from "@/components/markdown";
 import { Page } from "@/components/page";
 import { useParams } from "@/lib/address";
 import { url } from "@/lib/api";
-import { anchorOf, CONTENTS, headingsOf, MOVES, targetOf, useManualPage } from "@/lib/manual";
-import { ROOT } from "@/lib/root";
+import { anchorOf, CONTENTS, headingsOf, targetOf, useManualPage } from "@/lib/manual";
 
 /** A page with more characters than this takes several screens. */
 const LONG_PAGE = 5000;
@@ -80,18 +79,11 @@ function LoadedArticle({ page }: { page: string }) {
   );
 }
 
-/** If the address is that of a page or a section that has moved, replace it by the new address. */
-function followMove(page: string) {
-  const target = MOVES.get(page + location.hash) ?? MOVES.get(page);
-  if (target) history.replaceState(null, "", `${ROOT}/manual?page=${target}`);
-}
-
 export default function Manual() {
   const { page = CONTENTS } = useParams();
-  useEffect(() => followMove(page), [page]);
   return (
     <Page title="Manual" summary={page !== CONTENTS && <Link href="/manual">Contents</Link>}>
-      {!MOVES.has(page) && <LoadedArticle page={page} />}
+      <LoadedArticle page={page} />
     </Page>
   );
 }
