@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from actors.core.text.decoding import decoded
 from actors.errors import (
     ActorUnavailable,
     ConfigError,
@@ -286,10 +287,8 @@ def _join_token(text: str | None, file: str | None) -> str:
     """Return the token to join with, "" for none. Raises ConfigError for an unreadable file."""
     if file is None:
         return text or ""
-    if file == "-":
-        return sys.stdin.read().strip()
     try:
-        return Path(file).read_text("utf-8-sig").strip()
+        return decoded(sys.stdin.buffer.read() if file == "-" else Path(file).read_bytes()).strip()
     except (OSError, UnicodeDecodeError) as error:
         why = getattr(error, "strerror", None) or "it is not a text file"
         raise ConfigError(f"--join-token-file {file}: {why}") from None

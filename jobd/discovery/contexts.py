@@ -16,6 +16,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from actors.core.text.decoding import decoded
 from actors.errors import ConfigError, NotFound
 from jobd.system.user_folders import config_folder
 
@@ -49,7 +50,7 @@ def read_contexts(env: Mapping[str, str]) -> tuple[str, dict[str, Context]]:
     """Return the name of the current context, and all contexts. Raises ConfigError."""
     path = config_path(env)
     try:
-        text = path.read_text(encoding="utf-8-sig")
+        text = decoded(path.read_bytes())
     except FileNotFoundError:
         return LOCAL, {}
     except (OSError, UnicodeDecodeError) as e:

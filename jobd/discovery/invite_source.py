@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import os
 import sys
 from pathlib import Path
@@ -10,6 +9,7 @@ from typing import BinaryIO
 
 from actors import limits
 from actors.core.security.invite_text import PREFIX, is_invite
+from actors.core.text.decoding import decoded
 from actors.errors import InvalidInput
 
 
@@ -19,9 +19,10 @@ def read_invite(argument: str) -> str:
         return argument
     try:
         if argument == "-":
-            return _decoded(_typed() if sys.stdin.isatty() else _start_of(sys.stdin.buffer))
-        with Path(argument).open("rb") as file:
-            return _decoded(_start_of(file))
+            content = _typed() if sys.stdin.isatty() else _start_of(sys.stdin.buffer)
+        else:
+            with Path(argument).open("rb") as file:
+                content = _start_of(file)
     except (OSError, ValueError) as error:
         # The argument isn't shown: it may be the end of an invite, with its secret.
         why = getattr(error, "strerror", None) or "invalid name"
@@ -29,6 +30,7 @@ def read_invite(argument: str) -> str:
             f"the invite is neither a text that begins with {PREFIX} nor a readable file ({why})",
             remedy="Give the whole invite, the name of a file that contains it, or `-` for stdin.",
         ) from None
+    return decoded(content, "replace")  # the text around the invite may have any encoding
 
 
 def may_block(argument: str) -> bool:
@@ -51,10 +53,3 @@ def _typed() -> bytes:
     sys.stderr.write("Paste the invite, then enter an empty line: ")
     sys.stderr.flush()
     return b"".join(iter(lambda: sys.stdin.buffer.readline().strip(), b""))
-
-
-def _decoded(content: bytes) -> str:
-    """Decode a file. Windows PowerShell writes UTF-16, and Notepad may add a byte order mark."""
-    if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return content.decode("utf-16", errors="replace")
-    return content.replace(b"\0", b"").decode(errors="replace")  # UTF-16 may also lack the mark

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import io
 import os
 import re
@@ -12,6 +11,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from actors.core.python.connection import left_out_notice, names_to_leave_out
+from actors.core.text.decoding import decoded
 from actors.errors import InvalidInput
 from actors.limits import SPEC_FILE_BYTES
 from actors.model.notice import Notice
@@ -63,9 +63,8 @@ def _text(file: Path) -> str:
             f"the env file {file} is larger than {SPEC_FILE_BYTES} bytes (SPEC_FILE_BYTES)",
             remedy="Send large values in `files`.",
         )
-    is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))  # from PowerShell
     try:
-        return data.decode("utf-16" if is_wide else "utf-8-sig")
+        return decoded(data)
     except UnicodeDecodeError as error:
         raise InvalidInput(
             f"{file} has an invalid character at byte {error.start}", remedy="Save it as UTF-8."

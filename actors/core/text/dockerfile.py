@@ -45,6 +45,7 @@ class Dockerfile:
     """The instructions of a Dockerfile."""
 
     def __init__(self, data: bytes) -> None:
+        # The engine reads only UTF-8, and our checks must see the same instructions.
         self._instructions = list(_instructions(data.decode("utf-8-sig", "replace")))
 
     def named_paths(self) -> set[str]:

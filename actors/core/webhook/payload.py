@@ -10,12 +10,14 @@ from __future__ import annotations
 import re
 import zlib
 from collections.abc import Iterable, Iterator, Mapping
+from email.message import Message
 from typing import Any, Final, NamedTuple
 from urllib.parse import parse_qsl
 
 import msgspec
 
 from actors import limits
+from actors.core.text.decoding import decoded
 from actors.core.webhook.sender import FORM
 from actors.errors import InvalidInput, TooLarge
 
@@ -33,9 +35,8 @@ _FIELDS: Final = 1_000
 _QUICK_BYTES: Final = 32 * 1024
 _COMPRESSED: Final = ("gzip", "x-gzip", "deflate")
 _EITHER_HEADER: Final = 32 + zlib.MAX_WBITS  # gzip's or zlib's
-_CHARSET: Final = re.compile(
-    r'charset="?(iso-8859-1|latin-?1|windows-1252|utf-16)\b', re.IGNORECASE
-)
+# Python has further codecs, such as `punycode`, which a sender must not choose.
+_CHARSETS: Final = ("iso-8859-1", "latin-1", "latin1", "utf-16", "windows-1252")
 
 _BOUNDARY: Final = re.compile(r'boundary="?([!#-:<-~]{1,70})', re.IGNORECASE)
 _FIELD: Final = re.compile(rb'[; ]name="([^"\r\n]*)"', re.IGNORECASE)
@@ -101,11 +102,18 @@ def _inflated(headers: Mapping[str, str], body: bytes) -> bytes:
 
 
 def _text_of(body: bytes, type_: str) -> str:
-    named = _CHARSET.search(type_)
+    message = Message()
+    message["content-type"] = type_
     try:
-        return body.decode(named[1] if named is not None else "utf-8-sig")
+        charset = message.get_content_charset()
+    except (TypeError, ValueError):  # from the numbered parameters of RFC 2231
+        raise InvalidInput("the header Content-Type is malformed") from None
+    try:
+        return body.decode(charset) if charset in _CHARSETS else decoded(body)
     except UnicodeDecodeError:
-        raise InvalidInput("the body is not UTF-8") from None
+        raise InvalidInput(
+            "the body is neither UTF-8 nor in the charset of its Content-Type"
+        ) from None
 
 
 def _given(headers: Mapping[str, str]) -> dict[str, str]:

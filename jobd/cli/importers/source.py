@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import yaml
 
+from actors.core.text.decoding import decoded
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 
 _HOLE: Final = re.compile(r"(?<=\$)\$\{|\$\{(?=\s*(?:\w+\s*[.\[]|item\s*\}))")
@@ -70,16 +71,10 @@ def zone_of_go(zone: str) -> dict[str, Any]:
 def read_text(text: bytes) -> str:
     """Return a file's text without a byte order mark, its lines ended by LF. Raises Failure."""
     try:
-        plain = text.decode("utf-8").removeprefix("\ufeff")
-        return plain.replace("\r\n", "\n").replace("\r", "\n")
+        return decoded(text).replace("\r\n", "\n").replace("\r", "\n")
     except UnicodeDecodeError as e:
-        raise Failure(
-            f"the file is not UTF-8 text: see byte {e.start}",
-            remedy=(
-                "If Windows saved it as Unicode, convert it with `iconv -f UTF-16 -t UTF-8 FILE`."
-            ),
-            exit_code=INVALID_SPEC,
-        ) from None
+        cause = f"the file is not {e.encoding.upper()} text: see byte {e.start}"
+        raise Failure(cause, remedy="Save it as UTF-8.", exit_code=INVALID_SPEC) from None
 
 
 class _Loader(yaml.SafeLoader):

@@ -5,14 +5,13 @@ Values such as `5m` and `512MiB` are sent as they were typed. The node parses an
 
 from __future__ import annotations
 
-import codecs
 import re
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from actors.core.supervisor.volume import is_name, volume_of
+from actors.core.text.decoding import spec_in_utf8
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key, read_argument
 from jobd.cli.specs.spec_command import missing_image_remedy
@@ -188,15 +187,8 @@ def what_runs(
 
 
 def read_spec(file: str) -> bytes:
-    """Return the text of a spec's file; `-` is stdin. PowerShell's `>` writes UTF-16: take it, too.
-
-    Raises Failure.
-    """
-    text = read_argument(f"@{file}")
-    if text.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        with suppress(UnicodeDecodeError):  # the spec's reader says what is wrong
-            return text.decode("utf-16").encode()
-    return text
+    """Return the text of a spec's file; `-` is stdin. Raises Failure."""
+    return spec_in_utf8(read_argument(f"@{file}"))
 
 
 def _command(words: Sequence[str], argv: Sequence[str] | None) -> dict[str, Any]:

@@ -31,6 +31,7 @@ from jobd.files.choosing.ignore import (
     IgnoreRules,
     holds_credentials,
 )
+from jobd.files.choosing.ignore_files import ignore_text
 from jobd.files.choosing.selection import Selection, check_not_home, check_sendable
 from jobd.files.downloads.earlier_downloads import earlier_downloads
 from jobd.files.downloads.received import Received
@@ -120,7 +121,8 @@ class _Rules:
         self._has_own_ignore_file = ignore_file.is_file()
         if not self._has_own_ignore_file:
             ignore_file = folder / DOCKERIGNORE
-        self.ignore = DockerIgnore(_read(ignore_file) if ignore_file.is_file() else b"")
+        rules = _read(ignore_file) if ignore_file.is_file() else b""
+        self.ignore = DockerIgnore(ignore_text(rules, ignore_file))
         self.ignore_file = ignore_file.name
         self._folder = folder
         # The engine reads these files even if they are ignored, and then hides them from `COPY`.

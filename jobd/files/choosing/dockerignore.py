@@ -28,8 +28,8 @@ class _Rule(NamedTuple):
 class DockerIgnore:
     """The rules of one file. Raises InvalidInput for a malformed pattern."""
 
-    def __init__(self, data: bytes) -> None:
-        lines = data.decode("utf-8-sig", "surrogateescape").splitlines()
+    def __init__(self, text: str) -> None:
+        lines = text.splitlines()
         self._rules = [_rule(line.strip()) for line in lines if line.strip() and line[0] != "#"]
         self.exceptions = [rule.pattern for rule in self._rules if not rule.excludes]
 

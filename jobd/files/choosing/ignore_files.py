@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import os
 import re
 import stat
@@ -10,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from actors.core.text.decoding import decoded
 from actors.errors import InvalidInput
 from jobd.system.client_extras import require_package
 
@@ -66,7 +66,7 @@ def read_ignore_file(file: Path, start: int, *, ignores_case: bool = False) -> l
     try:
         if not stat.S_ISREG(file.stat().st_mode):
             return []
-        text = file.read_bytes()
+        text = ignore_text(file.read_bytes(), file)
     except (FileNotFoundError, NotADirectoryError):
         return []
     except OSError as error:
@@ -80,10 +80,22 @@ def read_ignore_file(file: Path, start: int, *, ignores_case: bool = False) -> l
     return [IgnoreFile(start, IgnoreFilter(_lines(text), ignores_case, str(file)).patterns[::-1])]
 
 
-def _lines(text: bytes) -> Iterator[bytes]:
-    if text.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):  # from PowerShell's `>`
-        text = text.decode("utf-16", "replace").encode()
-    for line in text.removeprefix(codecs.BOM_UTF8).split(b"\n"):
+def ignore_text(data: bytes, file: Path) -> str:
+    """Decode an ignore file, whose patterns may have any bytes that a path has.
+
+    Raises InvalidInput.
+    """
+    try:
+        return decoded(data, "surrogateescape")
+    except UnicodeDecodeError as error:
+        raise InvalidInput(
+            f"{file} isn't valid {error.encoding.upper()} at byte {error.start}",
+            remedy="Save it as UTF-8, because it says which files must not be sent.",
+        ) from None
+
+
+def _lines(text: str) -> Iterator[bytes]:
+    for line in text.encode(errors="surrogateescape").split(b"\n"):
         match = None if line.startswith(b"#") else _LINE.fullmatch(line.removesuffix(b"\r"))
         if match and _LINE.fullmatch(match[1].removesuffix(b"/")):
             negation = b"!" if line.startswith(b"!") else b""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import re
 from contextlib import suppress
 from functools import lru_cache
@@ -10,15 +9,14 @@ from pathlib import Path
 from typing import Any
 
 from actors.core.python.distributions import name_of
+from actors.core.text.decoding import decoded
 from actors.errors import InvalidInput
 
 
 def read_text(file: Path) -> str:
-    """Return the text of a file in UTF-8 or UTF-16."""
+    """Return the text of a file."""
     try:
-        data = file.read_bytes()
-        is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))  # from PowerShell
-        return data.decode("utf-16" if is_wide else "utf-8-sig")
+        return decoded(file.read_bytes())
     except (OSError, UnicodeDecodeError) as error:
         raise InvalidInput(f"{file} can't be read: {error}") from None
 

@@ -79,6 +79,19 @@ def test_only_the_ignore_file_of_the_dockerfile_counts(folder):
     assert sent(folder, {"dockerfile": "ci/D"}) == {"ci", *own}
 
 
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le"])
+def test_an_ignore_file_works_however_it_was_saved(folder, encoding):
+    write(folder, {"data/big": "", "bücher": "", "main.py": ""})
+    (folder / ".dockerignore").write_bytes("data\r\nbücher\r\n".encode(encoding))
+    assert sent(folder) == {".dockerignore", "Dockerfile", "main.py"}
+
+
+def test_an_ignore_file_that_was_cut_off_is_refused(folder):
+    (folder / ".dockerignore").write_bytes("data".encode("utf-16")[:-1])
+    with pytest.raises(InvalidInput, match=r"\.dockerignore isn't valid UTF-16-LE at byte 8"):
+        sent(folder)
+
+
 def test_a_virtual_environment_stays_behind(folder):
     write(folder, {".venv/pyvenv.cfg": ""})
     assert sent(folder) == {"Dockerfile"}
