@@ -20,6 +20,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from actors.core.text.sizes import gib
 from actors.model.gpu import Card, GpuGrant, GpuRequest
 
 _LEFT_BYTES: Final = 2**30  # of a whole card that jobs may use which hold nothing of it
@@ -211,12 +212,12 @@ def _told(obstacle: str, room: CardRoom) -> str:
         "instance": f"is a MIG instance; request it with `mig: {card.mig}`",
         "compute": f"has compute capability {_version(card.compute)}",
         "driver": f"has driver {card.driver}",
-        "size": f"has only {_size(card.memory_bytes)} in total",
+        "size": f"has only {gib(card.memory_bytes)} in total",
         "state": f"is {card.state}" + (f": {card.reason}" if card.reason else ""),
         "exclusive": "is reserved exclusively by another job",
         "held": f"is held by {room.holders} job{several}",
-        "others": f"has {_size(_used_bytes(card))} in use by other programs",
-        "memory": f"has {_size(room.free_bytes)} free",
+        "others": f"has {gib(_used_bytes(card))} in use by other programs",
+        "memory": f"has {gib(max(room.free_bytes, 0))} free",
     }
     return texts[obstacle]
 
@@ -229,16 +230,12 @@ def _request_text(request: GpuRequest) -> str:
     if request.mig:
         text += f" instance {request.mig}"
     if request.memory_bytes:
-        text += f" with {_size(request.memory_bytes)}{' each' if many else ''}"
+        text += f" with {gib(request.memory_bytes)}{' each' if many else ''}"
     if request.compute:
         text += f", compute capability {_version(request.compute)}"
     if request.driver:
         text += f", driver {_version(request.driver)}"
     return text
-
-
-def _size(size_bytes: int) -> str:
-    return f"{max(size_bytes, 0) / 2**30:.3g} GiB"
 
 
 @lru_cache(maxsize=256)

@@ -24,6 +24,7 @@ from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
 from actors.core.gpu.measurement import Process, Reading
+from actors.core.text.sizes import size_text
 
 UNSEEN: Final = "unseen programs"
 _ENDS_MS: Final = 60_000
@@ -173,9 +174,9 @@ class Foreign:
             return ""
         limits = self._thresholds
         return (
-            f"other programs use {_amount(use)} (idle level {_gib(self.idle_bytes)}); "
+            f"other programs use {_amount(use)} (idle level {size_text(self.idle_bytes)}); "
             f"the GPU counts as in use after {limits.after_ms / 1000:g} s with "
-            f"{_gib(self.idle_bytes + needed_bytes)} at {limits.load_percent}% load"
+            f"{size_text(self.idle_bytes + needed_bytes)} at {limits.load_percent}% load"
         )
 
 
@@ -191,10 +192,6 @@ def _reason(use: Use) -> str:
 
 def _amount(use: Use) -> str:
     if use.is_estimate:
-        return f"an estimated {_gib(use.memory_bytes)}"
+        return f"an estimated {size_text(use.memory_bytes)}"
     load = "an unknown" if use.load_percent is None else f"{use.load_percent}%"
-    return f"{_gib(use.memory_bytes)} at {load} load"
-
-
-def _gib(size: int) -> str:
-    return f"{size / 2**30:.1f} GiB"
+    return f"{size_text(use.memory_bytes)} at {load} load"

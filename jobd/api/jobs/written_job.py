@@ -8,16 +8,14 @@ from msgspec.structs import asdict, replace
 
 from actors.core.spec.quantity import UNIT_MS
 from actors.core.spec.shebang import script_in
+from actors.core.text.sizes import UNIT_BYTES, exact_text
 from actors.model.job_files import Artifacts
 from actors.model.spec import SAVE_GRACE_MS, JobSpec, NodeLost, Trigger
 from jobd.api.base.stamp import stamp
 from jobd.api.view_builders.jobs import normal_form
 
 _MOMENTS: Final = ("at", "anchor", "not_before", "not_after")
-_UNITS: Final = {
-    "ms": UNIT_MS,
-    "bytes": {"GiB": 2**30, "MiB": 2**20, "KiB": 2**10, "B": 1},
-}
+_UNITS: Final = {"ms": UNIT_MS, "bytes": UNIT_BYTES}
 _VERBATIM: Final = (
     "build",
     "environment",
@@ -155,8 +153,7 @@ def _with_units(fields: dict[str, Any]) -> dict[str, Any]:
     for key, value in fields.items():
         name, _, suffix = key.rpartition("_")
         if suffix in _UNITS:
-            unit, size = next(each for each in _UNITS[suffix].items() if value % each[1] == 0)
-            written[name] = stamp(value) if name in _MOMENTS else f"{value // size}{unit}"
+            written[name] = stamp(value) if name in _MOMENTS else exact_text(value, _UNITS[suffix])
         elif isinstance(value, dict) and key not in _VERBATIM:
             written[key] = _with_units(value)
         else:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from actors.core.text.sizes import gib
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import joined, state_label
 from jobd.cli.base.job_text import display_name
@@ -32,11 +33,6 @@ GPU_LAYOUT: Final = Layout(
 def model_of(gpu: dict[str, Any]) -> str:
     """Return a GPU's name without its brand, such as `RTX 4090`."""
     return str(gpu["name"]).removeprefix("NVIDIA ").removeprefix("GeForce ")
-
-
-def gib(size_bytes: int) -> str:
-    """Format an amount of GPU memory."""
-    return f"{size_bytes / 2**30:.3g} GiB"
 
 
 def use_text(use: dict[str, Any]) -> str:

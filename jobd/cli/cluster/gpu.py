@@ -6,12 +6,13 @@ from typing import Any, Final
 
 import click
 
+from actors.core.text.sizes import gib
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.drawing.details import prose
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.gpu_text import GPU_COLUMNS, GPU_LAYOUT, gib, use_lines
+from jobd.cli.base.gpu_text import GPU_COLUMNS, GPU_LAYOUT, use_lines
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import (
     because,

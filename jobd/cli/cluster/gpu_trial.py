@@ -12,8 +12,8 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any, Final
 
+from actors.core.text.sizes import gib
 from jobd.cli.base.failure import CONFLICT, Failure, too_old
-from jobd.cli.base.gpu_text import gib
 from jobd.cli.base.output import print_lines
 from jobd.cli.base.session import Session
 from jobd.cli.cluster import cuda_allocation

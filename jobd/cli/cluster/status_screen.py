@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from actors.core.text.placement_advice import KEEPS_ITS_WORK, has_placement_advice
+from actors.core.text.sizes import gib
 from actors.limits import LIST_ITEMS
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
@@ -15,7 +16,7 @@ from jobd.cli.base.drawing.details import facts, next_step, prose, sections, war
 from jobd.cli.base.drawing.layout import Layout
 from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.drawing.words import bold, count, joined, mark, relative, short, span, tally
-from jobd.cli.base.gpu_text import gib, model_of
+from jobd.cli.base.gpu_text import model_of
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import age
 from jobd.cli.base.screen_reads import if_available

@@ -7,10 +7,11 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from actors.core.text.image_names import is_latest
+from actors.core.text.sizes import exact_text
 from jobd.cli.importers.imported import Imported
 from jobd.cli.importers.k8s_volumes import Objects, mounts_of, secret_for
 from jobd.cli.importers.keys import Keys, noted, refused, same
-from jobd.cli.importers.quantities import bytes_of, quantity_of, size_of
+from jobd.cli.importers.quantities import bytes_of, quantity_of
 from jobd.cli.importers.source import listing, mapping, text_of, whole
 
 CONTAINER: Final[Keys] = {
@@ -230,7 +231,7 @@ def _resources(made: Imported, about: str, given: dict[str, Any]) -> dict[str, A
             made.leave_out(about, f"resources.limits.{key}: {limits[key]} is not a quantity")
     found: dict[str, Any] = {"cpu": float(cpu)} if cpu else {}
     if memory:
-        found["memory"] = size_of(memory)
+        found["memory"] = exact_text(memory)
     if gpus := whole(limits.get("nvidia.com/gpu")):
         found["gpu"] = gpus
     return found

@@ -6,9 +6,10 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from actors.core.text.sizes import exact_text
 from jobd.cli.importers.imported import Imported
 from jobd.cli.importers.keys import Keys, noted, refused, same
-from jobd.cli.importers.quantities import bytes_of, size_of
+from jobd.cli.importers.quantities import bytes_of
 from jobd.cli.importers.source import is_true, listing, mapping, text_of
 
 Values = dict[str, Any]
@@ -47,7 +48,7 @@ def mounts_of(
         kind = next((key for key in volume if key != "name"), "an undefined volume")
         given = mapping(volume.get(kind))
         if kind == "emptyDir":
-            size = size_of(bytes_of(given.get("sizeLimit")) or _EMPTY_DIR_BYTES)
+            size = exact_text(bytes_of(given.get("sizeLimit")) or _EMPTY_DIR_BYTES)
             if target == "/dev/shm":  # noqa: S108 - the name of a mount
                 found["shm_size"] = size
             else:

@@ -37,11 +37,3 @@ def bytes_of(text: Any) -> int | None:
     """Return a quantity as a number of bytes."""
     quantity = quantity_of(text)
     return None if quantity is None else int(quantity)
-
-
-def size_of(count: int) -> str | int:
-    """Format a number of bytes for a spec."""
-    for unit, name in ((1 << 30, "GiB"), (1 << 20, "MiB")):
-        if count % unit == 0:
-            return f"{count // unit}{name}"
-    return count

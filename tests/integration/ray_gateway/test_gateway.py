@@ -305,7 +305,7 @@ def test_a_lost_attempt_that_has_received_its_files_may_have_run(holder, tmp_pat
 
 def test_a_waiting_attempt_keeps_the_reason_of_its_kill(holder):
     key = holder.attach(shell("true", pool=InPool(gpus=1), memory_bytes=2**31))
-    until(lambda: "no Ray node has 1 CPU, 1 GPU and 2 GiB of memory" in holder.waits.get(key, ""))
+    until(lambda: "Ray node has 1 CPU, 1 GPU and 2.0 GiB of memory" in holder.waits.get(key, ""))
     holder.pool.kill(key, "not needed", 10)
     assert (holder.end_of(key).reason, holder.end_of(key).kill_reason) == ("killed", "not needed")
 

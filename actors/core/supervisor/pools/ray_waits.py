@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from actors.core.text.sizes import size_text
+
 _NO_NODE: Final = "no Ray node has"  # the gateways of all releases say so
 
 
@@ -24,6 +26,5 @@ def fits_no_machine(why: str) -> bool:
 
 def _amount(name: str, amount: float) -> str:
     if name == "memory":
-        unit, size = ("GiB", 2**30) if amount >= 2**30 else ("MiB", 2**20)
-        return f"{round(amount / size, 1):g} {unit} of memory"
+        return f"{size_text(round(amount))} of memory"
     return f"{amount:g} {name}{'' if amount == 1 else 's'}"
