@@ -19,17 +19,6 @@ import importlib
 import os
 from typing import TYPE_CHECKING, Any, Final
 
-from actors.moved_modules import keep_old_paths
-
-keep_old_paths(
-    __name__,
-    {
-        "client": "job_context",
-        "discovery": "contexts invite_source",
-        "system": "atomic_file loading platforms process_tree user_folders",
-    },
-)
-
 
 def _warn_of_both_wheels() -> None:
     """Warn if both wheels are installed here. A job's environment has both, but no RECORD."""

@@ -9,7 +9,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from actors.lazy_names import export_lazily
-from actors.moved_modules import keep_old_paths
 from actors.runtime.messages.actor_row import ActorRow
 from actors.runtime.messages.effects import (
     After,
@@ -66,7 +65,6 @@ export_lazily(
         "hosts.sim_host": "SimHost",
     },
 )
-keep_old_paths(__name__, {"engine": "cell"})
 
 __all__ = [
     "ActorRef",

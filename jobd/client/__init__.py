@@ -12,13 +12,6 @@ types of their results are exported here for your annotations. Their errors are 
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from actors.moved_modules import keep_old_path
-
-keep_old_path("jobd.client.address", "jobd.discovery.choice")
-keep_old_path("jobd.client.uploads", "jobd.client.transfers")
-for _name in ("async_connection", "connection", "keys", "origin", "readable", "session"):
-    keep_old_path(f"jobd.client.{_name}", f"jobd.transport.{_name}")
-
 if TYPE_CHECKING:
     from jobd.client.public_names import *  # noqa: F403
 else:  # `jobctl` uses this package's modules, but must start without the views and ZeroMQ

@@ -86,7 +86,7 @@ def data(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 def test_the_help_loads_no_api_client() -> None:
     modules = loaded_by(JOBCTL, "--help")
     assert not modules & (HEAVY | {"http", "json", "msgspec", "socket"})
-    assert below("actors", modules) == {"errors", "moved_modules"}
+    assert below("actors", modules) == {"errors"}
     assert below("jobd.cli.base", modules) == {
         "context_name",
         "failure",

@@ -17,16 +17,12 @@ from jobd.api.gateway.results import (
     Taken,
     Written,
 )
-from jobd.api.views.job_views import Until
-from jobd.api.views.node_views import NodeStatus
 
 __all__ = [
     "MintedToken",
-    "NodeStatus",
     "RequestKey",
     "StagedBackup",
     "Submitted",
     "Taken",
-    "Until",
     "Written",
 ]

@@ -7,7 +7,6 @@ from typing import NamedTuple
 import msgspec
 
 from actors.core.webhook.sender import Manner
-from jobd.api.views.node_views import NodeStatus  # noqa: F401 - its path in 0.1.0
 
 
 class Submitted(NamedTuple):

@@ -1,5 +1,1 @@
 """Routes for pipelines and their runs."""
-
-from actors.moved_modules import classes_of_namesake
-
-__getattr__ = classes_of_namesake(__name__)

@@ -25,12 +25,7 @@ from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery, Since, moment_or_ago
 from jobd.api.view_builders.fires import previewed
-from jobd.api.views.fire_views import (
-    Preview,
-    PreviewedFire,  # noqa: F401 - its path in 0.1.0
-    Upcoming,
-    UpcomingFire,
-)
+from jobd.api.views.fire_views import Preview, Upcoming, UpcomingFire
 
 PREVIEWED: Final = 100
 UPCOMING: Final = 1_000

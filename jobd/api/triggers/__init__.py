@@ -1,5 +1,1 @@
 """Routes for events, triggers, hooks, webhooks and registrations."""
-
-from actors.moved_modules import classes_of_namesake
-
-__getattr__ = classes_of_namesake(__name__)

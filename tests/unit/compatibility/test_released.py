@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import copy
 import json
-import pkgutil
 
 import pytest
 
@@ -76,19 +75,3 @@ def test_a_removal_deep_in_a_schema_is_noticed():
     schemas["JobDetail"]["required"].remove("state")
     lost = {*http_facts(document)} - {*http_facts(changed)}
     assert {("schema JsJob", "placement.labels:object"), ("schema JobDetail", "state!")} <= lost
-
-
-@pytest.mark.parametrize(
-    "path",
-    [
-        "jobd.atomic_file:write_atomically",
-        "jobd.client.address:find_nodes",
-        "jobd.client.connection:Connection",
-        "jobd.client.keys:key_part",
-        "jobd.client.uploads:with_uploaded_sets",
-        "jobd.contexts:read_contexts",
-        "jobd.discovery:local_nodes",
-    ],
-)
-def test_the_helpers_of_the_client_keep_their_released_paths(path):
-    assert callable(pkgutil.resolve_name(path))
