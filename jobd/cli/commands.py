@@ -110,13 +110,7 @@ _EVERYDAY: Final = {
     "login": "Connect to a cluster on other machines.",
 }
 # Other names for a group's commands. Every `list` is also called `ls`.
-_ALIASES: Final = {
-    "cluster": {"add": "promote"},
-    "job": {"get": "describe", "output-files": "artifacts", "why": "explain"},
-    "pipeline": {"trigger": "run"},
-    "runs": {"rerun": "retry"},
-    "schedule": {"fire": "run"},
-}
+_ALIASES: Final = {"job": {"get": "describe"}, "runs": {"rerun": "retry"}}
 
 
 class Jobctl(click.Group):

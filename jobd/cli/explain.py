@@ -89,7 +89,7 @@ def _find(path: str) -> _Found:
     if kind not in _KINDS:
         raise Failure(
             f"{kind!r} is not a kind of spec; the kinds are {', '.join(_KINDS)}",
-            remedy=f"For a job's status, use `jobctl job explain {shlex.quote(path)}`. For a key, "
+            remedy=f"For a job's status, use `jobctl job why {shlex.quote(path)}`. For a key, "
             "begin with the kind, as in `jobctl explain job.retry`.",
             exit_code=USAGE,
         )

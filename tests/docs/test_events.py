@@ -83,7 +83,7 @@ def test_a_node_emits_only_listed_types_and_fields(tmp_path: Path) -> None:
             return list(json.loads(listed)["items"])
 
         jobctl("apply", "-f", str(tmp_path / "specs.yaml"), code=0)
-        jobctl("schedule", "run", "nightly", code=0)
+        jobctl("schedule", "fire", "nightly", code=0)
         jobctl("pipeline", "trigger", "report", code=0)
         until(lambda: events("--type=jobd:step:waiting"))
         jobctl("runs", "approve", "report", code=0)

@@ -13,4 +13,4 @@ def test_a_size_for_a_spec_loses_nothing():
 
 def test_a_size_for_people_is_rounded():
     assert (gib(24 * 2**30 - 1), gib(2**29)) == ("24 GiB", "0.5 GiB")
-    assert why_waiting({"memory": 2.0**31}, [{"memory": 1}]).endswith("has 2.0 GiB of memory")
+    assert "has 2.0 GiB of memory;" in why_waiting({"memory": 2.0**31}, [{"memory": 1}])

@@ -155,13 +155,13 @@ def apply(
     if notice := clone_notice(session, tree, marks):
         warn(notice)
     try:
-        list(each_of(documents, partial(_apply, session, marks, may_prune, applied)))
+        list(_each_of(documents, partial(_apply, session, marks, may_prune, applied)))
         if may_prune(gone := leftovers(session.client, marks)):
             applied.extend(prune(session.client, marks, gone))
         if prunes and marks.refusal:
             raise marks.refusal
     finally:
-        print_applied(form, applied)
+        _print_applied(form, applied)
 
 
 def _apply(
@@ -187,7 +187,7 @@ def _apply(
         note_unplaceable(session.client, settled)
 
 
-def print_applied(form: str, applied: list[dict[str, Any]]) -> None:
+def _print_applied(form: str, applied: list[dict[str, Any]]) -> None:
     """Print what was applied; only a job's id doesn't say what it is of."""
     if not applied and form in ("table", "wide"):
         return  # what went wrong is said
@@ -230,7 +230,7 @@ def diff(session: Session, files: tuple[str, ...], recursive: bool, set_name: st
     marks = Applied(session, tree, set_name)
     if notice := clone_notice(session, tree, marks):
         warn(notice)
-    for lines in each_of(tree.documents, partial(_diff, session, marks)):
+    for lines in _each_of(tree.documents, partial(_diff, session, marks)):
         print_lines(lines)
         differ = differ or bool(lines)
     for id_ in leftovers(session.client, marks):
@@ -258,7 +258,7 @@ def plan(session: Session, files: tuple[str, ...], recursive: bool, form: str) -
         settled = _settled(session, marks, document)
         return _plan(session.client, marks, settled), noun_of(settled)
 
-    plans = each_of(tree.documents, plan_one)
+    plans = _each_of(tree.documents, plan_one)
     if form == "table":
         for item, noun in plans:
             print_prose(form, _plan_lines(item, noun))
@@ -278,7 +278,7 @@ _PLANNED: Final[tuple[Column, ...]] = (
 )
 
 
-def each_of(documents: Sequence[Document], do: Callable[[Document], Any]) -> Iterator[Any]:
+def _each_of(documents: Sequence[Document], do: Callable[[Document], Any]) -> Iterator[Any]:
     """Yield what is done with each valid document; raise Failure behind the last if any failed.
 
     What is wrong with the others is told.

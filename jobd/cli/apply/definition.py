@@ -63,7 +63,7 @@ def apply_definition(
         _note_syntax_error(document)
         if _has_schedule(document) and not effect["paused"]:
             say_next_run(client, name)
-    yield row_of(document, effect["result"])
+    yield _row_of(document, effect["result"])
 
 
 def plan_definition(client: Client, marks: Applied, document: Document) -> Effect:
@@ -79,7 +79,7 @@ def plan_definition(client: Client, marks: Applied, document: Document) -> Effec
     return effect
 
 
-def row_of(document: Document, result: str) -> dict[str, Any]:
+def _row_of(document: Document, result: str) -> dict[str, Any]:
     """Return a definition's row in the output. For jobs, the released word is `changed`."""
     if result == "updated" and kind_of(document) == "job":
         result = "changed"

@@ -2,25 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from typing import Any, Protocol
+from collections.abc import Callable, Sequence
+from typing import Any
 
 import click
 
 from jobd.cli.base.deletion import note_deleted
 from jobd.cli.base.drawing.layout import Column, Layout
-from jobd.cli.base.options import create_option, cursor_option, if_match_option, limit_option
-from jobd.cli.base.output import note_warnings, output_option, print_items
-from jobd.cli.base.remarks import say_done, say_place
+from jobd.cli.base.options import cursor_option, if_match_option, limit_option
+from jobd.cli.base.output import output_option, print_items
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Endpoint
 from jobd.client.left_records import deleting
-
-
-class _SpecFile(Protocol):
-    @property
-    def text(self) -> bytes: ...
-    def placed_in_file(self, found: Iterable[dict[str, Any]]) -> list[dict[str, Any]]: ...
 
 
 class ResourceCommands:
@@ -30,33 +23,6 @@ class ResourceCommands:
         self._group = group
         self._kind = str(group.name)
         self._name_argument = click.argument("name", type=names)
-
-    def add_put(self, put: Endpoint, read: Callable[[Session, str], _SpecFile]) -> None:
-        """Add `put`, which stores the spec that `read` takes from a file. `apply` replaces it."""
-        kind = self._kind
-
-        @self._group.command(
-            "put", hidden=True, help=f"Create or update a {kind} and print its revision."
-        )
-        @self._name_argument
-        @click.option(
-            "-f",
-            "--file",
-            required=True,
-            metavar="FILE|-",
-            help=f"Read the {kind}'s spec from a YAML file, or from stdin with `-`.",
-        )
-        @if_match_option
-        @create_option
-        @pass_session
-        def _(session: Session, name: str, file: str, if_match: int | None, create: bool) -> None:
-            document = read(session, file)
-            change = put(name, body=document.text).only_if(if_match, is_new=create)
-            stored = session.client.call(change)
-            note_warnings(file, document.placed_in_file(stored.get("warnings", ())))
-            say_place(stored)
-            click.echo(stored["revision"])
-            say_done(f"Saved the {kind} {name} at this revision.")
 
     def add_list(
         self,

@@ -66,7 +66,7 @@ OF_FLAGS: Final = {
     "ps, job list, job ls: -q": "-q searches for jobs. For their ids, use `jobctl LINE -o name`.",
     "ps, job list, job ls: -l --latest": "For the newest job, use `jobctl LINE --limit 1`.",
     "ps, job list, job ls: -s --size": "Sizes are listed by node: `jobctl node disk NODE`.",
-    "list, ls, start, pipeline run: -b= --branch= -r= --ref= -R= --repo= --commit=": (
+    "list, ls, start, pipeline trigger: -b= --branch= -r= --ref= -R= --repo= --commit=": (
         "JobD has no repositories or branches. Use `jobctl LINE`."
     ),
     "job update: --cpus= -m= --memory= --restart=": _RESUBMIT,
@@ -125,6 +125,15 @@ OF_COMMANDS: Final = {
         "jobctl's only settings are its connections: see `jobctl context list`. For a node's "
         "settings, use `jobctl node config NODE`."
     ),
+    "cluster promote, node promote": "Use `jobctl cluster add NAME`.",
+    "hook put, schedule put, trigger put": (
+        "Give the spec a `name`, and use `jobctl apply -f FILE`. Add --adopt if the definition "
+        "doesn't come from that file."
+    ),
+    "job artifacts": "Use `jobctl job output-files NAME`.",
+    "job explain": "Use `jobctl job why NAME`.",
+    "pipeline run": "Use `jobctl pipeline trigger NAME`.",
+    "schedule run": "Use `jobctl start NAME`.",
     "context update": "To replace a context, use `jobctl context add NAME URL`.",
     "edit, job edit, pipeline edit, schedule edit, trigger edit": _EDIT,
     "schedule update, server update": _EDIT,
@@ -145,7 +154,6 @@ OF_COMMANDS: Final = {
     "job top": "To list a container's processes, use `jobctl exec NAME -- ps`.",
     "network": "JobD has no commands for networks. See `jobctl explain job.network`.",
     "node demote": "Use `jobctl cluster demote NAME`.",
-    "node promote": "Use `jobctl cluster add NAME`.",
     "node ps": "`jobctl ps --state running` shows the node of each job.",
     "node update: --availability=": (
         "Use `jobctl node drain NAME` to drain the node, `jobctl node cordon NAME` to pause it, or "

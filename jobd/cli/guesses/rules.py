@@ -133,8 +133,8 @@ def _with_method(words: Sequence[str]) -> Sequence[str]:
 def _is_near_miss(reading: Reading) -> bool:
     """Return whether a reading that doesn't fit still names the command that you meant."""
     command = reading.ctx.command
-    if reading.is_group or (command.hidden and command.name == "put"):
-        return False  # `apply` has replaced the hidden forms of `put`
+    if reading.is_group:
+        return False
     if command.name not in _LIST_VERBS:
         return True
     has_name = bool(reading.words) and not reading.words[0].startswith("-")
@@ -182,6 +182,8 @@ def _with_verb(group: click.Context, verb: str, words: Sequence[str]) -> Iterato
 def _is_in_doubt(group: click.Context, verb: str, synonym: str) -> bool:
     """Return whether a synonym could do something that you didn't mean."""
     is_top = group.parent is None
+    if synonym == "trigger":
+        return is_top  # there it is a group
     if synonym == "run":
         return is_top or group.info_name == "broadcast"  # the name would be run as a program
     if synonym == "delete":

@@ -67,14 +67,14 @@ VERBS: Final[dict[str, tuple[str, ...]]] = {
     "shell": ("exec",),
     "show": _SHOW,
     "ssh": ("exec",),
-    "start": ("run",),
+    "start": ("run", "fire", "trigger"),
     "stats": ("top", "metrics"),
     "status": ("get", "ls"),
     "stop": ("cancel",),
     "suspend": ("pause",),
     "switch": ("use",),
     "tail": ("logs --follow",),
-    "trigger": ("run",),
+    "trigger": ("run", "fire"),
     "unpause": ("resume",),
     "unset": ("delete",),
     "update": ("put",),
@@ -84,7 +84,7 @@ VERBS: Final[dict[str, tuple[str, ...]]] = {
 }
 # Each of these verbs needs no noun: it has one usual meaning, and destroys nothing.
 IMPLIED_NOUNS: Final = {
-    "job": "artifacts attempts compare download events files forward hold metrics output",
+    "job": "attempts compare download events files forward hold metrics output",
     "node": "cordon doctor drain uncordon",
     "runs": "approve graph",
     "schedule": "backfill upcoming",
@@ -134,6 +134,7 @@ PHRASES: Final = {
     "top nodes": "top",
     "top pods": "top",
     "whoami": "context show",
+    "workflow run": "pipeline trigger",
     "workflow watch": "runs get --watch",
 }
 FLAGS: Final[dict[str, tuple[str, ...]]] = {

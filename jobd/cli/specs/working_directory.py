@@ -103,7 +103,7 @@ def _settled(session: Session, document: Document) -> Document:
     if whole == values and not relative_paths(values) and not _has_local_files(values):
         _warn_of_names(values, start)
         return document
-    # `hook put` may give the name apart from the file, and large code has yet to become a file.
+    # A job may get its name later, and large code has yet to become a file.
     if "name" in values and len(document.text) <= SPEC_BYTES:
         check([document], warns=False)  # while its lines are those of the file
     if kind_of(document) == "pipeline":
@@ -229,11 +229,6 @@ def _note_pinned_steps(document: Document, placed: dict[str, Any]) -> None:
         )
 
 
-def read_settled(session: Session, file: str) -> Document:
-    """Return the one spec of a file, settled; `-` is stdin. Raises Failure."""
-    return settle_document(session, Document(file, 1, read_spec(file)))
-
-
 def _warn_of_names(spec: Any, start: Path) -> None:
     """Warn of volumes that are named as a directory here, and are not that."""
     if not isinstance(spec, dict) or spec.get("type") != "container":
@@ -286,4 +281,4 @@ def _nodes_here(session: Session) -> Iterator[dict[str, Any]]:
 
 def read_job_file(session: Session, file: str) -> bytes:
     """Return the text to send for the one spec of a file. Raises Failure."""
-    return read_settled(session, file).text
+    return settle_document(session, Document(file, 1, read_spec(file))).text

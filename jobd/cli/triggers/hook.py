@@ -26,7 +26,6 @@ from jobd.cli.base.output import age, note, output_option, print_items, print_li
 from jobd.cli.base.remarks import say_changed, say_outcome
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.specs.working_directory import read_settled
 from jobd.cli.triggers.hook_screen import HOOKS, hook_screen
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
@@ -76,9 +75,7 @@ def hook() -> None:
     """Manage hooks, which send webhooks or start jobs on events."""
 
 
-_common = ResourceCommands(hook, HOOK)
-_common.add_put(Ops.put_hook, read_settled)
-_common.add_list(Ops.list_hooks, _HOOKS, HOOKS, "List hooks.")
+ResourceCommands(hook, HOOK).add_list(Ops.list_hooks, _HOOKS, HOOKS, "List hooks.")
 
 
 def show(session: Session, name: str, *, form: str) -> None:

@@ -16,10 +16,8 @@ from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import relative, span, state_label
 from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
 from jobd.cli.base.options import (
-    create_option,
     cursor_option,
     follow_option,
-    if_match_option,
     input_option,
     limit_option,
     wait_option,
@@ -28,7 +26,6 @@ from jobd.cli.base.output import (
     age,
     local_time,
     note,
-    note_warnings,
     output_option,
     print_items,
     print_lines,
@@ -36,11 +33,10 @@ from jobd.cli.base.output import (
     table_lines,
     time_until,
 )
-from jobd.cli.base.remarks import remark, say_done, say_next_run, say_place
+from jobd.cli.base.remarks import remark
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.starting import print_started
-from jobd.cli.specs.working_directory import read_settled
 from jobd.cli.triggers.backfill import backfill_input, see_backfill_end, start_backfill
 from jobd.cli.triggers.start import start_command
 from jobd.cli.verbs.definition_screens import print_definition
@@ -207,32 +203,6 @@ def _fire_line(fire: dict[str, Any]) -> str:
     cause = "" if fire["started"] or is_paused else words.words(fire["reason"])
     details = words.joined(words.short(fire["started"]), repeats, cause, fire["detail"])
     return f"{words.when(fire['nominal'])}  {words.state_label(state)}  {details}"
-
-
-@schedule.command("put", hidden=True)  # `jobctl apply` replaces it
-@click.option(
-    "-f",
-    "--file",
-    metavar="FILE|-",
-    required=True,
-    help="A job spec with a recurring trigger, or `-` to read it from stdin.",
-)
-@if_match_option
-@create_option
-@_name
-@pass_session
-def put_schedule(
-    session: Session, file: str, if_match: int | None, create: bool, name: str
-) -> None:
-    """Create or update a schedule and print its revision."""
-    document = read_settled(session, file)
-    change = Ops.put_schedule(name, body=document.text).only_if(if_match, is_new=create)
-    answer = session.client.call(change)
-    note_warnings(file, document.placed_in_file(answer.get("warnings", ())))
-    say_place(answer)
-    click.echo(answer["revision"])
-    say_done(f"Saved the schedule {name} at this revision.")
-    say_next_run(session.client, name)
 
 
 @schedule.command()

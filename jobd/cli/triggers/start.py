@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -13,11 +13,17 @@ from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.complete import BY_KIND, DEFINITION
 from jobd.cli.base.failure import USAGE, Failure, too_old
 from jobd.cli.base.given_input import input_key, only_sets_keys, read_input
-from jobd.cli.base.options import ArgumentsAfterDashes, follow_option, input_option, wait_option
+from jobd.cli.base.options import (
+    ArgumentsAfterDashes,
+    follow_option,
+    input_option,
+    no_cache_option,
+    wait_option,
+)
 from jobd.cli.base.output import output_option
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.pipelines.run_request import run_inputs, run_request
+from jobd.cli.pipelines.run_request import check_scheduled_inputs, run_inputs
 from jobd.cli.pipelines.starting import after_start
 from jobd.cli.specs.documents import as_single_job
 from jobd.cli.specs.job_spec import pairs
@@ -30,37 +36,49 @@ from jobd.client.operation import Operation, as_it_is
 Candidate = tuple[str, dict[str, Any] | None]
 
 _FIRE: Final = {"trigger": Ops.fire_trigger, "schedule": Ops.fire_schedule}
-
-
-def start_command(verb: str, text: str, group: str = "") -> click.Command:
-    """Return the command that starts a definition now, for a group or for the top level."""
-
-    @click.command(
-        verb,
-        cls=ArgumentsAfterDashes,
-        help=f"{text}\n\nThe flags change only this run and its retries. ARGS, after `--`, replace "
-        "a job's arguments, or a container's `command`. A pipeline takes only --input. The run's "
-        "date and inputs are printed on stderr.",
-    )
-    @click.argument("name", type=BY_KIND.get(group, DEFINITION))
-    @click.argument("args", nargs=-1, metavar="[-- ARGS…]")
-    @input_option
-    @click.option(
+_CHANGES_OF_JOB: Final = (
+    click.argument("args", nargs=-1, metavar="[-- ARGS…]"),
+    click.option(
         "-e", "--env", multiple=True, metavar="K=V", help="Set an environment variable. Repeatable."
-    )
-    @click.option(
+    ),
+    click.option(
         "--send",
         multiple=True,
         metavar="PATH",
         help="Add this file or folder to the saved files, or replace its saved copy. Repeatable.",
+    ),
+    click.option("--tasks", type=int, help="Split the job into this many numbered tasks."),
+)
+_ABOUT_CHANGES: Final = (
+    "The flags change only this run and its retries. ARGS, after `--`, replace a job's arguments, "
+    "or a container's `command`. A pipeline takes only --input. "
+)
+
+
+def start_command(verb: str, text: str, group: str = "") -> click.Command:
+    """Return the command that starts a definition now, for a group or for the top level."""
+    takes_jobs = group != "pipeline"
+
+    def own_options(function: Callable[..., None]) -> Callable[..., None]:
+        for option in reversed(_CHANGES_OF_JOB if takes_jobs else (no_cache_option,)):
+            function = option(function)
+        return function
+
+    @click.command(
+        verb,
+        cls=ArgumentsAfterDashes,
+        help=f"{text}\n\n{_ABOUT_CHANGES if takes_jobs else ''}The run's date and inputs are "
+        "printed on stderr.",
     )
-    @click.option("--tasks", type=int, help="Split the job into this many numbered tasks.")
+    @click.argument("name", type=BY_KIND.get(group, DEFINITION))
+    @input_option
+    @own_options
     @wait_option
     @follow_option
     @click.option(
         "--idempotency-key",
         metavar="KEY",
-        help="Repeating the command with the same key within 24 hours doesn't start a second job.",
+        help="Repeating the command with the same key within 24 hours doesn't start a second run.",
     )
     @output_option
     @pass_session
@@ -68,7 +86,7 @@ def start_command(verb: str, text: str, group: str = "") -> click.Command:
         session: Session, /, name: str, wait: bool, follow: bool, form: str, **flags: Any
     ) -> None:
         _, bare_name = split_kind(name)
-        start = _Start(session, bare_name, **flags)
+        start = _Start(session, bare_name, group, **flags)
         if wait or follow:
             outlive_output()
         kind, reply = start.first_of(parts_to_start(session.client, name, group))
@@ -82,12 +100,14 @@ class _Start(NamedTuple):
 
     session: Session
     name: str
-    args: tuple[str, ...]
+    group: str
     inputs: tuple[str, ...]
-    env: tuple[str, ...]
-    send: tuple[str, ...]
-    tasks: int | None
     idempotency_key: str | None
+    args: tuple[str, ...] = ()
+    env: tuple[str, ...] = ()
+    send: tuple[str, ...] = ()
+    tasks: int | None = None
+    no_cache: bool = False
 
     @property
     def changes_spec(self) -> bool:
@@ -129,10 +149,13 @@ class _Start(NamedTuple):
         client = self.session.client
         if self.changes_spec:
             raise Failure(f"{self.name} is a pipeline, so it takes only --input", exit_code=USAGE)
-        if noun == "pipeline":
-            return self._call(run_request(client, pipeline, self.inputs))
-        body = {"input": run_inputs(client, pipeline, self.inputs)} if self.inputs else {}
-        return self._call(_FIRE[noun](self.name, body=body))
+        inputs = run_inputs(client, pipeline, self.inputs)
+        if noun != "pipeline":
+            return self._call(_FIRE[noun](self.name, body={"input": inputs} if self.inputs else {}))
+        if self.group:  # `start` itself prefers the schedule
+            check_scheduled_inputs(client, pipeline, inputs, no_cache=self.no_cache)
+        body = {"inputs": inputs} | ({"no_cache": True} if self.no_cache else {})
+        return self._call(Ops.trigger_pipeline(pipeline, body=body))
 
     def _submit_source(self) -> ApiReply:
         if self.changes_spec:

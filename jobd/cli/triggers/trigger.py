@@ -14,7 +14,6 @@ from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
 from jobd.cli.base.output import age, warning_lines
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session
-from jobd.cli.specs.working_directory import read_settled
 from jobd.cli.triggers.start import start_command
 from jobd.cli.verbs.definition_screens import print_definition
 from jobd.cli.verbs.pausing import add_pause_and_resume
@@ -95,7 +94,6 @@ def trigger() -> None:
 
 
 _common = ResourceCommands(trigger, TRIGGER)
-_common.add_put(Ops.put_trigger, read_settled)
 _common.add_list(Ops.list_triggers, _TRIGGERS, _LAYOUT, "List triggers.")
 _common.add_delete(Ops.delete_trigger, "Delete a trigger and the job template that belongs to it.")
 

@@ -139,7 +139,7 @@ def missing(client: Client, verb: str, text: str) -> Failure:
         return Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
     if not kind and (work := _kind_of_work(client, text)):
         return _error_for_work(client, verb, work, text)
-    if verb == "start" and (remedy := spec_file_remedy(name)):
+    if verb == "start" and (remedy := _spec_file_remedy(name)):
         return Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
     advice = _HOW_TO_SAVE
     if of_group := _group_remedy(verb, name.split("/", 1)):
@@ -150,7 +150,7 @@ def missing(client: Client, verb: str, text: str) -> Failure:
     return UnknownName(text, cause + similar, remedy=remedy)
 
 
-def spec_file_remedy(name: str) -> str:
+def _spec_file_remedy(name: str) -> str:
     """Return the remedy for a spec file in the place of a definition to start, or ""."""
     from jobd.cli.guesses.rules import is_spec_file  # only an error needs it
 

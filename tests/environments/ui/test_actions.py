@@ -99,7 +99,7 @@ def test_a_schedule_is_backfilled_and_edited_without_losing_anothers_change(tab:
     tab.link("schedule nightly").click()
     tab.act("Pause")  # a new revision, but the same text
     tab.sees("■ paused")
-    tab.sees(f"--if-match {node.call('GET', '/schedules/nightly')['revision']}")
+    tab.sees(f"-H 'If-Match: \"{node.call('GET', '/schedules/nightly')['revision']}\"'")
     tab.button("Save").click()
     tab.sees("Saved")
     yaml = {"Content-Type": "application/yaml"}

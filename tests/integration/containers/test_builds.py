@@ -224,7 +224,7 @@ def test_the_library_sends_the_builds_of_jobs_and_steps(node, tmp_path) -> None:
     build = {"context": tmp_path / "app", "args": ["N=1.10"]}
     with Client(node.url, token=node.token) as client:
         client.pipelines.put("steps", tmp_path / "steps.yaml")
-        Laptop(node, tmp_path)("pipeline", "run", "steps", "--wait", code=0)
+        Laptop(node, tmp_path)("pipeline", "trigger", "steps", "--wait", code=0)
         made = client.submit({"name": "a", "type": "container", "build": build})
     assert node.ended(made.id)["state"] == "succeeded"
     assert "is already built" in log_of(node, made.id)

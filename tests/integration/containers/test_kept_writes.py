@@ -37,7 +37,7 @@ def test_thirty_nights_leave_the_disk_as_full_as_one(costly_node, engine, tmp_pa
     jobctl("job", "create", "--name", "nightly", "--build", ".", "--cron", "0 3 1 1 *", code=0)
     things, used = engine.things(), []
     for _ in range(30 if RUNS_ALL else 2):
-        jobctl("schedule", "run", "nightly", code=0)
+        jobctl("schedule", "fire", "nightly", code=0)
         job = node.ended(node.call("GET", "/jobs?limit=1")["items"][0]["id"])
         assert job["skipped_caches"] == [{"task": 0, "path": hub, "size_bytes": 2 * MIB}]
         assert (job["state"], job["left_files"]) == ("succeeded", [])

@@ -70,7 +70,7 @@ def test_a_schedule_gets_the_line_when_it_is_saved(jobctl):
     saved = jobctl("job", "create", "greeter", "--cron", "0 2 1 7 *", "sh", "hello.sh", code=0)
     _, *line = shlex.split(saved.err.split("`")[1])
     assert "warning" not in jobctl(*line, code=0).err
-    ran = jobctl("schedule", "run", "greeter", "--follow", code=0)
+    ran = jobctl("schedule", "fire", "greeter", "--follow", code=0)
     assert (ran.text, ran.err) == ("hello\n", "")
 
 
@@ -88,7 +88,7 @@ def test_a_spec_gets_the_key_when_it_is_saved(jobctl, kind, keys):
     assert warned.count("n't sent") == 1
     file.write_text(spec + warned.split("`")[1])
     assert "warning" not in jobctl("apply", "-f", file, code=0).err
-    jobctl(kind, "run", f"unsent-{kind}", "--wait", code=0)
+    jobctl("start", f"unsent-{kind}", "--wait", code=0)
 
 
 def test_files_that_stay_on_the_node_get_a_command(jobctl):

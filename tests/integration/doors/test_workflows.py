@@ -50,7 +50,7 @@ def test_a_step_passes_text_on_and_is_not_mistaken_for_a_schedule(tmp_path):
             ]
 
         jobctl("apply", "-f", str(tmp_path / "specs.yaml"), code=0)
-        jobctl("schedule", "run", "sync", code=0)
+        jobctl("schedule", "fire", "sync", code=0)
         jobctl("pipeline", "trigger", "other", code=0)
         until(lambda: all(fires()))
         assert jobctl("logs", "other/sync", code=0).out == b"192.0.2.7\n"

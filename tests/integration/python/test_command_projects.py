@@ -205,7 +205,7 @@ def test_a_step_and_a_schedule_have_their_project(project):
     (project.folder / "check.py").chmod(0o755)
     project.jobctl("apply", "-f", "jobs/p.json", "-f", "s.json", code=0)
     project.jobctl("pipeline", "trigger", "p", "--wait", code=0)
-    project.jobctl("schedule", "run", "s", "--wait", code=0)
+    project.jobctl("schedule", "fire", "s", "--wait", code=0)
 
 
 def test_a_command_without_its_project_is_told_the_line_that_works(project):

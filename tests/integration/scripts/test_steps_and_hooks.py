@@ -27,7 +27,7 @@ def test_template_literals_in_files_are_javascripts_own(
         "export const run = ({ input: item }) => show({ n: `${item}` })"
     )
     (tmp_path / "p.yaml").write_text(PIPELINE)
-    applied = jobctl("pipeline", "apply", "-f", str(tmp_path / "p.yaml"))
+    applied = jobctl("apply", "-f", str(tmp_path / "p.yaml"))
     assert (applied.code, applied.err) == (0, "")
     node.call("POST", "/pipelines/texts/trigger", {})
     assert sorted(outputs(node, "each", 2)) == ["<1>", "<2>"]
@@ -37,13 +37,11 @@ def test_a_hook_calls_a_module_beside_it(node: NodeProcess, jobctl: Jobctl, tmp_
     code = "export const run = ({ input: { event } }) => `${event.data.n}!` //" + "x" * 20_000
     (tmp_path / "alert.js").write_text(code)
     file = tmp_path / "hook.yaml"
-    file.write_text("on: disk:full\njs: alert.js\n")
-    jobctl("hook", "put", "alert", "-f", str(file), code=0)
+    file.write_text("name: alert\non: disk:full\njs: alert.js\n")
+    jobctl("apply", "-f", str(file), code=0)
     node.call("POST", "/events", {"type": "disk:full", "data": {"n": 9}})
     assert outputs(node, "alert", 1) == ["9!"]
-    file.write_text(f"name: alert\n{file.read_text()}")
-    for result in (b"updated", b"unchanged"):
-        assert result in jobctl("apply", "-f", str(file)).out
+    assert b"unchanged" in jobctl("apply", "-f", str(file)).out
 
 
 def test_a_hook_calls_a_function_of_a_stored_module(node: NodeProcess) -> None:

@@ -118,7 +118,7 @@ def test_a_followed_pipeline_ends_with_the_log_of_its_failed_step(terminal, node
     (folder / "etl.yaml").write_text(_ETL % (folder / "table"))
     jobctl = Jobctl(node.data, folder)
     jobctl("apply", "-f", "etl.yaml", code=0)
-    terminal.type("clear; jobctl pipeline run etl --follow")
+    terminal.type("clear; jobctl pipeline trigger etl --follow")
     approval = re.search("jobctl (runs approve .*)", terminal.until("check is waiting"))
     jobctl(*approval[1].split(), code=0)
     lines = terminal.until(lambda screen: screen.rstrip().endswith("\n$")).rstrip().splitlines()

@@ -249,8 +249,8 @@ def test_a_pipeline_that_there_is_not_is_told_with_what_may_be_meant(
     hook = jobctl("apply", "-f", str(file))
     assert (hook.code, "no pipeline paretn; did you mean parent?" in hook.err) == (78, True)
     trigger = tmp_path / "trigger.yaml"
-    trigger.write_text("webhook: {path: x, auth: {scheme: none}}\npipeline: parnet\n")
-    put = jobctl("trigger", "put", "t", "-f", str(trigger))
+    trigger.write_text("name: t\nwebhook: {path: x, auth: {scheme: none}}\npipeline: parnet\n")
+    put = jobctl("apply", "-f", str(trigger))
     assert (put.code, "no pipeline parnet; did you mean parent?" in put.err) == (78, True)
 
 

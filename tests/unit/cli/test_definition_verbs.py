@@ -58,7 +58,7 @@ class Namesakes:
         return self.started_by("job", "create", "deploy", "-o", "name", "--", "true")
 
     def step(self):
-        self.started_by("pipeline", "run", "other", "-o", "name")
+        self.started_by("pipeline", "trigger", "other", "-o", "name")
         return f"job/{newest(self._served)}"
 
     def work(self):

@@ -54,7 +54,7 @@ def test_keys_are_described(jobctl, path, text):
         ("pipeline.jobs.neds", "did you mean needs?"),
         ("pipeline.jobs.retry.dealy", "did you mean delay?"),
         ("pipeline.jobs.build.zzz", "pipeline.jobs.build has no key 'zzz'"),
-        ("01k5abc", "job explain 01k5abc`"),
+        ("01k5abc", "job why 01k5abc`"),
     ],
 )
 def test_an_unknown_path_gets_a_hint(jobctl, path, hint):
@@ -62,17 +62,11 @@ def test_an_unknown_path_gets_a_hint(jobctl, path, hint):
     assert (ran.code, hint in ran.err) == (64, True), ran.err
 
 
-@pytest.mark.parametrize(
-    ("command", "spec", "kind"),
-    [
-        ("job create", "{type: command}", "job"),
-        ("hook put h", "{on: 1}", "hook"),
-        ("trigger put t", "{emit: 1}", "trigger"),
-    ],
-)
-def test_an_invalid_spec_points_to_its_kind(served, jobctl, tmp_path, command, spec, kind):
-    (file := tmp_path / "spec.yaml").write_text(spec)
-    assert f"`jobctl explain {kind}`" in jobctl(*command.split(), "-f", str(file)).err
+def test_an_invalid_spec_points_to_its_kind(served, jobctl, tmp_path):
+    (file := tmp_path / "spec.yaml").write_text("{type: command}")
+    assert "`jobctl explain job`" in jobctl("job", "create", "-f", str(file)).err
+    for kind, spec in (("hook", {"on": 1}), ("trigger", {"emit": 1})):
+        assert f"`jobctl explain {kind}`" in served.api("PUT", f"/{kind}s/a", spec).json["remedy"]
 
 
 @pytest.mark.parametrize(

@@ -52,7 +52,7 @@ def test_a_word_is_a_kind_only_if_nothing_has_that_name(served: Facade, jobctl: 
 
 
 def test_a_spec_file_in_the_place_of_a_name_leads_to_apply(jobctl: InProcess) -> None:
-    for command in (["start"], ["pipeline", "run"]):
+    for command in (["start"], ["pipeline", "trigger"]):
         assert "`jobctl apply -f a.yaml`" in jobctl(*command, "a.yaml", code=66).err
 
 
@@ -84,6 +84,7 @@ def test_a_schedule_is_created_and_deleted_as_in_other_tools(jobctl: InProcess) 
         ("token create a --scope read --expires 30d", "Did you mean `--ttl`"),
         ("token create a --until friday", "'--until'.\n  See `jobctl token create --help`"),
         ("token create a --harmless", "'--harmless'.\n  See `jobctl token create --help`"),
+        ("pipeline trigger a --inputs {}", "Did you mean `--input`"),
         ("kill -9 a", "No such option '-9'"),
         ("ps --status done", "'done' is not one of"),
     ],

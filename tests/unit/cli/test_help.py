@@ -113,12 +113,8 @@ def test_the_help_starts_with_run_and_imports_no_command() -> None:
         ("ls", "job list"),
         ("exec", "job exec"),
         ("job describe", "job get"),
-        ("job explain", "job why"),
-        ("cluster promote", "cluster add"),
         ("cluster token ls", "cluster token list"),
-        ("pipeline run", "pipeline trigger"),
         ("runs retry", "runs rerun"),
-        ("schedule run", "schedule fire"),
     ],
 )
 def test_an_alias_leads_to_its_command(alias: str, original: str) -> None:

@@ -131,7 +131,7 @@ def test_the_name_of_a_schedule_does_not_mean_a_step(served: Facade, jobctl: InP
     served.api("PUT", "/pipelines/demo", DEMO, headers=YAML)
     spec = {"name": "list", "type": "command", "cmd": "ls", "trigger": {"every": "1h"}}
     served.api("PUT", "/schedules/list", spec)
-    jobctl("schedule", "run", "list", code=0)
+    jobctl("schedule", "fire", "list", code=0)
     (scheduled,) = _states(served)
     served.do(served.node.run, scheduled)
     trigger(served)

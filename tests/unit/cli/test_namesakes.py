@@ -20,7 +20,7 @@ CRON = {"cron": "0 3 * * *"}
 
 def _fired(served: Facade, jobctl: InProcess) -> str:
     served.api("POST", "/jobs", JOB | {"trigger": CRON})
-    job_id = jobctl("schedule", "run", "a").text.strip()
+    job_id = jobctl("schedule", "fire", "a").text.strip()
     served.do(served.node.run, job_id)
     served.node.clock.time_ms += 60_000  # until then, a deletion would wait
     return job_id

@@ -118,7 +118,7 @@ def test_an_unknown_pool_is_not_found(jobctl):
 
 def test_an_empty_list_of_output_files_points_to_the_artifacts(jobctl):
     jobctl("job", "create", "train", "--pool", "big", "--", "true")
-    assert "`jobctl job files train`" in jobctl("job", "artifacts", "train").err
+    assert "`jobctl job files train`" in jobctl("job", "output-files", "train").err
 
 
 def test_lists_and_counts_do_not_call_a_waiting_job_running(served, jobctl, monkeypatch):

@@ -1,6 +1,8 @@
 """A run records its changes, which its retries keep and the attention list compares."""
 
 import json
+import re
+import shlex
 from unittest.mock import patch
 
 import msgspec
@@ -128,7 +130,40 @@ def test_a_start_prints_its_date_and_inputs_but_no_variable(jobctl, served):
     schedule = TRIGGERS["schedule"] | {"inputs": {"target": "prod"}}
     served.api("PUT", "/pipelines/p", PIPELINE | {"inputs": inputs, "schedule": schedule})
     assert "target=prod" in jobctl("start", "p", code=0).err
-    assert "target=staging" in jobctl("pipeline", "trigger", "p", code=0).err
+
+
+def scheduled(served, properties, inputs):
+    declared = {"inputs": {"properties": properties}} if properties else {}
+    spec = PIPELINE | declared | {"schedule": TRIGGERS["schedule"] | {"inputs": inputs}}
+    assert served.api("PUT", "/pipelines/p", spec).status < 300
+
+
+@pytest.mark.parametrize("flags", [[], ["--no-cache"]])
+def test_pipeline_trigger_offers_both_lines_if_the_schedule_has_other_inputs(jobctl, served, flags):
+    properties = {"target": {"default": "eu test"}, "tag": {"default": "1"}, "n": {"default": 1}}
+    scheduled(served, properties, {"target": "prod", "tag": ["é"], "n": 1})
+    refusal = jobctl("pipeline", "trigger", "p", *flags, code=64).err
+    assert "its own value for target, tag;" in refusal
+    assert served.api("GET", "/runs").json["items"] == []
+    used = []
+    for line in re.findall("`jobctl (.*?)`", refusal):
+        run = jobctl(*shlex.split(line), *flags, code=0).text.strip()
+        used.append(served.api("GET", f"/runs/{run}").json["inputs"])
+    assert used == [
+        {"target": "prod", "tag": ["é"], "n": 1},
+        {"target": "eu test", "tag": "1", "n": 1},
+    ]
+
+
+def test_pipeline_trigger_asks_for_a_scheduled_input_without_a_default(jobctl, served):
+    scheduled(served, {"target": {"type": "string"}, "any": True}, {"target": "prod"})
+    assert "trigger p --input target=VALUE`" in jobctl("pipeline", "trigger", "p", code=64).err
+    assert "target=a" in jobctl("pipeline", "trigger", "p", "--input", "target=a", code=0).err
+
+
+def test_pipeline_trigger_runs_if_the_schedules_inputs_are_the_defaults(jobctl, served):
+    scheduled(served, None, {"target": "prod"})
+    assert "target=prod" in jobctl("pipeline", "trigger", "p", code=0).err
 
 
 def test_a_template_in_a_schedules_inputs_gets_a_warning(served):

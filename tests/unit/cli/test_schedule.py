@@ -69,7 +69,7 @@ def test_a_file_is_put_whenever_it_is_applied(tmp_path: Path, jobctl: InProcess)
     file.write_text(FILE.replace("30 2", "0 3"))
     shown = jobctl("diff", "-f", str(file))
     assert (shown.code, "+    - 0 3 * * *" in shown.text) == (1, True)
-    jobctl("schedule", "put", "nightly", "-f", str(file), code=0)
+    jobctl("apply", "-f", str(file), code=0)
     jobctl("diff", "-f", str(file), code=0)
 
 
@@ -167,3 +167,12 @@ def test_a_day_of_a_pause_does_not_look_like_a_failure(served, jobctl: InProcess
     jobctl("resume", "nightly", code=0)
     shown = on_terminal(jobctl, "schedule", "get", "nightly", code=0)
     assert "■ paused" in shown and "✗" not in shown
+
+
+def test_the_uis_line_saves_a_schedule_only_at_its_revision(served, jobctl, tmp_path):
+    (file := tmp_path / "nightly.yaml").write_text(FILE)
+    put = ("api", "PUT", "/schedules/nightly", "--data", f"@{file}", "-H")
+    revision = json.loads(jobctl(*put, "If-None-Match: *", code=0).out)["revision"]
+    file.write_text(FILE.replace("30 2", "0 3"))
+    jobctl(*put, f'If-Match: "{revision}"', code=0)
+    assert jobctl(*put, f'If-Match: "{revision}"').code

@@ -115,32 +115,31 @@ def test_apply_and_the_api_repeat_the_warnings(
     jobctl("apply", "-f", str(file), code=0)
     for noun, key in (("hook", "on"), ("trigger", "event")):
         file.write_text(f"name: a\npipeline: p\n{key}: jobd:job:failure")
-        for command in (["apply"], [noun, "put", "a"]):
-            ran = jobctl(*command, "-f", str(file), code=0)
-            assert ran.err.count("f.yaml:3:1") == ran.err.count('the input "day"') == 1
+        ran = jobctl("apply", "-f", str(file), code=0)
+        assert ran.err.count("f.yaml:3:1") == ran.err.count('the input "day"') == 1
         assert len(served.api("GET", f"/{noun}s/a").json["warnings"]) == 2
     job = {"name": "a", "type": "command", "cmd": "x", "trigger": {"event": "jobd:job:failure"}}
     (warning,) = served.api("POST", "/jobs/plan", job).json["warnings"]
     assert warning["path"] == "$.trigger.event"
 
 
-@pytest.mark.parametrize("command", ["apply", "pipeline apply", "hook put a", "schedule put a"])
+@pytest.mark.parametrize("kind", ["pipeline", "hook", "schedule"])
 def test_a_spec_with_a_local_file_gets_one_warning_at_its_own_line(
-    command: str, jobctl: InProcess, tmp_path: Path
+    kind: str, jobctl: InProcess, tmp_path: Path
 ) -> None:
     (tmp_path / "a.py").write_text("print(1)")
     job = "type: python, module: a.py,\n  environment: {A: $B}"
     spec = {
-        "hook put a": f"on: a, job: {{name: a, {job}}}",
-        "schedule put a": f"trigger: {{cron: '@daily'}}, {job}",
-    }.get(command, f"jobs: {{s: {{{job}}}}}")
+        "hook": f"on: a, job: {{name: a, {job}}}",
+        "schedule": f"trigger: {{cron: '@daily'}}, {job}",
+    }.get(kind, f"jobs: {{s: {{{job}}}}}")
     (file := tmp_path / "f.yaml").write_text(f"# A comment\n{{name: a, {spec}}}")
-    ran = jobctl(*command.split(), "-f", str(file))
+    ran = jobctl("apply", "-f", str(file))
     assert ran.err.count("$B is") == ran.err.count("f.yaml:3:17") == 1, ran.err
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", ["apply", "validate", "pipeline apply"])
+@pytest.mark.parametrize("command", ["apply", "validate"])
 @pytest.mark.parametrize("more", ["", ", env_file: a.env", ", files: [./a.env]"])
 def test_a_command_warns_once_of_an_ignored_default(
     served: Facade, jobctl: InProcess, tmp_path: Path, more: str, command: str

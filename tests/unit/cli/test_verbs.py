@@ -55,7 +55,7 @@ def prepare(served, jobctl, kind):
             return "true", made(jobctl("broadcast", "run", "-o", "name", "true"))
         case "schedule":
             served.api("POST", "/jobs", JOB | {"trigger": CRON})
-            return "a", made(jobctl("schedule", "run", "a", "-o", "name"))
+            return "a", made(jobctl("schedule", "fire", "a", "-o", "name"))
         case "trigger":
             served.api("POST", "/jobs", JOB | {"trigger": {"event": "x"}})
             return "a", emitted(served, jobctl, keys.trigger("a"))
@@ -129,7 +129,7 @@ def test_a_step_keeps_a_path_that_looks_like_a_kind(served, jobctl):
     served.api("POST", "/jobs", JOB | {"name": "one", "trigger": CRON})
     served.api("POST", "/jobs", JOB | {"trigger": CRON})
     put(served, DEMO.replace(b"demo", b"schedule"), "schedule")
-    served.do(advance, served, made(jobctl("pipeline", "run", "schedule")))
+    served.do(advance, served, made(jobctl("pipeline", "trigger", "schedule")))
     assert made(jobctl("get", "schedule/one", "-o", "name")) == f"job/{newest(served)}"
     assert made(jobctl("get", "schedule/a", "-o", "name")) == "schedule/a"
 
@@ -145,7 +145,7 @@ def test_a_job_keeps_a_name_that_a_pipeline_has_too(served, jobctl):
 
 def test_cancel_stops_nothing_if_a_schedule_has_several_jobs(served, jobctl):
     prepare(served, jobctl, "schedule")
-    jobctl("schedule", "run", "a")
+    jobctl("schedule", "fire", "a")
     jobctl("cancel", "schedule/a", code=64)
     assert len(served.api("GET", "/jobs?state=pending").json["items"]) == 2
 
@@ -159,7 +159,7 @@ def test_an_option_of_another_kind_is_refused(served, jobctl):
 def test_a_path_reaches_into_a_sub_run(served, jobctl):
     put(served, DEMO)
     put(served, PARENT, "parent")
-    served.do(advance, served, made(jobctl("pipeline", "run", "parent")))
+    served.do(advance, served, made(jobctl("pipeline", "trigger", "parent")))
     (sub,) = served.api("GET", "/runs?pipeline=demo").json["items"]
     served.do(advance, served, sub["id"])
     job = f"job/{newest(served)}"
@@ -177,7 +177,9 @@ def test_a_path_reaches_into_the_run_of_an_item(served, jobctl):
     step = {"pipeline": "demo", "map": {"over": "${inputs.all}"}, "input": {"n": "${item}"}}
     parent = {"name": "parent", "inputs": {"properties": {"all": {}}}, "jobs": {"sub": step}}
     assert put(served, json.dumps(parent).encode(), "parent").status < 300
-    served.do(advance, served, made(jobctl("pipeline", "run", "parent", "--input", "all=[5, 6]")))
+    served.do(
+        advance, served, made(jobctl("pipeline", "trigger", "parent", "--input", "all=[5, 6]"))
+    )
     run = json.loads(made(jobctl("get", "parent/sub/1", "-o", "json")))
     assert run["inputs"] == {"n": 6}
     served.do(advance, served, run["id"])
@@ -190,7 +192,7 @@ def test_a_name_repeats_the_newest_finished_work(served, jobctl):
     served.api("POST", "/jobs", JOB | {"trigger": CRON})
     for _ in range(2):
         served.node.clock.time_ms += 1000
-        run, job = trigger(served), made(jobctl("schedule", "run", "a"))
+        run, job = trigger(served), made(jobctl("schedule", "fire", "a"))
         end(served, run, "one", good=False)
         jobctl("cancel", job)
     again = made(jobctl("runs", "rerun", "demo"))
@@ -256,7 +258,7 @@ def test_the_commands_that_start_work_have_the_same_flags():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "command", ["schedule run a", "trigger run b", "retry OLD", "job create -f FILE"]
+    "command", ["schedule fire a", "trigger run b", "retry OLD", "job create -f FILE"]
 )
 def test_a_key_is_set_in_the_input_of_a_spec(served, jobctl, tmp_path, command):
     spec = JOB | {"input": {"n": 1, "m": 2}}
@@ -272,7 +274,7 @@ def test_a_key_is_set_in_the_input_of_a_spec(served, jobctl, tmp_path, command):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "command", ["pipeline run demo", "schedule run demo", "trigger run t", "retry OLD"]
+    "command", ["pipeline trigger demo", "schedule fire demo", "trigger run t", "retry OLD"]
 )
 def test_a_run_takes_json_and_keys(served, jobctl, command):
     put(served, DEMO + b"\ntrigger: {cron: '0 3 * * *'}")
@@ -284,7 +286,7 @@ def test_a_run_takes_json_and_keys(served, jobctl, command):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("flag", ["--wait", "--follow"])
-@pytest.mark.parametrize("command", ["schedule run a", "retry schedule/a", "job batch -f FILE"])
+@pytest.mark.parametrize("command", ["schedule fire a", "retry schedule/a", "job batch -f FILE"])
 def test_a_command_exits_as_the_job_that_it_started(served, jobctl, tmp_path, command, flag):
     jobctl("cancel", prepare(served, jobctl, "schedule")[1])
     (file := tmp_path / "a.json").write_text(json.dumps(JOB))
@@ -406,10 +408,3 @@ def test_the_status_begins_with_what_is_broken(served, jobctl):
     table = jobctl("status").text.partition("\n\n")[0].splitlines()
     assert [line.split()[0] for line in table] == ["NEEDS", "pipeline/demo", "schedule/a"]
     assert "exit code 3" in table[1]
-
-
-@pytest.mark.parametrize("command", ["pipeline apply", "schedule put", "trigger put", "hook put"])
-def test_a_command_that_repeats_apply_is_hidden(jobctl, command):
-    group, name = command.split()
-    assert f"\n  {name} ".encode() not in jobctl(group, "--help").out
-    jobctl(group, name, "--help", code=0)

@@ -61,7 +61,7 @@ def test_a_file_starts_in_its_own_directory(
     assert f"cwd: {here}/jobs/sub" in jobctl("plan", "-f", "jobs").text
     jobctl("diff", "-f", "jobs", code=0)
     file.write_text("name: j\ntype: command\ncmd: 'true'\ncwd: sub\ntrigger: {every: 1h}\n")
-    jobctl("schedule", "put", "j", "-f", "jobs/job.yaml", code=0)
+    jobctl("apply", "-f", "jobs/job.yaml", code=0)
     assert _is_placed(served.api("GET", "/schedules/j").json["spec"], here / "jobs" / "sub", node)
 
 

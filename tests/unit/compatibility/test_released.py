@@ -15,7 +15,18 @@ from tests.unit.compatibility.python_api import PUBLIC_MODULES
 (LISTING,) = RELEASED.glob("*.txt")
 # What this version removes on purpose: a subject and a name of the listing, and the changelog's
 # words for them. A command takes its options along. Empty this table when you replace the listing.
-REMOVED: dict[Fact, str] = {}
+REMOVED: dict[Fact, str] = {
+    ("jobctl cluster", "promote"): "cluster promote",
+    ("jobctl hook", "put"): "hook put",
+    ("jobctl job", "artifacts"): "job artifacts",
+    ("jobctl job", "explain"): "job explain",
+    ("jobctl pipeline", "apply"): "pipeline apply",
+    ("jobctl pipeline", "run"): "pipeline run",
+    ("jobctl pipeline trigger", "--inputs"): "--inputs",
+    ("jobctl schedule", "put"): "schedule put",
+    ("jobctl schedule", "run"): "schedule run",
+    ("jobctl trigger", "put"): "trigger put",
+}
 
 
 @pytest.fixture(scope="module")

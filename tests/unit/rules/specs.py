@@ -26,14 +26,10 @@ class Route(NamedTuple):
 
 SUBMIT = Route("POST /jobs", "job create", lambda client, spec: client.submit(spec))
 SAVE = Route("PUT /definitions/a", "apply", SUBMIT.call)
-SCHEDULE = Route(
-    "PUT /schedules/a", "schedule put a", lambda client, spec: client.schedules.put(spec)
-)
+SCHEDULE = Route("PUT /schedules/a", "apply", lambda client, spec: client.schedules.put(spec))
 PIPELINE = Route("PUT /pipelines/a", "apply", lambda client, spec: client.pipelines.put("a", spec))
-HOOK = Route("PUT /hooks/a", "hook put a", lambda client, spec: client.hooks.put("a", spec))
-TRIGGER = Route(
-    "PUT /triggers/a", "trigger put a", lambda client, spec: client.triggers.put("a", spec)
-)
+HOOK = Route("PUT /hooks/a", "apply", lambda client, spec: client.hooks.put("a", spec))
+TRIGGER = Route("PUT /triggers/a", "apply", lambda client, spec: client.triggers.put("a", spec))
 BROADCAST = Route(
     "POST /broadcast?wait=0", "broadcast run", lambda client, spec: client.broadcasts.start(spec)
 )

@@ -313,7 +313,7 @@ def _on_event(site, more):
 
 def _by_hook(site, more):
     hook = {"name": "work", "on": "order:made", "job": {"name": "work"} | site.spec(more)}
-    site.send(hook, "hook put work", lambda client, spec: client.hooks.put("work", spec))
+    site.send(hook, "apply", lambda client, spec: client.hooks.put("work", spec))
     _emit(site, keys.hook("work"))
 
 

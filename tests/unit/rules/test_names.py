@@ -41,9 +41,9 @@ pytestmark = pytest.mark.slow
 
 # What each command needs of a name. `{}` is the name's place, if that isn't the end.
 NEEDS = {
-    "one job": "get, logs, why, why job, job get, job describe, job logs, job why, job explain, "
+    "one job": "get, logs, why, why job, job get, job describe, job logs, job why, "
     "job attempts, job calls, job events, job metrics, job output, job output-files, "
-    "job artifacts, job files",
+    "job files",
     "all jobs": "wait {} --timeout 0.01, job wait {} --timeout 0.01, job compare",
     "artifacts": "job download {} --to ../download, dataset create d --job, "
     "run -d --from-job {} true, job create next --from-job {} true",

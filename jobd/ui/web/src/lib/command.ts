@@ -74,19 +74,22 @@ export function resumeJob(id: string, spec?: string): Command {
   };
 }
 
-export const putSpec = (noun: string, name: string, spec: string): Command => ({
+// `jobctl apply` would also need a name in the spec, and can't check a revision.
+const putYaml = (path: string, spec: string): Command => ({
   method: "PUT",
-  path: url(`/${noun}s/{name}`, { name }),
+  path,
   ...yaml(spec),
-  jobctl: [noun, ...(noun === "pipeline" ? ["apply"] : ["put", name]), "-f", "-"],
+  jobctl: ["api", "PUT", path, "--data", "@-"],
 });
+
+export const putSpec = (noun: string, name: string, spec: string) =>
+  putYaml(url(`/${noun}s/{name}`, { name }), spec);
 
 /** Replace a definition by a spec of the same or of another kind. */
 export function replaceDefinition(old: { kind: string; name: string }, kind: string, spec: string) {
-  const put = putSpec(kind, old.name, spec);
-  if (kind === old.kind) return put;
-  const path = url("/definitions/{name}", { name: old.name, replace: `${old.kind}/${old.name}` });
-  return { ...put, path, jobctl: ["api", "PUT", path, "--data", "@-"] };
+  if (kind === old.kind) return putSpec(kind, old.name, spec);
+  const replace = `${old.kind}/${old.name}`;
+  return putYaml(url("/definitions/{name}", { name: old.name, replace }), spec);
 }
 
 export const SECRET_FILE = "secret.txt";
@@ -103,9 +106,11 @@ export const putSecret = (name: string, value: string): Command => ({
 export function conditional(command: Command, revision?: number): Command {
   const [name, value] = revision ? ["If-Match", `"${revision}"`] : ["If-None-Match", "*"];
   const options = revision ? ["--if-match", String(revision)] : ["--create"];
+  const [first, second] = command.jobctl;
+  const added = first === "api" ? ["-H", `${name}: ${value}`] : second === "put" ? options : [];
   return {
     ...command,
     headers: { ...command.headers, [name]: value },
-    jobctl: command.jobctl[1] === "put" ? [...command.jobctl, ...options] : command.jobctl,
+    jobctl: [...command.jobctl, ...added],
   };
 }
