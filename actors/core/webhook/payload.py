@@ -10,7 +10,6 @@ from __future__ import annotations
 import re
 import zlib
 from collections.abc import Iterable, Iterator, Mapping
-from email.message import Message
 from typing import Any, Final, NamedTuple
 from urllib.parse import parse_qsl
 
@@ -102,6 +101,8 @@ def _inflated(headers: Mapping[str, str], body: bytes) -> bytes:
 
 
 def _text_of(body: bytes, type_: str) -> str:
+    from email.message import Message  # it loads `socket`, which parsing never uses
+
     message = Message()
     message["content-type"] = type_
     try:
