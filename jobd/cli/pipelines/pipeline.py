@@ -19,7 +19,7 @@ from jobd.cli.base.output import age, output_option, print_items
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.pipelines.run import print_runs, state_option
-from jobd.cli.triggers.start import start_command
+from jobd.cli.pipelines.start_command import start_command
 from jobd.cli.verbs.definition_screens import print_definition
 from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs

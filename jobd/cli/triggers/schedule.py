@@ -37,8 +37,8 @@ from jobd.cli.base.remarks import remark
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.starting import print_started
+from jobd.cli.pipelines.start_command import start_command
 from jobd.cli.triggers.backfill import backfill_input, see_backfill_end, start_backfill
-from jobd.cli.triggers.start import start_command
 from jobd.cli.verbs.definition_screens import print_definition
 from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs

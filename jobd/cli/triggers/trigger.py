@@ -14,7 +14,7 @@ from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
 from jobd.cli.base.output import age, warning_lines
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session
-from jobd.cli.triggers.start import start_command
+from jobd.cli.pipelines.start_command import start_command
 from jobd.cli.verbs.definition_screens import print_definition
 from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
