@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import msgspec
 
+from actors.model.added_keys import DEFAULTS_SCHEMA, with_added_keys, without_added_keys
 from actors.model.app import App
 from actors.model.broadcast import Broadcast
 from actors.model.cache import CachedResult
@@ -49,6 +50,7 @@ from actors.model.schedule import Schedule
 from actors.model.secret import SealKey, Secret
 from actors.model.session import Session
 from actors.model.spec import JobSpec
+from actors.model.spec_needs import schema_of_spec
 from actors.model.token import RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import TriggerRecord
@@ -136,6 +138,9 @@ _SCHEMA_BYTE: Final = tuple(bytes([schema]) for schema in range(SCHEMA + 1))
 
 def encode(record: Any) -> bytes:
     """Return the stored bytes of a record."""
+    if type(record) is JobSpec and record.added:
+        record = without_added_keys(record)
+        return _SCHEMA_BYTE[schema_of_spec(record)] + _ENCODER.encode(record)
     needs = _NEEDS.get(type(record))
     return _SCHEMA_BYTE[1 if needs is None else needs(record)] + _ENCODER.encode(record)
 
@@ -154,4 +159,7 @@ def decode(kind: str, value: bytes) -> Any:
     """Return the record that a key of this kind holds. Raises msgspec.DecodeError, ValueError."""
     if value[0] > SCHEMA:
         raise ValueError(f"schema {value[0]} of {kind} is newer than this node's {SCHEMA}")
-    return _DECODERS[kind].decode(memoryview(value)[1:])
+    record = _DECODERS[kind].decode(memoryview(value)[1:])
+    if type(record) is JobSpec and value[0] < DEFAULTS_SCHEMA:
+        return with_added_keys(record)
+    return record

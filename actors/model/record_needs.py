@@ -6,6 +6,7 @@ from collections.abc import Callable
 from operator import attrgetter
 from typing import Any, Final
 
+from actors.model.added_keys import DEFAULTS_SCHEMA, missing_codes
 from actors.model.app import APP_SCHEMA, VERSIONS_SCHEMA, App
 from actors.model.broadcast import Broadcast
 from actors.model.cache import CachedResult
@@ -430,7 +431,7 @@ NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Job: _of_job,
     ArtifactRecord: _of_artifacts,
     Invite: lambda invite: 6 if invite.only else 5,
-    JobSpec: schema_of_spec,
+    JobSpec: lambda spec: DEFAULTS_SCHEMA if missing_codes(spec) else schema_of_spec(spec),
     Keep: lambda _: KEEPING_SCHEMA,
     Login: lambda _: 3,
     Module: lambda module: 5 if module.set else 3,

@@ -279,6 +279,8 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     # the codes of the notices that clients don't show
     ignore: Annotated[tuple[str, ...], Requires(NOTICES_SCHEMA), UNCACHED] = ()
     workspace: Annotated[WorkspaceId | None, Requires(WORKSPACE_SCHEMA), UNCACHED] = None
+    # those codes of `ignore` that are never stored, because `added_keys.py` has added them
+    added: Annotated[tuple[str, ...], UNCACHED] = ()
 
     @property
     def executor(self) -> str:

@@ -42,6 +42,7 @@ _TOPICS: Final = {
         "explain": "jobd.cli.explain:explain",
         "plan": "jobd.cli.apply.apply:plan",
         "diff": "jobd.cli.apply.apply:diff",
+        "new-defaults": "jobd.cli.verbs.new_defaults:new_defaults",
         "schedule": "jobd.cli.triggers.schedule:schedule",
         "pipeline": "jobd.cli.pipelines.pipeline:pipeline",
         "runs": "jobd.cli.pipelines.run:runs",

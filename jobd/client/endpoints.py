@@ -278,6 +278,7 @@ class Ops:
     list_schedules = Endpoint("GET /schedules", "read")
     get_schedule = Endpoint("GET /schedules/{name}", "read")
     put_definition = Endpoint("PUT /definitions/{name}", "safe", _YAML, saves=True)
+    give_new_defaults = Endpoint("POST /new-defaults", "safe")
     plan_definition = Endpoint("POST /definitions/{name}/plan", "read", _YAML, saves=True)
     put_schedule = Endpoint("PUT /schedules/{name}", "safe", _YAML, saves=True)
     delete_schedule = Endpoint("DELETE /schedules/{name}", "once")

@@ -25,6 +25,12 @@ from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
 from actors.errors import TooLarge
 from actors.model import keys
+from actors.model.added_keys import (
+    DEFAULTS_SCHEMA,
+    missing_codes,
+    with_added_keys,
+    without_added_keys,
+)
 from actors.model.codec import encode
 from actors.model.origin import Origin
 from actors.model.pipeline import Definition, PipelineSpec
@@ -56,6 +62,7 @@ _plans: OrderedDict[str, PipelinePlan] = OrderedDict()
 
 def define(spec: PipelineSpec, origin: Origin | None = None) -> tuple[str, tuple[Op, ...]]:
     """Return a definition's digest, and the ops that store the definition. Raises TooLarge."""
+    has_new_defaults, spec = bool(missing_codes(spec)), without_added_keys(spec)
     data = _encoded(spec)
     if len(data) > limits.PIPELINE_BYTES:
         raise TooLarge(
@@ -63,11 +70,14 @@ def define(spec: PipelineSpec, origin: Origin | None = None) -> tuple[str, tuple
             "(PIPELINE_BYTES)",
             remedy="Move large values into files, or move some steps into a separate pipeline.",
         )
-    digest = hashlib.blake2b(data, digest_size=16, person=b"jobd-pipeline").hexdigest()
+    # With other defaults, the same text is another definition.
+    person = b"jobd-pipeline-13" if has_new_defaults else b"jobd-pipeline"
+    schema = DEFAULTS_SCHEMA if has_new_defaults else schema_of_pipeline(spec)
+    digest = hashlib.blake2b(data, digest_size=16, person=person).hexdigest()
     key, size = keys.definition(digest), len(data)
     is_packed = size > _PLAIN_BYTES
     chunks = tuple(content.chunked(key, zlib.compress(data, 1) if is_packed else data))
-    head = Definition(spec.name, len(chunks), size, is_packed, schema=schema_of_pipeline(spec))
+    head = Definition(spec.name, len(chunks), size, is_packed, schema=schema)
     return digest, ((key, encode(replace(head, origin=origin))), *chunks)
 
 
@@ -81,7 +91,7 @@ def _encoded(spec: PipelineSpec) -> bytes:
     ]
     if (limit := spec.concurrency) is not None and not limit.shared:
         spec = replace(spec, concurrency=(limit.max, limit.key, limit.on_limit))
-    fields = msgspec.structs.astuple(replace(spec, steps=tuple(steps)))
+    *fields, _added = msgspec.structs.astuple(replace(spec, steps=tuple(steps)))
     counts = (_FIELDS_OF_6, _FIELDS_OF_7, _FIELDS_OF_8, len(fields))
     return _ENCODER.encode(next(fields[:count] for count in counts if not any(fields[count:])))
 
@@ -103,6 +113,8 @@ def plan_of(view: View, digest: str) -> PipelinePlan | None:
         return None
     data = content.joined(view, key)
     spec = _DECODER.decode(zlib.decompress(data) if head.record.is_packed else data)
+    if head.record.schema < DEFAULTS_SCHEMA:
+        spec = with_added_keys(spec)
     plan = _plans[digest] = PipelinePlan(spec, graph_of(spec))
     if len(_plans) > _CACHED:
         _plans.popitem(last=False)

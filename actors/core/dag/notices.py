@@ -19,6 +19,7 @@ from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.text.stored_notices import notices_in_detail, stored_notice
 from actors.model import keys
+from actors.model.added_keys import own_codes
 from actors.model.codec import encode
 from actors.model.notice import NOTICES_SCHEMA, NoticeGroup, StoredNotice
 from actors.model.run import Run, Step
@@ -42,7 +43,7 @@ def run_notices(view: View, run_id: str, run: Run, steps: Mapping[str, Step]) ->
         for group in ignoring(ignored, map(_group, step.warnings)):
             if group.first.code not in codes:
                 own += within(f"step {name}", [group])
-    of_pipeline = plan.spec.ignore if plan else ()
+    of_pipeline = own_codes(plan.spec) if plan else ()
     return listed([*ignoring(of_pipeline, own), *by_code(ignoring(of_pipeline, of_work))])
 
 

@@ -143,7 +143,7 @@ def _has_other_definition(view: View, run: Run) -> bool:
 
 def _without_ignore(spec: PipelineSpec) -> bytes:
     steps = tuple(replace(step, job=step.job | {"ignore": None}) for step in spec.steps)
-    return msgspec.json.encode(replace(spec, steps=steps, ignore=()), order="sorted")
+    return msgspec.json.encode(replace(spec, steps=steps, ignore=(), added=()), order="sorted")
 
 
 def _sub_runs(view: View, run_id: str, spec: StepSpec) -> Iterator[tuple[str, Run]]:

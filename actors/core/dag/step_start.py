@@ -393,7 +393,9 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
     if is_group_input(spec.type, spec.backend, spec.input):  # its labels may come from an input too
         raise _Unstartable("spec", NO_GROUP)
     if ignored := draft.plan.spec.ignore:
-        spec = msgspec.structs.replace(spec, ignore=tuple(dict.fromkeys((*spec.ignore, *ignored))))
+        added = tuple(code for code in draft.plan.spec.added if code not in spec.ignore)
+        ignored = tuple(dict.fromkeys((*spec.ignore, *ignored)))
+        spec = msgspec.structs.replace(spec, ignore=ignored, added=added)
     if run.no_cache or _is_repeated(run, name):
         spec = refreshing(spec)
     if resumes:

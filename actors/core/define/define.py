@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from actors.core.attention.earlier_defaults import added_codes
 from actors.core.define.hooks import put_hook
 from actors.core.define.marks import record_owner
 from actors.core.define.pipelines import put_pipeline
@@ -23,6 +24,7 @@ from actors.core.health.usual_nodes import record_saved
 from actors.core.pipeline_spec import ReadPipeline
 from actors.core.spec.trigger_document import TriggerSpec
 from actors.core.store.extension import ViewAfter
+from actors.core.store.level import has_new_defaults
 from actors.core.store.txn import Txn, as_read, merged
 from actors.core.store.view import View
 from actors.core.trigger.filter_edits import edit_warnings
@@ -52,7 +54,9 @@ def define(view: View, request: DefineRequest, now_ms: int) -> Defined:
     removal = merged(now_ms, *(remove_definition(view, key, now_ms) for key in replaced))
 
     cleared = ViewAfter(view, removal) if replaced else view
-    put = _put(Writing(cleared, request, now_ms, _inherits_pause(view, request, replaced)))
+    inherits_pause = _inherits_pause(view, request, replaced)
+    keeps_defaults = _keeps_defaults(view, request, replaced)
+    put = _put(Writing(cleared, request, now_ms, inherits_pause, keeps_defaults))
     # The store checks a transaction against the state before the removal.
     removed = dict(removal.ops)
     checks = [as_read(view, key) if key in removed else (key, at) for key, at in put.checks]
@@ -91,6 +95,13 @@ def _inherits_pause(view: View, request: DefineRequest, replaced: Iterable[str])
             if starter.paused:
                 return True
     return False
+
+
+def _keeps_defaults(view: View, request: DefineRequest, replaced: Iterable[str]) -> bool:
+    """Return whether the definition gets the earlier defaults, which outlast every edit."""
+    if not has_new_defaults(view):
+        return True
+    return any(added_codes(view, key) for key in _namesakes(request, replaced))
 
 
 def _dated(txn: Txn, key: str, revision: int) -> Txn:

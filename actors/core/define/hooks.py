@@ -8,7 +8,6 @@ from actors import limits
 from actors.core.alert.announce import destinations
 from actors.core.define.request import Files
 from actors.core.define.starters import Writing
-from actors.core.job.files.file_sets import put_template
 from actors.core.security.expired_tokens import has_ended
 from actors.core.spec.hook import HookSpec
 from actors.core.store.txn import Txn, merged
@@ -55,7 +54,7 @@ def put_hook(writing: Writing, spec: HookSpec) -> Txn:
             record, events = continued(view, key, record, held.record)
         if _action_of(held.record) != _action_of(record):  # its deliveries and template are useless
             outdated = Txn(*remove_hook(view, spec.name))
-    template = Txn(*put_template(view, target.name, spec.job)) if target and spec.job else None
+    template = writing.template(target.name, spec.job) if target and spec.job else None
     return merged(now_ms, outdated, Txn((), ((key, encode(record)),), events), template)
 
 

@@ -18,6 +18,7 @@ from actors.core.trigger.definition import define_trigger, remove_trigger
 from actors.core.trigger.step_webhooks import define_step_webhooks
 from actors.errors import Busy
 from actors.model import keys
+from actors.model.added_keys import with_added_keys
 from actors.model.codec import encode
 from actors.model.pipeline import Pipeline
 from actors.model.target import Target
@@ -33,7 +34,8 @@ def put_pipeline(writing: Writing, read: ReadPipeline) -> Txn:
             f"the limit of {limits.PIPELINES} pipelines has been reached",
             remedy="delete the pipelines that you no longer need",
         )
-    digest, content = dag.define(spec, request.origin)
+    stored = with_added_keys(spec) if writing.keeps_defaults else spec
+    digest, content = dag.define(stored, request.origin)
     record = Pipeline(
         definition=digest,
         steps=len(spec.steps),

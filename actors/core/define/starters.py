@@ -18,6 +18,7 @@ from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View
 from actors.core.trigger.definition import define_trigger
 from actors.model import keys
+from actors.model.added_keys import with_added_keys
 from actors.model.recurrence import Recurrence
 from actors.model.schedule import FILE_PAUSE_SCHEMA
 from actors.model.spec import JobSpec, Trigger
@@ -34,13 +35,19 @@ class Writing(NamedTuple):
     request: DefineRequest
     now_ms: int
     inherits_pause: bool  # whether a new schedule or trigger begins with its predecessor's pause
+    keeps_defaults: bool  # whether the definition has the earlier defaults
+
+    def template(self, name: str, spec: JobSpec) -> Txn:
+        """Return the change that stores the spec of the definition's jobs."""
+        spec = with_added_keys(spec) if self.keeps_defaults else spec
+        return Txn(*put_template(self.view, name, spec))
 
 
 def put_scheduled_job(writing: Writing, spec: JobSpec) -> Txn:
     """Return the change that stores a job's schedule. It has no ops if nothing differs."""
     recurrence, target = spec.trigger.recurrence, Target("job", spec.name)
     assert recurrence is not None, "the spec has a recurring trigger"
-    template = Txn(*put_template(writing.view, spec.name, replace(spec, trigger=Trigger())))
+    template = writing.template(spec.name, replace(spec, trigger=Trigger()))
     takes_over = bool(template.ops) or isinstance(writing.request.owner, Script)
     schedule = put_schedule(writing, recurrence, target, takes_over=takes_over)
     return merged(writing.now_ms, schedule, template)
@@ -73,9 +80,9 @@ def put_trigger(writing: Writing, spec: TriggerSpec) -> Txn:
     record = trigger_record(writing, spec)
     # Applying the same file again must neither restart a server nor change the trigger's token.
     is_applied = isinstance(request.owner, Files)
-    if is_applied and has_trigger(writing, record) and _has_template(view, spec.template):
+    if is_applied and has_trigger(writing, record) and _has_template(writing, spec.template):
         return Txn((), ())
-    template = Txn(*put_template(view, request.name, spec.template)) if spec.template else None
+    template = writing.template(request.name, spec.template) if spec.template else None
     starts_over = isinstance(request.owner, Script) and request.owner.starts_over
     trigger = Txn(*define_trigger(view, request.name, record, resumes=not starts_over))
     return with_group(view, merged(writing.now_ms, trigger, template), spec.stream, request.starts)
@@ -107,11 +114,11 @@ def has_trigger(writing: Writing, wanted: TriggerRecord) -> bool:
     return _SETTINGS(entry.record) == _SETTINGS(wanted)
 
 
-def _has_template(view: View, template: JobSpec | None) -> bool:
+def _has_template(writing: Writing, template: JobSpec | None) -> bool:
     """Return whether a template is stored, apart from its comments and its layout."""
     if template is None:
         return True
-    stored = view.get(keys.template(template.name))
+    stored = writing.view.get(keys.template(template.name))
     if stored is None:
         return False
-    return not put_template(view, template.name, replace(template, source=stored.record.source)).ops
+    return not writing.template(template.name, replace(template, source=stored.record.source)).ops

@@ -26,11 +26,12 @@ from actors.core.deploy.worker_starts import forget_starts
 from actors.core.job.apps.deployed import code_of, find_app, unchecked_deploy
 from actors.core.job.work import put
 from actors.core.records.content import hold
-from actors.core.store.level import level_of, too_new
+from actors.core.store.level import as_storable, has_new_defaults, level_of, too_new
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
+from actors.model.added_keys import missing_codes
 from actors.model.app import Version
 from actors.model.codec import SCHEMA
 from actors.model.deploy import Deploy
@@ -193,7 +194,10 @@ def _new_version(
             remedy="Delete the apps that you no longer need.",
         )
     _check_schema(view, contents)
-    digest, held = hold(view, keys.app(name), "the app", msgspec.json.encode(contents.code))
+    code = contents.code
+    if has_new_defaults(view) and any(map(missing_codes, contents.specs)):
+        code = replace(code, has_new_defaults=True)
+    digest, held = hold(view, keys.app(name), "the app", msgspec.json.encode(code))
     sets = tuple(sorted({digest for spec in contents.specs for digest in spec.file_sets}))
     latest = view.get(keys.deploy(name))
     same = (e.version for e in (app, latest and latest.record.version) if e and e.digest == digest)
@@ -204,7 +208,7 @@ def _new_version(
 def _check_schema(view: View, contents: Contents) -> None:
     """Raise the Conflict that every call would get. A version's blob hides its specs' schemas."""
     for spec in contents.specs if level_of(view) < SCHEMA else ():
-        if error := too_new(view, Txn((), (put(keys.spec(""), spec),))):
+        if error := too_new(view, Txn((), (put(keys.spec(""), as_storable(view, spec)),))):
             text = f"{spec.name} can't be deployed yet, because {error.message}"
             raise Conflict(text, remedy=error.remedy)
 

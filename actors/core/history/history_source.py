@@ -81,7 +81,8 @@ def _of_job(
         kept = _without_secrets(spec.record)
         content = joined(state, keys.content(kept.input_digest)) if kept.input_digest else b""
         code = joined(state, keys.content(kept.module_digest)) if has_shared_code(kept) else b""
-        yield behind, EndedJob(job_id, entry.revision, job, kept, totals, output, content, code)
+        parts = (job, kept, totals, output, content, code)
+        yield behind, EndedJob(job_id, entry.revision, *parts, has_added_keys=True)
 
 
 def _totals(members: list[Task]) -> TaskTotals:

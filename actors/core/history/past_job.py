@@ -8,6 +8,7 @@ from typing import Any
 from actors.core.history.history import EndedJob, EndedTask
 from actors.core.store.view import Change, Entry
 from actors.model import keys
+from actors.model.added_keys import with_added_keys
 from actors.model.content import Content
 
 
@@ -16,9 +17,10 @@ class PastJob:
 
     def __init__(self, ended: EndedJob, tasks: Iterable[EndedTask] = ()) -> None:
         self._revision = revision = ended.revision
+        spec = ended.spec if ended.has_added_keys else with_added_keys(ended.spec)
         self._entries: dict[str, Entry[object]] = {
             keys.job(ended.id): Entry(revision, ended.job),
-            keys.spec(ended.id): Entry(revision, ended.spec),
+            keys.spec(ended.id): Entry(revision, spec),
         }
         if ended.content:
             content = keys.content(ended.spec.input_digest)

@@ -41,6 +41,7 @@ from actors.core.job.waiting import permits, rates
 from actors.core.job.work import Work, event, pipeline_of, put
 from actors.core.records import buckets
 from actors.core.records.content import Change, combined
+from actors.core.store.level import as_storable
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import View
 from actors.errors import Conflict, JobdError
@@ -241,6 +242,7 @@ def keep_content(
     view: View, job_id: str, spec: JobSpec, *, is_step: bool = False
 ) -> tuple[JobSpec, Change]:
     """Return the spec to store, and the change that stores or refers to its content."""
+    spec = as_storable(view, spec)
     spec, module = (share_code if spec.type == "python" else keep_module)(view, job_id, spec)
     spec, files = keep_files(view, keys.spec(job_id), spec)
     spec, large = keep_input(view, job_id, spec, is_step=is_step)

@@ -21,9 +21,11 @@ from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import View
 from actors.errors import Conflict, DataDirectory
 from actors.model import keys
+from actors.model.added_keys import DEFAULTS_SCHEMA, with_added_keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
 from actors.model.node import NodeRecord
+from actors.model.spec import JobSpec
 
 _FIRST = 1
 
@@ -32,6 +34,16 @@ def level_of(view: View) -> int:
     """Return the level of the cluster."""
     entry = view.get(keys.LEVEL)
     return entry.record.level if entry is not None else _FIRST
+
+
+def has_new_defaults(view: View) -> bool:
+    """Return whether every node knows the current defaults, so that new work gets them."""
+    return level_of(view) >= DEFAULTS_SCHEMA
+
+
+def as_storable(view: View, spec: JobSpec) -> JobSpec:
+    """Return a new job's spec with the defaults that the whole cluster knows."""
+    return spec if has_new_defaults(view) else with_added_keys(spec)
 
 
 def raise_level(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Annotated, Any, Final
 
-from msgspec import Meta
+from msgspec import Meta, Struct
 from msgspec.structs import replace
 
 from actors.core.define.define import Defined
@@ -68,6 +68,12 @@ class PlanQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True
     file: _Path | None = None
     set: _SetName | None = None
     adopt: bool = False
+
+
+class NewDefaults(Struct, frozen=True, forbid_unknown_fields=True):
+    """The definition that gets the new defaults, such as `schedule/backup`."""
+
+    id: _Id
 
 
 def _any_spec() -> dict[str, Any]:
@@ -150,6 +156,24 @@ async def plan_definition(call: Call[PlanQuery, bytes]) -> Reply:
     effect = effect_of(call.gateway.view, request, defined)
     warnings += defined.warnings
     return Reply(replace(effect, warnings=places_of(warnings, _ignored(request))))
+
+
+@ROUTES.add(
+    "POST",
+    "/new-defaults",
+    "write",
+    "Give a definition the defaults of this release",
+    status=204,
+    example={"id": "schedule/backup"},
+    errors=("not_found", "conflict"),
+)
+async def give_new_defaults(call: Call[ChangeQuery, NewDefaults]) -> Reply:
+    """Remove the keys that have preserved the meaning of a definition through an upgrade.
+
+    Its jobs and runs that already exist keep those keys. A definition without any stays as it is.
+    """
+    call.principal.check_defines()
+    return Reply(revision=await call.gateway.definitions.give_new_defaults(call.body.id))
 
 
 def _ignored(request: DefineRequest) -> Sequence[str]:

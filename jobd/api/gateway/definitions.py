@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from actors.core.define.define import Defined, define
+from actors.core.define.new_defaults import give_new_defaults
 from actors.core.define.preview import with_uploads
 from actors.core.define.request import DefineRequest
 from actors.core.define.stored import is_unedited_since
@@ -85,6 +86,15 @@ class Definitions:
 
         written, _ = await self._repeats.write(decide, key, made=request.key)
         return written, warnings
+
+    async def give_new_defaults(self, key: str) -> int:
+        """Remove the keys that were added to a definition. Raises NotFound."""
+
+        def decide() -> Txn | int:
+            txn = give_new_defaults(self._state, key, self._clock.now_ms())
+            return txn or self._state.revision
+
+        return await self._writer.write(decide)
 
     def plan(self, request: DefineRequest, expected: Expected) -> Defined:
         """Decide how to store a definition once its files, secrets and pipeline exist."""

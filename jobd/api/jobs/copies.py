@@ -43,7 +43,9 @@ async def _spec_of(call: Call[Any, Any], job_id: str) -> JobSpec | None:
 
 
 def printed_source(spec: JobSpec, labels: dict[str, str]) -> str:
-    """Return the text that a job was read from, or "" if that can't have the printed labels."""
+    """Return the text that a job was read from, or "" if that lacks some of the printed spec."""
+    if spec.added:
+        return ""
     if labels == spec.labels or not spec.source:
         return spec.source
     text, count = _ORIGINAL.subn(f"{COPY_OF}: {labels[COPY_OF]}", spec.source)  # a copy's own text

@@ -9,6 +9,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.attention.earlier_defaults import added_codes, earlier_defaults_item
 from actors.core.attention.failures import PastFailures, is_settled_by_deletion
 from actors.core.attention.item import Item
 from actors.core.attention.lost_results import LostResults
@@ -24,7 +25,8 @@ from actors.core.health.nodes import DISK_PROBLEMS
 from actors.core.history.history_port import ListJobs
 from actors.core.job.usual_node.nodes import absence_of
 from actors.core.job.work import load_job
-from actors.core.store.view import walk
+from actors.core.store.level import has_new_defaults
+from actors.core.store.view import View, walk
 from actors.core.text.placement_advice import KEEPS_ITS_WORK
 from actors.errors import Unavailable
 from actors.model import keys
@@ -89,6 +91,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += [each async for each in live.of_consumers(gateway, now_ms)]
     items += await _of_deletions(gateway, from_ms)
     items += gateway.retention.bulky()
+    items += await _of_earlier_defaults(view)
     items += [*gates, *live.of_pools(gateway), *await live.of_pool_waits(gateway)]
     try:
         items += [each async for each in live.of_maps(gateway, now_ms, from_ms)]
@@ -212,6 +215,17 @@ async def _of_deletions(gateway: Gateway, from_ms: int) -> Iterable[Item]:
     async for key, entry in paced(walk(gateway.view, keys.DELETIONS)):
         lost.add(key, entry.record)
     return lost.items()
+
+
+async def _of_earlier_defaults(view: View) -> Iterable[Item]:
+    if not has_new_defaults(view):
+        return ()
+    added: dict[str, tuple[str, ...]] = {}
+    for prefix in (keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.PIPELINES, keys.APPS):
+        async for key, _ in paced(walk(view, prefix)):
+            if codes := added_codes(view, key):
+                added[key] = codes
+    return [earlier_defaults_item(added)] if added else ()
 
 
 def _rank(item: Item) -> tuple[bool, bool, bool, int]:

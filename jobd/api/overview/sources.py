@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from actors.core.attention.earlier_defaults import added_codes
 from actors.core.job import whole
 from actors.core.job.apps.deployed import as_named
 from actors.core.job.origin.copy import printed_labels
@@ -16,7 +17,7 @@ from actors.core.job.origin.shared_code import with_shared_code
 from actors.core.job.resume import resumed_spec
 from actors.errors import NotFound
 from actors.model import keys
-from actors.model.spec import Trigger
+from actors.model.spec import JobSpec, Trigger
 from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import check_present, view_of
 from jobd.api.jobs.copies import printed_source
@@ -89,7 +90,7 @@ async def get_schedule_source(call: Call[ReadQuery, None]) -> Reply:
     if entry.record.is_paused_by_file:  # without the line, applying this text would end the pause
         recurrence = replace(recurrence, paused=True)
     spec = replace(template.record, trigger=Trigger(recurrence=recurrence))
-    return Reply(Source(spec.source or await _yaml(written_job(spec)), entry.revision))
+    return Reply(Source(await _text_of(spec), entry.revision))
 
 
 @ROUTES.add("GET", "/triggers/{name}/source", "read", "Get a trigger's job as text", returns=Source)
@@ -102,7 +103,7 @@ async def get_trigger_source(call: Call[TriggerSourceQuery, None]) -> Reply:
     spec = replace(template.record, source="")
     if call.query.with_trigger:
         spec = replace(template.record, trigger=Trigger.of(entry.record))
-    return Reply(Source(spec.source or await _yaml(written_job(spec)), entry.revision))
+    return Reply(Source(await _text_of(spec), entry.revision))
 
 
 @ROUTES.add(
@@ -112,8 +113,13 @@ async def get_pipeline_source(call: Call[ReadQuery, None]) -> Reply:
     """Return the spec of a pipeline as text."""
     view, name = call.gateway.view, call.path("name")
     entry = find_pipeline(view, name)
-    source = entry.record.source or await _yaml(pipeline_detail(view, name, entry).spec)
+    source = "" if added_codes(view, keys.pipeline(name)) else entry.record.source
+    source = source or await _yaml(pipeline_detail(view, name, entry).spec)
     return Reply(Source(source, entry.revision))
+
+
+async def _text_of(template: JobSpec) -> str:
+    return printed_source(template, template.labels) or await _yaml(written_job(template))
 
 
 async def _yaml(spec: dict[str, Any]) -> str:

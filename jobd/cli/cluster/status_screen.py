@@ -133,7 +133,7 @@ def _attention(attention: Attention) -> list[str]:
 
 def _has_steps(item: _Item) -> bool:
     """The commands that recover a trigger's records, or a list of work, are too long for a row."""
-    has_commands = item["kind"] == "trigger" and "`jobctl " in item["detail"]
+    has_commands = item["kind"] in ("trigger", "definition") and "`jobctl " in item["detail"]
     return bool(has_commands or item["problem"] == KEEPS_ITS_WORK)
 
 

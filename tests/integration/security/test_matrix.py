@@ -203,7 +203,7 @@ SCOPE_OF: Final = {
         "pause_trigger",
         "produce_batch",
         "produce_records",
-        "put_definition",
+        *("put_definition", "give_new_defaults"),
         "put_group",
         "put_hook",
         "put_module",

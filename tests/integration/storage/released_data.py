@@ -542,6 +542,15 @@ def _fill_workspace(node: NodeProcess, programs: Path) -> dict[str, str]:
     return {"workspace": workspace["id"], "first_run": job["id"]}
 
 
+def _fill_optional_results(node: NodeProcess) -> dict[str, str]:
+    """Store a kept job, and a saved job and a delayed job whose artifacts match nothing."""
+    unmatched = {"cmd": "true", "artifacts": ["absent"]}
+    node.call("PUT", "/definitions/optional", _command("optional", trigger="manual", **unmatched))
+    kept = succeeded(node, node.submit(shell="echo best > model", artifacts=["model"]))
+    node.call("POST", f"/jobs/{kept}/keep", {})
+    return {"kept_job": kept, "optional": node.submit(trigger={"delayed": "4m"}, **unmatched)}
+
+
 def _exact_times(place: Path) -> dict[str, int]:
     """An archive rounds the times by which both sides of a workspace recognize unchanged files."""
     files = (*place.glob("birds/**/*"), *place.glob("data/work/workspace-*/**/*"))
@@ -562,6 +571,7 @@ def main(name: str) -> None:
                 ids |= _fill_newer_kinds(node, programs) | _fill_saved_work(node, programs)
                 ids |= _fill_definitions(node, programs)
                 ids |= _fill_notices(node, programs) | _fill_workspace(node, programs)
+                ids |= _fill_optional_results(node)
             questions = _questions(ids) + _questions_about_definitions(ids)
             questions += _questions_about_notices(ids)
             answers = {path: node.call("GET", path) for path in questions}

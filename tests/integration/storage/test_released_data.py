@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import ssl
 import time
 from collections.abc import Iterator
@@ -391,3 +392,19 @@ def test_its_alert_sends_messages(opened):
         node.environment[ALLOWED] = "127.0.0.1/32"
         node.start().submit(name="watched", cmd="true", notify=True)
         until(lambda: any(b"watched succeeded" in came.body for came in receiver.came))
+
+
+@since("0.9.0")
+def test_its_results_stay_optional_until_it_gets_the_new_defaults(opened):
+    def ended(name):
+        started = node.call("POST", f"/{name}", {})
+        path = f"/runs/{started['run_id']}" if "run_id" in started else f"/jobs/{started['id']}"
+        return node.call("GET", f"{path}?wait=60s")["state"]
+
+    node, starts = opened.node, ("triggers/optional/fire", "pipelines/warned/trigger")
+    assert node.ended(opened.ids["optional"])["state"] == "succeeded"
+    assert [ended(name) for name in starts] == ["succeeded"] * 2
+    jobctl = Jobctl(node.data)
+    line = re.search("`jobctl (new-defaults .*?)`", jobctl("status").both)[1]
+    jobctl(*line.split(), code=0)
+    assert [ended(name) for name in starts] == ["failed"] * 2

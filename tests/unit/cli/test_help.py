@@ -82,7 +82,7 @@ def test_the_help_fits_one_screen_and_names_every_command(
     text = jobctl("--help").out.decode()
     assert len(text.splitlines()) <= SCREEN_LINES
     assert max(map(len, text.splitlines())) <= 80
-    assert set(ENTRY_POINTS) <= set(re.findall(r"(\w+)(?:,|\n|  )", text))
+    assert set(ENTRY_POINTS) <= set(re.findall(r"([\w-]+)(?:,|\n|  )", text))
 
 
 def test_no_line_is_cut_off_in_a_terminal_of_80_columns() -> None:

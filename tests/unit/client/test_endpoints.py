@@ -47,6 +47,7 @@ ONLY_IN_JOBCTL = {
     "for people": "list_attention mark_job_seen mark_run_seen",
     "for screens": "get_job_overview",
     "for `apply`": "plan_definition put_definition",
+    "upgrades": "give_new_defaults",
     "logging in": "accept_invite sign_in start_sign_in",
     "backups": "delete_backup get_backup put_recovery_key read_backup stage_backup",
     "other methods cover them": "list_pipeline_runs list_records stream_broadcast",

@@ -377,6 +377,17 @@ async def put_definition(a: Node, b: Node) -> None:
 
 
 @case
+async def give_new_defaults(a: Node, b: Node) -> None:
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA - 1))),)))
+    name = await scheduled(a)
+    b.replica.catch_up()
+    await a.ask("put_definition", TIMED | {"artifacts": ["out"]}, name=name)
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    await b.ask("give_new_defaults", {"id": keys.schedule(name)})
+    assert not seen(a, keys.template(name)).ignore
+
+
+@case
 async def delete_schedule(a: Node, b: Node) -> None:
     await b.ask("delete_schedule", name=await scheduled(a))
     assert seen(a, keys.schedule("s")) is None

@@ -72,6 +72,7 @@ def test_every_field_of_a_spec_is_written_back() -> None:
         assert not lost, f"Convert {lost} back in jobd/api/jobs/written_job.py."
     untested = set(JobSpec.__struct_fields__).difference(*map(normal_form, specs))
     by_the_node = {
+        "added",
         "batch",
         "cache_lookup",
         "changes",

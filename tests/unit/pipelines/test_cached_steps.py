@@ -29,7 +29,7 @@ def test_each_hit_of_a_map_has_a_result_of_its_own():
 
 
 def test_a_cached_step_and_a_run_without_the_cache_need_schema_6():
-    given = World({"a": STEP})
+    given = World({"a": {"type": "command", "cmd": "true", "cache": "1h"}})
     assert encode(given.state.get(keys.definition(given.run.definition)).record)[0] == 6
     assert encode(given.run)[0] == 1
     run_id = given.new_id()

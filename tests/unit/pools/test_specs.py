@@ -13,6 +13,7 @@ from actors.core.pipeline_spec import parse_pipeline
 from actors.core.spec import parse_job, pools
 from actors.core.spec.broadcast import parse_broadcast
 from actors.errors import ConfigError, InvalidSpec
+from actors.model.added_keys import with_added_keys
 from actors.model.codec import encode
 from actors.model.spec_needs import capabilities_of_spec
 from jobd.api.jobs.written_job import written_job
@@ -95,7 +96,8 @@ def test_a_hint_is_accepted_with_a_warning(keys, executor, warned):
     spec = parsed(step | {"name": "j"}, partial(parse_job, warnings=warnings))
     assert (spec.executor, spec.preempt, "reuse" in spec.backend) == (executor, False, False)
     assert sorted(each.path for each in warnings) == warned
-    _, ((_, head), *_) = define(parsed({"name": "p", "jobs": {"a": step}}, parse_pipeline).spec)
+    pipeline = parsed({"name": "p", "jobs": {"a": step}}, parse_pipeline).spec
+    _, ((_, head), *_) = define(with_added_keys(pipeline))
     assert head[0] == 8
 
 

@@ -8,6 +8,7 @@ from actors.core.dag.graph import graph_of
 from actors.core.pipeline_spec import pipeline_from_mapping, written_form
 from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidSpec
+from actors.model.added_keys import with_added_keys
 from actors.model.codec import decode, encode
 from actors.model.job_files import Artifacts, FileSource
 from actors.model.spec_needs import schema_of_spec
@@ -54,7 +55,8 @@ def test_s3_urls_are_stored_and_written_back():
 
 
 def test_older_nodes_never_see_a_spec_with_files():
-    assert [encode(read(**keys))[0] for keys in ({"files": [SET]}, {"artifacts": ["a"]})] == [5, 5]
+    specs = (with_added_keys(read(**keys)) for keys in ({"files": [SET]}, {"artifacts": ["a"]}))
+    assert [encode(spec)[0] for spec in specs] == [5, 5]
     assert encode(read(files=[]))[0] == 1
 
 

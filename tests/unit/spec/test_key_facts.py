@@ -15,6 +15,7 @@ from actors.core.spec import job_from_mapping
 from actors.core.spec.registration import RegistrationSpec
 from actors.core.store.state import State
 from actors.errors import InvalidSpec
+from actors.model.added_keys import with_added_keys
 from actors.model.codec import encode
 from actors.model.spec import KILL_GRACE_MS
 
@@ -54,9 +55,11 @@ def as_job(job):
 
 
 def as_step(job):
-    """Return the digest and the schema of a definition with this step."""
+    """Return the digest and the schema of a definition with this step, and earlier defaults."""
     written = {"name": "p", "jobs": {"other": COMMAND, "a": job}}
-    digest, ((_, head), *_) = dag.define(pipeline_from_mapping(written, now_ms=0).spec)
+    digest, ((_, head), *_) = dag.define(
+        with_added_keys(pipeline_from_mapping(written, now_ms=0).spec)
+    )
     return digest, head[0]
 
 
@@ -72,7 +75,7 @@ def with_a_hole(value):
 
 @pytest.mark.parametrize(("schema", "job"), RELEASED)
 def test_a_key_needs_the_same_schema_in_a_job_and_in_a_step(schema, job):
-    assert (encode(as_job(job))[0], as_step(job)[1]) == (schema, schema)
+    assert (encode(with_added_keys(as_job(job)))[0], as_step(job)[1]) == (schema, schema)
 
 
 @pytest.mark.parametrize(

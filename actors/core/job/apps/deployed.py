@@ -37,6 +37,7 @@ from actors.core.store.view import Entry, View
 from actors.core.text.spelling import did_you_mean
 from actors.errors import InvalidInput, NotFound
 from actors.model import keys
+from actors.model.added_keys import with_added_keys
 from actors.model.app import App, AppCall, AppCode, Function, Version
 from actors.model.deploy import Check as VersionCheck
 from actors.model.deploy import Deploy
@@ -104,8 +105,10 @@ def read_spec(code: AppCode, function: str, index: int, *, is_stored: bool) -> J
     """Parse a `written_spec`. Raises InvalidSpec, TooLarge."""
     written = written_spec(code, function, index)
     if function:
-        return template_from_mapping(written, is_stored=is_stored)
-    return job_from_mapping(written, now_ms=0, is_stored=is_stored)
+        spec = template_from_mapping(written, is_stored=is_stored)
+    else:
+        spec = job_from_mapping(written, now_ms=0, is_stored=is_stored)
+    return with_added_keys(spec) if is_stored and not code.has_new_defaults else spec
 
 
 def find_function(view: View, call: AppCall) -> Deployed:

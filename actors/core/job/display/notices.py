@@ -19,6 +19,7 @@ from actors.core.store.view import View
 from actors.core.text.stored_notices import notices_in_detail, stored_notice
 from actors.core.text.unmatched import CHECK_THE_PATH, unmatched_note
 from actors.model import keys
+from actors.model.added_keys import own_codes
 from actors.model.cache import CACHED
 from actors.model.job import TERMINAL, Job, Task
 from actors.model.notice import Notice, NoticeGroup
@@ -53,7 +54,7 @@ def job_notices(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> list
     if job.tasks > 1 and reads_tasks:
         groups += by_code(_of_tasks(view, job_id))
     if groups and (spec := view.get(keys.spec(job_id))):
-        groups = ignoring(spec.record.ignore, groups)
+        groups = ignoring(own_codes(spec.record), groups)
     return listed(groups)
 
 

@@ -100,7 +100,8 @@ def _first(view: View, job: Job) -> Job:
 def _essence(spec: JobSpec) -> JobSpec:
     """Return a spec without the fields in which the jobs of one definition differ."""
     cache = spec.cache and replace(spec.cache, refresh=False)
-    spec = replace(spec, source="", origin=None, trigger=Trigger(), idempotency_key=None, ignore=())
+    spec = replace(spec, source="", origin=None, trigger=Trigger(), idempotency_key=None)
+    spec = replace(spec, ignore=(), added=())
     spec = replace(spec, input=None, has_input=False, input_digest="", changes=None)
     limits = tuple(replace(each, key="") for each in spec.concurrency)
     return replace(spec, cache=cache, cache_lookup=None, concurrency=limits)

@@ -1,0 +1,48 @@
+"""Give a definition the current defaults, by storing it without the keys that were added to it."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from actors.core import dag
+from actors.core.attention.earlier_defaults import added_codes, template_name
+from actors.core.dag.definition import current_plan
+from actors.core.dag.step_files import refer_to_sets
+from actors.core.define.stored import is_defined
+from actors.core.store.txn import Txn, as_read
+from actors.core.store.view import View
+from actors.errors import NotFound
+from actors.model import keys
+from actors.model.added_keys import without_added_keys
+from actors.model.codec import encode
+
+
+def give_new_defaults(view: View, key: str, now_ms: int) -> Txn | None:
+    """Return the transaction that removes a definition's added keys, if any. Raises NotFound."""
+    if not is_defined(view, key):
+        raise NotFound(
+            f"there is no {keys.kind(key)} {keys.last(key)}",
+            remedy="`jobctl status` lists the definitions with earlier defaults.",
+        )
+    if not added_codes(view, key):
+        return None
+    if keys.kind(key) == "pipeline":
+        return _of_pipeline(view, keys.last(key), now_ms)
+    place = keys.template(template_name(key))
+    template = view.get(place)
+    assert template is not None, "it has added keys"
+    put = (place, encode(without_added_keys(template.record)))
+    return Txn((as_read(view, place),), (put,), now_ms=now_ms)
+
+
+def _of_pipeline(view: View, name: str, now_ms: int) -> Txn:
+    """Its runs go on with the old definition, which has another digest."""
+    key, plan = keys.pipeline(name), current_plan(view, name)
+    entry = view.get(key)
+    assert entry is not None and plan is not None, "it has added keys"
+    head = view.get(keys.definition(entry.record.definition))
+    spec = without_added_keys(plan.spec)
+    digest, content = dag.define(spec, head.record.origin if head else None)
+    files = refer_to_sets(view, keys.definition(digest), spec)
+    put = (key, encode(replace(entry.record, definition=digest, updated_ms=now_ms)))
+    return Txn((as_read(view, key), *files.checks), (*content, *files.ops, put), now_ms=now_ms)
