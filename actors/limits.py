@@ -854,7 +854,7 @@ PARTIAL_COPY_KEEP_S: Final = 24 * 3600
 FILE_SOURCES: Final = 100
 # Entries in a job's `artifacts`. More are rejected with InvalidSpec.
 ARTIFACT_PATTERNS: Final = 64
-# Earlier downloads of one path that a client keeps in `.jobd-replaced`. Further downloads are
+# Replaced downloads of one path that a client keeps in `.jobd-replaced`. Further downloads are
 # deleted after `REPLACED_KEEP_S`, or once the disk is low, unless you have changed them.
 REPLACED_DOWNLOADS: Final = 3
 # How long those further downloads stay in `.jobd-replaced`. A later download then deletes them.

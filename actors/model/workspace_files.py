@@ -29,11 +29,14 @@ class HeldFile(msgspec.Struct, frozen=True):
 
     `stamp` changes with that file. `differs` is false if the file equals yours, or if a job has
     written it since `seen`. It is null if nothing was compared, as with a very large file.
+
+    `deleted_ms` is the Unix time at which a user last deleted the path or a folder around it, or 0.
     """
 
     there: There
     stamp: str
     differs: bool | None = None
+    deleted_ms: int = 0
 
 
 class ComparedFiles(msgspec.Struct, frozen=True):

@@ -14,11 +14,13 @@ from actors.model.notice import Notice
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
 from jobd.client.operation import Operation, as_it_is, body_of, json_body
-from jobd.client.workspace_questions import note_choices
+from jobd.client.workspace_questions import ask_workspace, note_choices
 from jobd.files.downloads.download import Download, ReadChunks, write_replanning
 from jobd.files.downloads.merge import Before
 from jobd.files.downloads.received import Received
+from jobd.files.downloads.replaced_runs import Success
 from jobd.files.downloads.sent_sets import Sent
+from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Downloaded
 from jobd.files.transfer import Progress
 from jobd.files.workspaces.workspace_downloads import WorkspaceDownload
@@ -122,6 +124,7 @@ class JobDownload:
     live: TaskFiles | None = None  # the files of a running task, which replace all of those
     renew: bool = False  # whether unchanged downloads are replaced even without `overwrite`
     written: list[str] = field(default_factory=list)  # the paths, once they are in the folder
+    _may_lack_files: bool = field(default=False, init=False)
 
     def write(
         self, folder: Path, *, before: Before | None = None, overwrite: bool = False
@@ -139,18 +142,14 @@ class JobDownload:
         before: Before | None,
         overwrite: bool,
     ) -> Downloaded:
-        if self.live:
-            sets = [self.live]
-        elif self.checkpoint:
-            sets = self._checkpoints(job or {})
-        else:
-            sets = self._kept() if self.is_kept else self._artifacts(is_cut_off)
+        sets = self._sets(job, is_cut_off)
         if job and self.is_kept and not self.live:
             job = mention_later_runs(self.call, job)  # local edits count from that run's sending
         is_fan_out = job["tasks"] > 1 if job else any(files.task for files in sets)
         if job and is_fan_out and self.task is None:
             self._warn_of_deleted_files(job)
         sent, received = self._sent(job, folder), Received(folder)
+        workspace_id = job["spec"].get("workspace", {}).get("id", "") if job else ""
 
         def plan(files: TaskFiles) -> Download:
             workspace = None
@@ -163,6 +162,7 @@ class JobDownload:
                 folder,
                 self.paths,
                 job_id=self.job_id,
+                workspace_id=workspace_id,
                 inside=str(files.task) if self.task is None and is_fan_out else "",
                 sent=sent,
                 received=received,
@@ -170,6 +170,7 @@ class JobDownload:
                 overwrite=overwrite,
                 renew=self.renew or workspace is not None,
                 workspace=workspace,
+                success=self._success(job, files),
             )
 
         plans = list(map(plan, sets))  # a conflict in any task leaves the folder as it is
@@ -190,6 +191,25 @@ class JobDownload:
             sum(task.received_bytes for task in done),
             tuple(unmatched),
         )
+
+    def _sets(self, job: dict[str, Any] | None, is_cut_off: bool) -> list[TaskFiles]:
+        if self.live:
+            return [self.live]
+        if self.checkpoint:
+            return self._checkpoints(job or {})
+        return self._kept() if self.is_kept else self._artifacts(is_cut_off)
+
+    def _success(self, job: dict[str, Any] | None, files: TaskFiles) -> Success | None:
+        """Return None unless the files are all artifacts of a successful job."""
+        if self.live or self.is_kept or self.checkpoint or self._may_lack_files or files.skipped:
+            return None
+        if job is None or job["state"] != "succeeded":
+            return None
+        return Success(artifact_paths(job["spec"]), partial(ask_workspace, self.call))
+
+    def _warn_incomplete(self, text: str, remedy: str) -> None:
+        self._may_lack_files = True
+        self.warn(incomplete_download(text, remedy))
 
     def _warn_of_deleted_files(self, job: dict[str, Any]) -> None:
         if self.checkpoint:
@@ -244,7 +264,7 @@ class JobDownload:
         listed = Ops.list_results(self.job_id, limit=500)
         if is_cut_off:
             text = "the node has no contact with a majority, and may lack the latest artifacts"
-            self.warn(incomplete_download(text, "download them again when the cluster is back"))
+            self._warn_incomplete(text, "download them again when the cluster is back")
         else:
             listed = listed.with_query(consistency="linearizable")
         sets = {}
@@ -264,12 +284,12 @@ class JobDownload:
                 yield self._open(folder["task"], folder["attempt"], artifacts=True)
             except Forbidden:
                 text = f"{whose} weren't collected, so they need the scope run"
-                self.warn(incomplete_download(text, "use a token with that scope"))
+                self._warn_incomplete(text, "use a token with that scope")
             else:
                 mention(f"{whose} weren't collected, so they come from the job's node")
                 if folder["was_lost"]:
                     text = f"{whose} may be incomplete, because their attempt was lost"
-                    self.warn(incomplete_download(text, "check them before you use them"))
+                    self._warn_incomplete(text, "check them before you use them")
 
     def _kept(self) -> list[TaskFiles]:
         folders = self._folders() if self.task is None else []
@@ -292,7 +312,7 @@ class JobDownload:
             return []
         for node in page["unreachable"]:
             text = f"node {node} is unreachable, and may keep files of the job"
-            self.warn(incomplete_download(text, "download them again when it is back"))
+            self._warn_incomplete(text, "download them again when it is back")
         return list(page["items"])
 
     def _open(self, task: int, attempt: int | None, **query: Any) -> TaskFiles:

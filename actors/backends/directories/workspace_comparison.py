@@ -9,6 +9,7 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from actors.backends.job_files.sent_files import Stamp, read_sent, stamp_at
+from actors.core.disk.workspace_paths import last_deletion_ms
 from actors.core.files.listing import check_path
 from actors.core.files.unreceived import OutOfTime, differs_by_stamp
 from actors.core.files.work_port import DIGESTS, FILES, Check
@@ -57,7 +58,8 @@ class Comparison:
     def _by_stamp(self, asked: AskedFile) -> HeldFile:
         stamp = stamp_at(self._top, asked.path)
         text = f"{stamp.size_bytes}@{stamp.modified_ns}" if stamp else "missing"
-        held = HeldFile(self._origin(asked.path, stamp), text)
+        deleted_ms = last_deletion_ms(self._sent.deleted, asked.path)
+        held = HeldFile(self._origin(asked.path, stamp), text, deleted_ms=deleted_ms)
         if asked.chunks is None:
             return held
         return replace(

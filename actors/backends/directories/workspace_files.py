@@ -77,6 +77,7 @@ class WorkspaceUpdate:
             path=self._before.path,
             was_isolated=was_isolated,
             sendings={p: it for p, it in earlier if p not in sends and not self._is_covered(p)},
+            deleted=self._before.deleted,
         )
         commit(self._folder, begun)
         for path in going:

@@ -10,13 +10,15 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
+
 from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.directories.workspace_comparison import Comparison
 from actors.backends.disk_users.directories import size_of
 from actors.backends.disks.disk import refusing, sync_path
 from actors.backends.folder_store.inner_paths import delete_inside, size_inside, survey
-from actors.backends.job_files.sent_files import read_sent
-from actors.core.disk.workspace_paths import PathDeletion, PathSize, WorkspaceUsage
+from actors.backends.job_files.sent_files import commit, read_sent
+from actors.core.disk.workspace_paths import PathDeletion, PathSize, WorkspaceUsage, with_deletion
 from actors.core.files.kept import workspace_folder
 from actors.core.files.work_port import FILES, GENERATION, Check
 from actors.model.workspace_files import AskedFile, HeldFile
@@ -102,11 +104,27 @@ class WorkspaceDirectories:
         return [PathSize(path, size_inside(top, path, check)) for path in asked.paths]
 
     @refusing(_WHAT)
-    def delete_paths(self, asked: PathDeletion, check: Check) -> None:
-        """Delete paths in a workspace, without writing anything."""
+    def delete_paths(self, asked: PathDeletion, now_ms: int, check: Check) -> None:
+        """Delete paths in a workspace, even on a full disk, and note that a user has done so."""
         top = self._top(asked.workspace_id, checkpoint=asked.checkpoint)
-        for path in asked.paths:
-            delete_inside(top, path, check)
+        is_noted = asked.checkpoint or self._note_deletion(asked, now_ms)
+        try:
+            for path in asked.paths:
+                delete_inside(top, path, check)
+        finally:
+            if not is_noted:
+                self._note_deletion(asked, now_ms)
+
+    def _note_deletion(self, asked: PathDeletion, now_ms: int) -> bool:
+        """Return False if the disk has no room for the note."""
+        directory = self._work.path(workspace_folder(asked.workspace_id))
+        sent = read_sent(directory)
+        deleted = with_deletion(sent.deleted, asked.paths, now_ms)
+        try:
+            commit(directory, replace(sent, deleted=deleted))
+        except OSError:
+            return False
+        return True
 
     def delete(self, workspace_id: str, check: Check) -> None:
         """Delete a workspace's folder, if it is there."""

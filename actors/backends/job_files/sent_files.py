@@ -76,6 +76,7 @@ class SentFiles(msgspec.Struct, frozen=True, array_like=True):
     missing: tuple[str, ...] = ()  # the sent files that jobs had deleted by the last update
     notices: tuple[Notice, ...] = ()  # of that update
     sendings: dict[str, str] = {}  # the `sends` of the updates so far
+    deleted: dict[str, int] = {}  # the paths that users have deleted, with their times in ms
 
     def find(self, path: str, found: Stamp) -> Stamp | None:
         """Return the stamp with which a file arrived, or None if the job has written it."""

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from pathlib import PurePosixPath
 
 import msgspec
 
+from actors import limits
 from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput
 
@@ -59,6 +60,17 @@ def _checked(path: str) -> str:
             remedy="Name the files or folders in it. To delete the whole workspace, give no path.",
         )
     return "/".join(names)
+
+
+def with_deletion(deleted: Mapping[str, int], paths: Iterable[str], now_ms: int) -> dict[str, int]:
+    """Add paths to the times of a workspace's deletions. Too many count as one of everything."""
+    times = {**deleted, **dict.fromkeys(paths, now_ms)}
+    return times if len(times) <= limits.FILE_SET_ENTRIES else {".": now_ms}
+
+
+def last_deletion_ms(deleted: Mapping[str, int], path: str) -> int:
+    """Return when a path or a folder around it was last deleted, or 0."""
+    return max(deleted.get(str(place), 0) for place in (path, *PurePosixPath(path).parents))
 
 
 def how_to_free(usage: WorkspaceUsage, named: int | None = None) -> str:

@@ -46,6 +46,10 @@ class Patterns:
             if not any(len(own) in _positions(own, path.split("/")) for path in paths)
         )
 
+    def exact_paths(self) -> list[str]:
+        """Return the patterns without a wildcard, as plain paths; an empty path is everything."""
+        return ["/".join(names) for names in self._names.values() if all(map(_is_fixed, names))]
+
     def fixed_paths(self) -> list[str]:
         """Return the paths that the patterns spell out: `a/b/*.pt` has `a` and `a/b`."""
         paths: set[str] = set()

@@ -32,5 +32,8 @@ CODES: Final = frozenset(code for section in SECTIONS.values() for code in secti
 RETIRED: Final[frozenset[str]] = frozenset(
     {
         "discarded_files",
+        "mixed_downloads",
+        "own_file_replaced",
+        "workspace_keeps_download",
     }
 )

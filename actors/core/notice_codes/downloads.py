@@ -28,13 +28,6 @@ CODES: Final[dict[str, str]] = {
         "You downloaded or kept a job by its name, and that job didn't succeed, although an "
         "earlier job did."
     ),
-    "mixed_downloads": (
-        "A download has left some files of another run among those of its own job."
-    ),
-    "own_file_replaced": (
-        "A download replaced a file that you had made, and that the job never saw. Your version "
-        "is in `.jobd-replaced/`."
-    ),
     "task_files_deleted": (
         "The files of some of a fan-out's tasks have been deleted, so the download lacks their "
         "folders."

@@ -24,9 +24,6 @@ CODES: Final[dict[str, str]] = {
         "A file that you have changed replaced a job's version, which is now in the workspace's "
         "`.jobd-replaced/`."
     ),
-    "workspace_keeps_download": (
-        "You have deleted a download, which deletes nothing in the workspace. You hear this once."
-    ),
     "workspace_keeps_files": (
         "Your folder has returned to its workspace, and lacks files that it had sent. The "
         "workspace keeps them."

@@ -1,7 +1,8 @@
 """Delete paths in a workspace without a run.
 
-Nothing is written to the disk or the store first, so this works with no byte free. To later runs,
-the paths look as if a job had deleted them.
+Nothing has to be written to the disk or the store first, so this works with no byte free. To later
+runs, the paths look as if a job had deleted them. The folder notes them, so that a download spares
+the user's copies.
 
 A deletion holds the folder's lock, for which a starting attempt and a starting move both wait.
 Under that lock, it checks that none has started earlier.
@@ -12,6 +13,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Final, NamedTuple
 
 from actors import addresses
@@ -73,7 +75,8 @@ class WorkspacePaths:
             paths = await self._threads.run_long("disk", lambda w: store.sizes(asked, w.check))
             if not asked.dry_run:
                 self._kept.readings.close(folder)
-                await self._threads.run_long("disk", lambda w: store.delete_paths(asked, w.check))
+                delete = partial(store.delete_paths, asked, self._clock.now_ms())
+                await self._threads.run_long("disk", lambda w: delete(w.check))
                 self._kept.readings.close(folder)  # a client may have listed it meanwhile
         size_bytes = await self.workspaces.size(id_)
         if not asked.dry_run:

@@ -107,8 +107,8 @@ class WorkspaceStore(Protocol):
     def sizes(self, asked: PathDeletion, check: Check) -> list[PathSize]:
         """Measure the paths of a deletion, and check that each of them can be deleted."""
 
-    def delete_paths(self, asked: PathDeletion, check: Check) -> None:
-        """Delete paths in a workspace, without writing anything."""
+    def delete_paths(self, asked: PathDeletion, now_ms: int, check: Check) -> None:
+        """Delete paths in a workspace, even on a full disk, and note that a user has done so."""
 
     def delete(self, workspace_id: str, check: Check) -> None:
         """Delete a workspace's folder, if it is there."""

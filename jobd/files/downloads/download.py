@@ -18,10 +18,15 @@ from actors.folders.resuming import Present
 from actors.folders.unpacking import ChangedMeanwhile, check_windows_names, unpack
 from actors.model.notice import Notice
 from jobd.files.downloads.merge import Before, Merge
-from jobd.files.downloads.mixed_downloads import Mixture
-from jobd.files.downloads.received import Received
+from jobd.files.downloads.received import Origin, Received
+from jobd.files.downloads.replaced_runs import (
+    Success,
+    jobs_replaced_at,
+    rest_of_replaced_runs,
+    without_deleted,
+)
 from jobd.files.downloads.sent_sets import Sent
-from jobd.files.downloads.set_aside import setting_aside
+from jobd.files.downloads.set_aside import move_aside, setting_aside
 from jobd.files.outcomes import Downloaded
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting, overlapped
@@ -38,7 +43,8 @@ class Download:
     """The download of the files of a set that match `paths`, or of all of them, into a folder.
 
     Creating it compares them with the folder by the rules of `merge`, and writes nothing. With
-    `inside`, they go into a subfolder of that name. Raises Conflict, Corrupt and InvalidInput.
+    `inside`, they go into a subfolder of that name. With a `success`, they take the place of an
+    earlier run by the rules of `replaced_runs`. Raises Conflict, Corrupt and InvalidInput.
     """
 
     def __init__(
@@ -49,6 +55,7 @@ class Download:
         paths: Sequence[str] = (),
         *,
         job_id: str = "",
+        workspace_id: str = "",
         inside: str = "",
         sent: Sent | None = None,
         received: Received | None = None,
@@ -56,6 +63,7 @@ class Download:
         overwrite: bool = False,
         renew: bool = False,
         workspace: WorkspaceDownload | None = None,
+        success: Success | None = None,
     ) -> None:
         patterns, listing = Patterns(paths or ["."]), fetch_listing(read_chunks, digest)
         wanted = [entry for entry in listing if patterns.covers(entry.path)]
@@ -71,12 +79,11 @@ class Download:
             if entry.kind != "directory" or before is None or not sent.everything.has(entry)
         )
         self._unmatched = Patterns(paths).unmatched([entry.path for entry in results])
-        taken = {entry.path for entry in select(listing, "", inside)}
-        self._present = Present(folder, taken, partial(received.add, job_id=job_id))
-        self._received, self._job_id, self._sent = received, job_id, sent
-        self._prefix = f"{inside}/" if inside else ""
+        self._listed = {entry.path for entry in select(listing, "", inside)}
+        self._present = Present(folder, self._listed, self._note_written)
+        self._received, self._job = received, Origin(job_id, workspace_id)
         self._workspace, self._patterns = workspace, patterns
-        files = [entry for entry in entries if entry.kind != "directory"]
+        self._success, self._inside, self._sent = success, inside, sent
         self._known = {
             entry.path: entry.size_bytes
             for entry in entries
@@ -85,12 +92,10 @@ class Download:
         self._brought_before = [entry for entry in entries if entry.path in self._known]
         entries = [entry for entry in entries if entry.path not in self._known]
         merge = Merge(entries, self._present, sent, received, inside, before, overwrite, renew)
-        earlier = {entry.path: self._last_job_of(entry.path) for entry in files}
-        carried = (entry.path for entry in files if self._is_carried(entry, earlier[entry.path]))
-        self._mixture = Mixture(received, job_id, earlier, carried, sent.continues)
+        self._replaced_jobs = jobs_replaced_at(received, self._present.different)
         self._entries = sorted(merge.entries, key=lambda entry: entry.path)
         self.paths = [entry.path for entry in self._entries]
-        self._unseen, self._maybe_seen, self._kept = merge.unseen, merge.maybe_seen, merge.kept
+        self._unseen, self._kept = merge.unseen, merge.kept
         self.notices = list(merge.notices())
         if cut_off := Links(wanted).dangling().keys() - Links(listing).dangling().keys():
             text = f"these links lead to artifacts that you didn't ask for: {some_of(cut_off)}"
@@ -101,40 +106,32 @@ class Download:
         entries = (*self._entries, *self._brought_before)
         return [entry for entry in entries if self._received.job_of(entry.path) is not None]
 
-    def _last_job_of(self, path: str) -> str:
-        """A workspace remembers the job that made a file, even if later jobs have had it too."""
-        maker = self._workspace.job_of(path) if self._workspace else ""
-        return maker or self._received.last_job_of(path)
-
-    def _is_carried(self, entry: FileEntry, other_id: str) -> bool:
-        """Return whether the job may have started with a file, as an earlier job has left it."""
-        if not "" < other_id < self._job_id:  # ids sort by time
-            return False
-        if self._workspace is not None and self._workspace.job_of(entry.path):
-            return self._workspace.has_brought(entry)
-        if not self._prefix and self._sent.originals.has(entry):
-            return True
-        is_same = entry.path not in self._present.different and self._received.job_of(entry.path)
-        return bool(is_same) and self._may_have_got(entry.path, other_id)
-
-    def _may_have_got(self, path: str, other_id: str) -> bool:
-        return self._sent.may_have_got(path.removeprefix(self._prefix), other_id)
-
-    def _is_left_over(self, path: str) -> bool:
-        if path in self._present.taken or not path.startswith(self._prefix):
-            return False
-        if not self._patterns.covers(path.removeprefix(self._prefix)):
-            return False
-        return self._workspace is None or not self._workspace.is_from_earlier_run(path)
+    def _note_written(self, path: str) -> None:
+        self._received.add(path, *self._job, replaced_jobs=self._replaced_jobs.get(path, ()))
 
     def _claim_identical_files(self) -> None:
-        """Count an earlier download as this job's if the job, or its workspace, made it too."""
+        """Count an earlier download as part of this job's run if the job has the same file."""
         for path in (*self.paths, *self._known):
-            other_id = self._received.last_job_of(path)
-            if other_id in ("", self._job_id):
+            if self._received.run_of(path) in ("", self._job.job_id):
                 continue
-            if self._workspace is not None or not self._may_have_got(path, other_id):
-                self._received.pass_on(path, self._job_id)
+            in_job, maker = path.removeprefix(f"{self._inside}/"), self._received.last_job_of(path)
+            is_carried = self._workspace is None and self._sent.may_have_got(in_job, maker)
+            self._received.pass_on(path, self._job, is_carried=is_carried)
+
+    def _move_replaced_runs(self, success: Success, place: str) -> None:
+        received, job, listed = self._received, self._job, self._listed
+        rest: set[str] = set()
+        for folder in success.whole_folders(self._patterns):
+            local_folder = f"{self._inside}/{folder}".strip("/")
+            rest.update(rest_of_replaced_runs(received, job.job_id, local_folder, listed))
+        # A link of yours may have taken the place of a folder.
+        reachable = [path for path in sorted(rest) if not self._present.obstacle(FileEntry(path))]
+        if moving := list(without_deleted(reachable, received, job, success)):
+            move_aside(received, moving, place, listed)
+            if self._workspace is not None:
+                self._workspace.forget(moving)
+        for path in (*self.paths, *self._known):
+            received.settle(path)
 
     def write(self, progress: Progress | None = None) -> Downloaded:
         """Write the files, which may add to `notices`. Raises as `unpack` does."""
@@ -143,7 +140,7 @@ class Download:
         total = sum(size_bytes for _, size_bytes in missing)
         chunks = fetch_chunks(self._read_chunks, missing)
         skipped: list[str] = []
-        with setting_aside(self._received, self._unseen, self.notices.append, self._maybe_seen):
+        with setting_aside(self._received, self._unseen) as place:
             unpack(
                 entries,
                 present.directory,
@@ -155,12 +152,9 @@ class Download:
             )
         self._claim_identical_files()
         if self._workspace is not None:
-            self._workspace.finish(entries, present.taken, self._patterns, self._received)
-        in_workspace = self._workspace is not None
-        if mixture := self._mixture.notice(self._is_left_over, in_workspace=in_workspace):
-            self.notices.append(mixture)
-        if carried := self._mixture.fact():
-            mention(carried)
+            self._workspace.finish(entries, self._listed, self._patterns, self._received)
+        if self._success is not None:
+            self._move_replaced_runs(self._success, place)
         if skipped:
             text = f"left out symbolic links that can't be created here: {some_of(skipped)}"
             remedy = "They need a file system that has links, and Developer Mode on Windows"

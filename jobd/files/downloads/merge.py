@@ -92,7 +92,6 @@ class Merge:
     ) -> None:
         self.entries: list[FileEntry] = []
         self.unseen: dict[str, Version] = {}  # the files to set aside
-        self.maybe_seen: set[str] = set()  # those of them that were sent to a build or a workspace
         self.kept: list[str] = []  # the user's changes to files that the job left as they were
         self._present = present
         self._sent = sent
@@ -179,12 +178,9 @@ class Merge:
         path = entry.path
         if (job_id := self._received.job_of(path)) and self._sent.continues(job_id):
             return
-        was_sent = self._was_sent(path)
-        if was_sent and not self._sent.may_have_dropped:  # so the job has replaced it itself
+        if self._was_sent(path) and not self._sent.may_have_dropped:  # the job has replaced it
             return
         self.unseen[path] = self._present.different[path]
-        if was_sent:
-            self.maybe_seen.add(path)
 
     def _is_behind_its_link(self, entry: FileEntry) -> bool:
         """Return whether an entry is at or below a link that is still as it was sent."""

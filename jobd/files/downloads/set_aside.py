@@ -1,4 +1,7 @@
-"""Keep the local files that a download replaces, in a folder that Git ignores."""
+"""Keep the local files that a download replaces, in a folder that Git ignores.
+
+A file expires there only if it is an unedited download whose path another download has taken.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,7 @@ import os
 import shutil
 import tempfile
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Collection, Container, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path, PurePosixPath
 from typing import Final
@@ -16,7 +19,6 @@ from actors.core.disk.ports import DiskUsage
 from actors.core.files.workspace_update import REPLACED
 from actors.errors import Conflict
 from actors.folders.resuming import Version, status_of, version_of
-from actors.model.notice import Notice
 from jobd.files.downloads.received import Received, with_jobs
 from jobd.files.sizes import some_of
 from jobd.notices import mention
@@ -25,71 +27,83 @@ _TIME: Final = "%Y-%m-%d-%H%M%S-"  # begins the name of each folder with replace
 
 
 @contextmanager
-def setting_aside(
-    received: Received,
-    versions: Mapping[str, Version],
-    warn: Callable[[Notice], None],
-    sent: Collection[str] = (),
-) -> Iterator[None]:
+def setting_aside(received: Received, versions: Mapping[str, Version]) -> Iterator[str]:
     """Keep these files if the block replaces them, even if it then fails. Raises Conflict.
 
-    You expect a job to replace the files that you have `sent`, so those get no warning.
+    Yields the relative path of their place, or "" if there are none.
     """
     if not versions:
-        yield
+        yield ""
         return
     folder = received.folder
     downloads = {path: job for path in versions if (job := received.job_of(path)) is not None}
     place = _copy(folder, versions)
     try:
-        yield
+        yield place
     except BaseException:
         _undo_unreplaced(folder, place, versions)
         raise
     finally:
         kept = [path for path in versions if status_of(folder / place / path)]
-        own = [path for path in kept if path not in downloads]
-        earlier = {path: downloads[path] for path in kept if path in downloads}
-        if own:
-            text = f"the job's files replace {some_of(own)}; your version is now in {place}"
-            if all(path in sent for path in own):
-                mention(text)
-            else:
-                warn(Notice("own_file_replaced", text, "copy it back if you need it"))
-        if earlier:  # only downloads are rotated, because the user's own work has no other copy
+        if own := [path for path in kept if path not in downloads]:
+            mention(f"the job's files replace {some_of(own)}; your version is now in {place}")
+        if earlier := {path: downloads[path] for path in kept if path in downloads}:
             mention(f"the previous download of {some_of(earlier)} is now in {place}")
             _rotate(received, place, earlier)
 
 
-def set_aside_deleted(received: Received, jobs: Mapping[str, str]) -> None:
-    """Move away the downloads that a later job has deleted, given their jobs. Raises Conflict."""
-    place = _copy(received.folder, jobs)
-    for path in jobs:
-        with suppress(OSError):  # the file then merely stays
-            (received.folder / path).unlink()
-        received.forget(path)
-    mention(f"the job has deleted {some_of(jobs)}, which you now find in {place}")
-    _rotate(received, place, jobs)
+def move_aside(
+    received: Received, paths: Collection[str], place: str, listed: Container[str]
+) -> None:
+    """Move the rest of a replaced run to a place, or to a new one, for good. Raises Conflict.
+
+    The folders that this empties go too, unless they are yours or the new job has `listed` them.
+    """
+    folder = received.folder
+    try:
+        place = place or _new_place(folder)
+        for path in paths:
+            (folder / place / path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.move(folder / path, folder / place / path)
+            received.forget(path)
+    except OSError as error:
+        raise Conflict(
+            f"the job's files have arrived, but an earlier run's {some_of(paths)} can't be moved "
+            f"to {folder / REPLACED}: {error.strerror}",
+            remedy="Move those files elsewhere.",
+        ) from error
+    parents = {str(parent) for path in paths for parent in PurePosixPath(path).parents}
+    for parent in sorted(parents, reverse=True):
+        if parent in received and parent not in listed:
+            with suppress(OSError):  # it has other files
+                (folder / parent).rmdir()
+                received.forget(parent)
+    mention(f"the rest of the earlier run, {some_of(paths)}, is now in {place}")
 
 
 def _copy(folder: Path, paths: Collection[str]) -> str:
-    """Link or copy files into a new folder, and return its relative path. Raises Conflict."""
-    top = folder / REPLACED
+    """Link or copy files into a new place, and return that place. Raises Conflict."""
     try:
-        top.mkdir(exist_ok=True)
-        if not os.path.lexists(ignore := top / ".gitignore"):
-            ignore.write_text("*\n", "utf-8")
-        kept = Path(tempfile.mkdtemp(prefix=time.strftime(_TIME), dir=top))
+        place = _new_place(folder)
         for path in paths:
-            (kept / path).parent.mkdir(parents=True, exist_ok=True)
-            _link_or_copy(folder / path, kept / path)
+            (folder / place / path).parent.mkdir(parents=True, exist_ok=True)
+            _link_or_copy(folder / path, folder / place / path)
     except OSError as error:
         raise Conflict(
-            f"the job's files would replace {some_of(paths)}, and {top} can't hold a copy: "
-            f"{error.strerror}",
+            f"the job's files would replace {some_of(paths)}, and {folder / REPLACED} can't hold "
+            f"a copy: {error.strerror}",
             remedy="Move your files elsewhere.",
         ) from error
-    return f"{REPLACED}/{kept.name}"
+    return place
+
+
+def _new_place(folder: Path) -> str:
+    """Create a folder for replaced files, and return its relative path. Raises OSError."""
+    top = folder / REPLACED
+    top.mkdir(exist_ok=True)
+    if not os.path.lexists(ignore := top / ".gitignore"):
+        ignore.write_text("*\n", "utf-8")
+    return f"{REPLACED}/{Path(tempfile.mkdtemp(prefix=time.strftime(_TIME), dir=top)).name}"
 
 
 def _link_or_copy(source: Path, copy: Path) -> None:
@@ -101,39 +115,30 @@ def _link_or_copy(source: Path, copy: Path) -> None:
 
 
 def _rotate(received: Received, place: str, jobs: Mapping[str, str]) -> None:
-    """Record the downloads that are now in `place`, and delete those whose time is over.
-
-    Only a file that is on record and unchanged is deleted, so the user's own files stay.
-    """
+    """Record the downloads that are now in `place`, and delete those whose time is over."""
     for path, job_id in jobs.items():
-        received.add(f"{place}/{path}", job_id)
+        has_successor = status_of(received.folder / path) is not None
+        received.add(f"{place}/{path}", job_id, may_expire=has_successor)
     cutoff = time.strftime(_TIME, time.localtime(time.time() - limits.REPLACED_KEEP_S))
     deleted = []
-    for copy, job_id in _beyond_the_last(received):
+    for copy in _beyond_the_last(received):
         if copy < f"{REPLACED}/{cutoff}" or _is_low(received.folder):
+            deleted.append(with_jobs({_original(copy): received.last_job_of(copy)}))
             _delete(received.folder, copy)
             received.forget(copy)
-            deleted.append(with_jobs({_original(copy): job_id}))
     if deleted:
         mention(f"deleted the older copies of {some_of(deleted)} from {REPLACED}")
 
 
-def _beyond_the_last(received: Received) -> list[tuple[str, str]]:
-    """Return the unchanged copies that aren't among the last of their paths, with their jobs.
-
-    All paths that jobs have deleted count as one, because a trainer never reuses a checkpoint's.
-    """
-    copies: dict[str, dict[str, list[tuple[str, str]]]] = {}  # by path, and then by place
-    for copy in received:
-        if copy.startswith(f"{REPLACED}/") and (job_id := received.job_of(copy)) is not None:
-            place, path = copy.split("/")[1], _original(copy)
-            places = copies.setdefault(path if path in received else "", {})
-            places.setdefault(place, []).append((copy, job_id))
+def _beyond_the_last(received: Received) -> list[str]:
+    """Return the copies that may expire, except for the last ones of each path."""
+    copies: dict[str, list[str]] = {}
+    for copy in filter(received.may_expire, received):
+        copies.setdefault(_original(copy), []).append(copy)
     return sorted(
         copy
         for oldest_first in copies.values()
-        for together in list(oldest_first.values())[: -limits.REPLACED_DOWNLOADS]
-        for copy in together
+        for copy in oldest_first[: -limits.REPLACED_DOWNLOADS]
     )
 
 

@@ -58,13 +58,13 @@ class Mark(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Receipt(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """A downloaded file: its local `version`, and its job with the time at which that started."""
+    """A downloaded file: its local `version`, and the job that has last changed it."""
 
     version: Version
     contents: str
     job_id: str
-    started_at: str
-    is_deletion_reported: bool = False
+    unused: str = ""  # keeps the stored positions of the following fields
+    was_deleted: bool = False  # as a run has noticed
     was_edited: bool = False  # the workspace may have got that edit, so undoing it is an edit too
     whole_folder: str = ""  # the outermost folder around it that was downloaded as a whole
     reported: Version | None = None  # the last ignored edit that a notice has named
@@ -280,8 +280,8 @@ class LocalWorkspace:
             receipt := self.receipts[path]
         ).was_edited:
             return state
-        # After a reported deletion, the workspace may lack the file that the user has restored.
-        if not receipt.is_deletion_reported and (version := self._version_if_same(path)):
+        # After a deletion, the workspace may lack the file that the user has restored.
+        if not receipt.was_deleted and (version := self._version_if_same(path)):
             self.receipts[path] = replace(receipt, version=version)
             return "unchanged"
         self.receipts[path] = replace(receipt, was_edited=True)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Mapping
-from contextlib import suppress
 from pathlib import Path, PurePosixPath
 from typing import Any
 
@@ -12,7 +11,6 @@ from actors.core.files.patterns import Patterns
 from actors.folders.resuming import status_of, version_of
 from jobd.files.downloads.received import Received
 from jobd.files.downloads.sent_sets import Sent
-from jobd.files.downloads.set_aside import set_aside_deleted
 from jobd.files.local_paths import artifact_paths
 from jobd.files.workspaces.local_workspace import LocalWorkspace, Receipt, contents_of
 
@@ -25,7 +23,7 @@ class WorkspaceDownload:
     ) -> None:
         self._local = local
         self._sent = sent
-        self._job_id, self._started_at = job["id"], job["started_at"] or ""
+        self._job_id = job["id"]
         self._artifacts = Patterns(artifact_paths(job["spec"]) if is_complete else ())
 
     @classmethod
@@ -37,29 +35,15 @@ class WorkspaceDownload:
         is_own = workspace and local.is_for(workspace["id"])
         return cls(local, job, sent, is_complete=is_complete) if is_own else None
 
-    def job_of(self, path: str) -> str:
-        """Return the job whose download has last changed a path, or ""."""
-        receipt = self._local.receipts.get(path)
-        return receipt.job_id if receipt else ""
-
-    def has_brought(self, entry: FileEntry) -> bool:
-        """Return whether the last download to a file's path had the same contents."""
-        receipt = self._local.receipts.get(entry.path)
-        return receipt is not None and receipt.contents == contents_of(entry)
-
     def is_known(self, entry: FileEntry, *, overwrite: bool) -> bool:
         """Return whether a file has been downloaded before, so that the local file can stay."""
-        if entry.kind != "file" or not self.has_brought(entry):
+        receipt = self._local.receipts.get(entry.path)
+        if entry.kind != "file" or receipt is None or receipt.contents != contents_of(entry):
             return False
         state = self._local.state_of(entry.path)
         if state == "edited":  # if the job got that edit, it has written the old version again
             return not overwrite and entry.path not in self._sent.originals.entries
         return state == "unchanged"
-
-    def is_from_earlier_run(self, path: str) -> bool:
-        """Return whether a download has come from this workspace before the job's turn."""
-        receipt = self._local.receipts.get(path)
-        return receipt is not None and receipt.started_at <= self._started_at
 
     def finish(
         self,
@@ -68,7 +52,7 @@ class WorkspaceDownload:
         wanted: Patterns,
         received: Received,
     ) -> None:
-        """Note the files that are now as in the job, and set aside those that it has deleted."""
+        """Note the files that are now as in the job."""
         local = self._local
         for entry in entries:
             if self._is_download(entry, listed, received) and (
@@ -79,18 +63,15 @@ class WorkspaceDownload:
                     version_of(status),
                     contents_of(entry),
                     self._job_id,
-                    self._started_at,
                     whole_folder=self._whole_folder(entry.path, wanted),
                 )
-        deleted = [path for path in local.receipts if self._is_deleted(path, listed, wanted)]
-        try:
-            if present := [path for path in deleted if local.state_of(path) == "unchanged"]:
-                set_aside_deleted(received, {path: local.receipts[path].job_id for path in present})
-            for path in deleted:
-                del local.receipts[path]
-                self._remove_emptied(path, listed)
-        finally:
-            local.save_receipts()
+        local.save_receipts()
+
+    def forget(self, paths: Iterable[str]) -> None:
+        """Stop counting these paths as downloads, because their files have been set aside."""
+        for path in paths:
+            self._local.receipts.pop(path, None)
+        self._local.save_receipts()
 
     def _whole_folder(self, path: str, wanted: Patterns) -> str:
         for folder in map(str, reversed(PurePosixPath(path).parents[:-1])):
@@ -104,16 +85,3 @@ class WorkspaceDownload:
             return False
         is_written = received.job_of(entry.path) is not None
         return is_written or entry.path not in self._sent.originals.entries
-
-    def _is_deleted(self, path: str, listed: Container[str], wanted: Patterns) -> bool:
-        if path in listed or self._local.receipts[path].started_at > self._started_at:
-            return False
-        is_covered = self._artifacts.covers(path) and wanted.covers(path)
-        return is_covered and self._local.state_of(path) != "edited"
-
-    def _remove_emptied(self, path: str, listed: Container[str]) -> None:
-        for folder in map(str, PurePosixPath(path).parents[:-1]):
-            if folder in listed or not self._artifacts.covers(folder):
-                return
-            with suppress(OSError):  # it has other files
-                (self._local.folder / folder).rmdir()

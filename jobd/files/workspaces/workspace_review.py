@@ -61,12 +61,14 @@ class Review:
         changes = list(ignored.changes(self._is_own_and_unsent))
         changes += outside_changes(local.contents.outside, self._is_brought)
         gone = [path for path in run.gone if path in local.contents.files]
+        removed = self._newly_deleted_downloads()
         named = self._named_downloads()
         choices = [path for path in local.choices if not run.is_replaced(path)]
-        self._held = self._ask(choices, [*(each.root for each in changes), *gone, *named])
+        roots = (each.root for each in changes)
+        self._held = self._ask(choices, [*roots, *gone, *removed, *named])
 
         self.deleted = [path for path in gone if self._there(path) != "written"]
-        self.undeleted = [path for path in gone if self._there(path) == "written"]
+        self.undeleted = [path for path in (*gone, *removed) if self._there(path) == "written"]
         self.discarded = [path for path in run.downloads if self._there(path) == "written"]
         self.lagging = [path for path in named if self._there(path) == "written"]
         self.unchecked: list[Download] = []  # the node decides about these when the run starts
@@ -97,6 +99,15 @@ class Review:
             is_new = local.contents.files.get(path) != contents_of(run.files[path])
             if is_new and run.states.get(path) != "unchanged" and path not in local.choices:
                 add_choice(local, run.files[path], job_id)
+
+    def _newly_deleted_downloads(self) -> list[str]:
+        """Return the downloads that you have deleted since the last run, and note that."""
+        receipts = self._local.receipts
+        deleted = (path for path, state in self._run.states.items() if state == "deleted")
+        new = [path for path in deleted if not receipts[path].was_deleted]
+        for path in new:
+            receipts[path] = replace(receipts[path], was_deleted=True)
+        return new
 
     def _named_downloads(self) -> list[str]:
         """Return the downloads that the run leaves out of the folders that you have named."""

@@ -7,12 +7,11 @@ every path that was ever sent and is now gone, and a cancelled run loses no dele
 from __future__ import annotations
 
 import os
-import shlex
 import tempfile
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Any, NamedTuple
 
 import msgspec
@@ -22,7 +21,6 @@ from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.patterns import Patterns
 from actors.core.files.unreceived import Entry, Unreceived
 from actors.core.files.workspace_update import CHANGES_FILE, LOCAL_STATE, LocalChanges
-from actors.model.notice import Notice
 from jobd.files.choosing.selection import innermost
 from jobd.files.downloads.earlier_downloads import earlier_downloads
 from jobd.files.downloads.sent_sets import Sent
@@ -34,7 +32,7 @@ from jobd.files.workspaces.ignored_paths import IgnoredPaths
 from jobd.files.workspaces.local_workspace import LocalWorkspace, contents_of
 from jobd.files.workspaces.outside_paths import as_sent
 from jobd.files.workspaces.workspace_review import Cluster, Review, Run
-from jobd.notices import mention, report
+from jobd.notices import mention
 
 
 class Delivery(NamedTuple):
@@ -74,7 +72,6 @@ def with_workspace_sets(
     relies_on = {path: it for path, it in changes.relies_on.items() if path in local.contents.named}
     changes = replace(changes, relies_on=relies_on, unchecked=tuple(review.unchecked))
     _note_sent(local, run, changes, ignored, outside)
-    _report_deleted_downloads(local, states)
     _save_changed(local, before)
     _mention_changes(review, run)
     discarded = [local.folder / path for path in review.discarded]
@@ -205,7 +202,7 @@ def _mention_changes(review: Review, run: Run) -> None:
         count = f"{len(deleted):,} files" if len(deleted) > 1 else "1 file"
         mention(f"the run deletes {count} in the workspace: {some_of(deleted)}")
     named = [path for path in review.discarded if innermost(path, run.named)]
-    if kept := [*review.undeleted, *named, *review.lagging]:
+    if kept := {*review.undeleted, *named, *review.lagging}:
         mention(f"the workspace keeps its own version of {some_of(kept)}, which a job has written")
 
 
@@ -228,30 +225,3 @@ def _entries_for(changes: LocalChanges, send: Callable[[Source], str]) -> list[d
         label = "the list of your changes"
         digest = send(Source(label, Path(folder), "", is_temporary=True, is_bookkeeping=True))
     return [{"set": digest, "target": LOCAL_STATE}]
-
-
-def _report_deleted_downloads(local: LocalWorkspace, states: Mapping[str, str]) -> None:
-    """Say once that the workspace still has them."""
-    deleted = [path for path, state in states.items() if state == "deleted"]
-    if not (deleted := [path for path in deleted if not local.receipts[path].is_deletion_reported]):
-        return
-    tops = sorted({_outermost_missing(local, path) for path in deleted})
-    line = shlex.join(
-        ["jobctl", "run", "--workspace", local.as_typed, "--", "rm", "-rf", "--", *tops[:20]]
-    )
-    text = (
-        f"you have deleted your download of {some_of(tops)}, but the workspace still has it, and "
-        "--get would bring it back"
-    )
-    report(Notice("workspace_keeps_download", text, f"to delete it there too, run `{line}`"))
-    for path in deleted:
-        local.receipts[path] = replace(local.receipts[path], is_deletion_reported=True)
-
-
-def _outermost_missing(local: LocalWorkspace, path: str) -> str:
-    """A folder that was downloaded only in part has files of which the user knows nothing."""
-    whole = local.receipts[path].whole_folder or path
-    for folder in reversed(PurePosixPath(path).parents[:-1]):
-        if folder.is_relative_to(whole) and not os.path.lexists(local.folder / folder):
-            return str(folder)
-    return path

@@ -163,9 +163,6 @@ print(duckdb.connect("shop.duckdb").sql("FROM totals ORDER BY ALL"))'""",
         change="sed -i 's/batches: 4/batches: 6/; s/epochs: 10/epochs: 12/' config.yaml",
         known_second_failure="A checkpoint names its absolute folder, so a run at another path "
         "writes last-v1.ckpt, and keeps the older checkpoints.",
-        warnings={
-            "mixed_downloads": "In a container, it deletes a checkpoint that you still have."
-        },
         proof="(?s)Received SIGTERM.*Restored all states",
         load=_LAST_EPOCH,
     ),

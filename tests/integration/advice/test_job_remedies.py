@@ -139,13 +139,6 @@ def test_credentials_in_env_file(reader, follow):
     follow(f"jobctl run --env-file e -- {check}", store, use)
 
 
-def test_mixed_downloads(reader, follow):
-    reader.write({"a.sh": "mkdir -p run; echo $1 >run/best; touch run/epoch-$1"})
-    done(reader, "jobctl run --send a.sh --get run -- sh a.sh 1")
-    line = "jobctl run --send a.sh --get run -- sh a.sh 2"
-    follow(line, typing("use --workspace", f"{IN_WORKSPACE} --get run -- sh a.sh 3"))
-
-
 def test_truncated_output(reader, follow):
     if not shutil.which("jq"):
         pytest.skip("jq isn't installed")
@@ -301,12 +294,6 @@ def test_workspace_files_missing(reader, follow):
     done(reader, f"{IN_WORKSPACE} -- rm config")
     line = f"{IN_WORKSPACE} -- cat config"
     follow(line, typing("`touch`", f"touch config && {line}"))
-
-
-def test_workspace_keeps_download(reader, follow):
-    done(reader, f"{IN_WORKSPACE} --get model -- touch model && rm model")
-    line = f"{IN_WORKSPACE} -- test ! -e model"
-    follow(line, command(then=line))
 
 
 def test_workspace_lacks_files(reader, follow):

@@ -122,7 +122,6 @@ WITHOUT_COMMAND = [
     "older_nodes",
     "other",
     "outdated_code",
-    "own_file_replaced",
     "partial_copy",
     "past_time",
     "pattern_in_filter",

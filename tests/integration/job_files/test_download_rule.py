@@ -1,4 +1,4 @@
-"""Rule 5: a download never destroys your files, and never mixes two runs without saying so.
+"""Rule 5: a download never destroys your files, and takes the place of the run that it replaces.
 
 Two jobs write to `out/`, and both are downloaded. The oracle knows only the page of rules, the
 files on the laptop and in the job, and what the client has said. A job's type and place don't
@@ -11,6 +11,7 @@ import shutil
 from contextlib import suppress
 from itertools import product
 from pathlib import Path
+from types import SimpleNamespace
 from typing import NamedTuple
 
 import pytest
@@ -36,6 +37,8 @@ WRITES = {
     "no subfolder": "rm -rf out; save args model; echo same >out/config",
     "other names": "rm -rf out; save later",
 }
+PARTS = 'rm -rf out; mkdir out; for n in $(seq $1); do echo "run of $1" >out/part-$n; done'
+ROUND = "mkdir -p runs/$1; echo $1 | tee runs/$1/model.pt runs/latest"
 
 
 class Case(NamedTuple):
@@ -130,16 +133,20 @@ class Laptop:
             is_kept = text in after.values() or text in started_with.values()
             assert is_kept or not path.startswith(self.place), f"{path} was destroyed: {said}"
 
-        out = files_in(self.folder / self.place)
-        has_arrived = any(job_id in text for text in out.values())
-        is_resume = self.case.start == "resume" and job_id > other_id
-        own = {path for path, text in result.items() if is_resume or other_id not in text}
-        left_over = [path for path, text in out.items() if other_id in text and path not in own]
-        are_related = is_resume or own & files_in(self.top / other_id / "end").keys()
-        if has_arrived and left_over and are_related and self.case.between != "a lost cache":
-            assert any(f"{self.place}/{path}" in said for path in left_over), (left_over, said)
-        if "mixed_downloads" in said and self.case.writes != "fewer epochs":
-            assert any(path not in result for path in out), said
+        out, other = files_in(self.folder / self.place), files_in(self.top / other_id / "end")
+        earlier = {
+            path.removeprefix(f"{self.place}/"): text
+            for path, text in before.items()
+            if path.startswith(f"{self.place}/")
+        }
+        lacking = earlier.keys() - result.keys()
+        rest = {path for path in lacking if earlier[path] == other.get(path)}
+        has_replaced = any(
+            earlier[path] != out[path] == result.get(path)
+            for path in earlier.keys() & out & {*other}
+        )
+        takes_place = has_replaced and job_id > other_id and self.case.between != "a lost cache"
+        assert lacking - out.keys() == (rest if takes_place else set()), said
 
 
 @pytest.fixture
@@ -152,7 +159,7 @@ def jobctl(node, tmp_path, monkeypatch, capfdbinary):
 
 
 @pytest.mark.parametrize("case", CASES, ids=", ".join)
-def test_a_download_destroys_nothing_and_names_a_mixture(case, node, tmp_path, jobctl, caplog):
+def test_a_download_destroys_nothing_and_replaces_a_run(case, node, tmp_path, jobctl, caplog):
     caplog.set_level("INFO", "jobd.client")
     laptop = Laptop(case, node, tmp_path, jobctl, caplog)
     first = laptop.first_run()
@@ -172,28 +179,12 @@ def save(jobctl, sending, names, *flags):
     return ran.text.strip(), ran.err
 
 
-@pytest.mark.parametrize("is_deleted", [False, True])
-@pytest.mark.parametrize("sending", ["--send", "--workspace"])
-def test_a_shorter_training_warns_of_the_later_epochs(node, jobctl, sending, is_deleted):
-    first, _ = save(jobctl, sending, "epoch-8.pt epoch-9.pt epoch-10.pt epoch-11.pt")
-    save(jobctl, sending, "scores")
-    second, _ = save(jobctl, sending, "epoch-8.pt epoch-9.pt", "--detach")
-    node.ended(second)
-    if is_deleted:
-        shutil.rmtree("out")
-    said = jobctl("job", "download", second, code=0).err
-    (warning,) = (line for line in said.splitlines() if "another run" in line)
-    assert f": out/epoch-10.pt, out/epoch-11.pt (from job {first})" in warning
-    assert "[mixed_downloads]" in said and "--workspace" not in said
-
-
 @pytest.mark.parametrize("sending", ["--send", "--workspace"])
 def test_building_on_an_earlier_run_is_an_ordinary_success(jobctl, sending):
     said = [save(jobctl, sending, names)[1] for names in ("part-1 part-2", "epoch-1 epoch-2 last")]
-    assert "unchanged" not in said[1]
     later = ("epoch-3 last", "epoch-3 epoch-4 last", "epoch-1 epoch-2 epoch-3 epoch-4 last")
     said += [save(jobctl, sending, names)[1] for names in later]
-    assert "unchanged from an earlier run: out/epoch-1, out/epoch-2 (from job" in said[2]
+    assert len(files_in(Path("out"))) == 8
     assert "warning" not in "".join(said)
 
 
@@ -204,3 +195,76 @@ def test_only_jobctl_replaces_an_unchanged_download_by_default(node, jobctl):
         client.download_files(first)
     assert ".jobd-replaced" in jobctl("job", "download", first, code=0).err
     assert Path("w").read_text().strip() == first
+
+
+def run_script(jobctl, node, script, number, *flags, code=0):
+    ran = jobctl("run", *flags, "--", "sh", "-c", script, "sh", str(number), code=code)
+    assert "warning" not in ran.err or code, ran.err
+    return node.ended(node.call("GET", "/jobs?limit=1")["items"][0]["id"])["id"]
+
+
+def library(node):
+    return Client(cluster_of(node), token=node.token)
+
+
+def set_aside():
+    return sorted(path.split("/", 1)[1] for path in files_in(Path(".jobd-replaced")) if "/" in path)
+
+
+@pytest.mark.parametrize("client", ["--get", "download", "Python"])
+@pytest.mark.parametrize("sending", ["--send=.", "--workspace=."])
+def test_a_shorter_run_leaves_only_its_own_files_and_yours(jobctl, node, sending, client):
+    Path(".jobdignore").write_text("out")
+    run_script(jobctl, node, PARTS, 3, sending, "--get=out/")
+    Path("out/notes").write_text("mine")
+    run_script(jobctl, node, "rm -rf out; false", 0, sending, "--get=out/", code=1)
+    detach = [] if client == "--get" else ["--detach"]
+    job_id = run_script(jobctl, node, PARTS, 2, sending, "--get=out/", *detach)
+    if client == "download":
+        assert "out/part-3" in jobctl("job", "download", job_id, code=0).err
+    if client == "Python":
+        with library(node) as jobd:
+            jobd.download_files(job_id, overwrite=True)
+    new = "run of 2\n"
+    assert files_in(Path("out")) == {"part-1": new, "part-2": new, "notes": "mine"}
+    (place,) = Path(".jobd-replaced").glob("*/out")
+    assert files_in(place) == {f"part-{n}": "run of 3\n" for n in "123"}
+
+
+@pytest.mark.parametrize(
+    ("ending", "get", "download"),
+    [
+        ("false", "out/", []),
+        ("true", "out/part-*", []),
+        ("true", "out/", ["out/part-1"]),
+        ("touch other", "out/", ["out", "--folder"]),
+    ],
+    ids=["a failure", "a pattern", "a part", "a kept folder"],
+)
+def test_other_downloads_only_add(jobctl, node, ending, get, download):
+    run_script(jobctl, node, PARTS, 3, "--get=out/")
+    job_id = run_script(
+        jobctl, node, f"{PARTS}; {ending}", 2, f"--get={get}", "--resumable", "--detach"
+    )
+    jobctl("job", "download", job_id, *download, code=0)
+    assert Path("out/part-1").read_text() == "run of 2\n" and Path("out/part-3").exists()
+
+
+@pytest.mark.parametrize("deletion", ["jobctl", "another machine", "the whole workspace"])
+def test_freeing_space_in_a_workspace_takes_none_of_your_downloads(
+    jobctl, node, monkeypatch, deletion
+):
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(used=99, free=1))
+    Path(".jobdignore").write_text("runs")
+    for number in range(5):
+        job_id = run_script(jobctl, node, ROUND, number, "--workspace=.", "--get=runs/")
+        workspace_id = node.job(job_id)["spec"]["workspace"]["id"]
+        if deletion == "jobctl":
+            jobctl("workspace", "delete", ".", f"runs/{number}", code=0)
+        elif deletion == "another machine":
+            node.call("POST", f"/workspaces/{workspace_id}/prune", {"paths": ["runs"]})
+        else:
+            node.call("DELETE", f"/workspaces/{workspace_id}")
+            shutil.rmtree(".jobd-workspace")
+    assert len(list(Path("runs").glob("*/model.pt"))) == 5
+    assert set_aside() == ["runs/latest"] * 3

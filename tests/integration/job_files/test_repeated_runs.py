@@ -69,13 +69,11 @@ def test_a_folder_that_you_made_has_its_subfolders(jobctl, tmp_path):
         assert "MNIST" not in ran.err
 
 
-@pytest.mark.parametrize("ignore", ["[]", "[own_file_replaced]"])
-def test_replacing_your_own_file_warns_unless_the_job_ignores_that(
-    jobctl, node, tmp_path, caplog, ignore
-):
+def test_your_own_file_is_set_aside_without_a_warning(jobctl, node, tmp_path, caplog):
+    caplog.set_level("INFO", "jobd.client")
     write(tmp_path, {"w": b"mine", "other/w": b"mine"})
-    ran = jobctl("run", f"--set=ignore={ignore}", "--get=w", "echo $JOBD_JOB_ID > w", code=0)
+    ran = jobctl("run", "--get=w", "echo $JOBD_JOB_ID > w", code=0)
     with Client(cluster_of(node), token=node.token) as client:
         client.download_files((tmp_path / "w").read_text().strip(), to="other", overwrite=True)
     for said in (ran.err, caplog.text):
-        assert ("[own_file_replaced]" in said) == (ignore == "[]")
+        assert "your version is now in .jobd-replaced/" in said and "warning" not in said.lower()

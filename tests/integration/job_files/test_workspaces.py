@@ -111,8 +111,8 @@ def test_downloads_are_not_sent_back_but_an_undone_change_is(project, tmp_path):
     project.write(table="original")
     assert project.run("cat model table").text == "2\noriginal"
     Path("model").unlink()
-    assert "jobctl run --workspace . -- rm -rf -- model" in project.run("test -e model").err
-    assert "warning" not in project.run("test -e model").err
+    said = project.run("test -e model").err
+    assert "the workspace keeps its own version of model" in said and "warning" not in said
 
 
 def test_a_new_time_makes_no_download_an_edit_but_an_undone_edit_stays_one(project):
@@ -128,13 +128,6 @@ def test_a_new_time_makes_no_download_an_edit_but_an_undone_edit_stays_one(proje
     assert project.run("cat model").text == "1\n"
 
 
-def test_the_line_for_a_deleted_download_spares_folders_that_you_never_downloaded(project):
-    script = "mkdir -p runs/plots; echo 1 | tee runs/best runs/last runs/plots/loss"
-    project.run(script, "--get", "runs/best", "--get", "runs/plots")
-    shutil.rmtree("runs")
-    assert "rm -rf -- runs/best runs/plots`" in project.run("true").err
-
-
 def test_a_download_never_changes_which_workspace_a_folder_has(project):
     project.run("true")
     workspace_id = project.id
@@ -144,7 +137,7 @@ def test_a_download_never_changes_which_workspace_a_folder_has(project):
 
 def test_a_download_brings_the_changes_and_the_deletions(project):
     project.write(**{".jobdignore": "out"})
-    project.run("mkdir -p out/old; echo 9 >out/old/best; echo 1 >out/notes", "--get", "out")
+    project.run("mkdir -p out/old; echo 9 | tee out/old/best out/best out/notes", "--get", "out")
     project.write(out__notes="mine")
     project.run("rm -r out/old; echo 12 >out/best", "--get", "out")
     assert sorted(path.name for path in Path("out").iterdir()) == ["best", "notes"]
@@ -158,7 +151,7 @@ def test_the_folder_of_a_deleted_download_is_not_sent_back_empty(project):
     Path("out/step-1/weights").unlink()
     assert project.run("ls out").text == "step-2\n"
     assert project.run("ls out", "--get", "out").text == "step-2\n"
-    assert not Path("out/step-1").exists()
+    assert project.run("ls out").text == "step-2\n"
 
 
 def test_a_resume_that_got_your_edit_replaces_it_without_a_warning(project):

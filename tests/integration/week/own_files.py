@@ -1,7 +1,7 @@
 """The oracle for a workspace, which needs no model of JobD.
 
 Each file that a job reads is the one that you have, or one that a run wrote after you had
-downloaded or edited yours, or a notice has named it before the start.
+downloaded or edited yours, or jobctl has named it before the start.
 """
 
 from __future__ import annotations
@@ -12,7 +12,8 @@ from pathlib import PurePosixPath
 
 from tests.integration.week.shell import Files
 
-_NAMING = re.compile(r"warning: (.*?); (?:to|if) .*\[workspace_(?:lacks|keeps)_\w+\]")
+_NAMING = re.compile(r"warning: (.*?); (?:to|if) .*\[workspace_(?:lacks|keeps)_files\]")
+_KEEPING = re.compile(r"the workspace keeps its own version of (.*?), which")
 
 
 class OwnFiles:
@@ -29,7 +30,7 @@ class OwnFiles:
         self._outdated.update(paths)
 
     def you_hear(self, text: str) -> None:
-        for notice in _NAMING.findall(text):
+        for notice in (*_NAMING.findall(text), *_KEEPING.findall(text)):
             self._named.update(re.split(r",? ", notice))
 
     def surprises(self, yours: Files, read: Files) -> list[str]:

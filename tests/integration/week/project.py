@@ -19,6 +19,10 @@ def below(paths: Sequence[str], files: Files) -> Files:
     return {path: text for path, text in files.items() if path.startswith(tuple(paths))}
 
 
+def folder_of(path: str) -> str:
+    return path.partition("/")[0]
+
+
 def outside(paths: Sequence[str], files: Files) -> Files:
     return {path: text for path, text in files.items() if not path.startswith(tuple(paths))}
 

@@ -10,6 +10,7 @@ import re
 import pytest
 
 from actors.core.text import named_paths
+from jobd.files import sizes
 from tests.docs.pages import ROOT
 from tests.integration.week.workspace_week import Difference, WorkspaceWeek
 from tests.support.seeds import chosen_seeds
@@ -23,6 +24,7 @@ def test_a_week_in_a_workspace_goes_as_in_a_shell(
     seed, nodes, jobctl, tmp_path, request, monkeypatch
 ):
     monkeypatch.setattr(named_paths, "NAMED_PATHS", 100)
+    monkeypatch.setattr(sizes, "_NAMED", 100)
     week = WorkspaceWeek(seed, tmp_path, nodes, jobctl)
     try:
         week.play()

@@ -17,7 +17,7 @@ from threading import Event
 from typing import NamedTuple
 
 from tests.integration.node_process import NodeProcess, until
-from tests.integration.week.project import Project, below, outside
+from tests.integration.week.project import Project, below, folder_of, outside
 from tests.integration.week.shell import Files, Outcome, Shell, ShellRun
 from tests.support.jobctl import Ran
 
@@ -59,6 +59,8 @@ class Week:
         self._shell = Shell(top / "shell", index)
         self._saved: list[Saved] = []
         self._downloads: dict[str, str] = {}  # the job of each path
+        self._runs_of: dict[str, str] = {}  # the last job that had it among its artifacts
+        self._replaced: set[tuple[str, str]] = set()  # folders and jobs, since the last success
         self._data: Files = {}  # in ./data, which never reaches the laptop
         self._remembering_folder = ""
         self._trainings = 0
@@ -232,16 +234,30 @@ class Week:
     def _check_download(
         self, ran: Ran, job_id: str, before: Files, start: Files, artifacts: Files
     ) -> None:
-        assert self._project.files() == before | artifacts, "the laptop has other files"
+        changed = (path for path, _ in artifacts.items() - before.items())
+        self._replaced |= {self._folder_and_job(path) for path in changed if path in before}
+        expected = before | artifacts
+        if not ran.code:
+            lacking = self._downloads.keys() - artifacts.keys()
+            for path in [path for path in lacking if self._folder_and_job(path) in self._replaced]:
+                copies = self._project.folder.glob(f".jobd-replaced/*/{path}")
+                assert expected.pop(path) in map(Path.read_text, copies), f"{path} is lost"
+                del self._downloads[path]
+            self._replaced.clear()
+        assert self._project.files() == expected, "the laptop has other files"
         for path, _ in artifacts.items() - before.items():
             if path in before and before[path] != start.get(path):
                 self.differences.add(Difference.RESULTS)
                 self._check_is_set_aside(ran, path, before[path])
             self._downloads[path] = job_id
+        self._runs_of |= dict.fromkeys(self._downloads.keys() & artifacts, job_id)
+
+    def _folder_and_job(self, path: str) -> tuple[str, str]:
+        return folder_of(path), self._runs_of.get(path, "")
 
     def _check_is_set_aside(self, ran: Ran, path: str, text: str) -> None:
         lines = _lines_with(ran, path, "previous download" if path in self._downloads else "your")
-        places = re.findall(r"\.jobd-replaced/[\w-]+", "\n".join(lines))
+        places = set(re.findall(r"\.jobd-replaced/[\w-]+", "\n".join(lines)))
         if [(self._project.folder / place / path).read_text() for place in places] != [text]:
             self.findings.append(f"a download silently destroys {path}")
 

@@ -22,7 +22,7 @@ import click
 from tests.cluster.cluster import ClusterNode
 from tests.integration.node_process import until
 from tests.integration.week.own_files import OwnFiles
-from tests.integration.week.project import Project, below, outside
+from tests.integration.week.project import Project, below, folder_of, outside
 from tests.integration.week.shell import Files, Shell, ShellRun, files_in
 from tests.support.jobctl import Ran, answering
 from tests.unit.files.local_files import write
@@ -76,6 +76,8 @@ class WorkspaceWeek:
         self._settings: list[str] = []  # the earlier versions
         self._written: set[str] = set()  # the shell's files whose last writer is a run
         self._downloads: Files = {}  # as they have last arrived
+        self._runs_of: dict[str, str] = {}  # the last run that has brought each of those
+        self._replaced: set[tuple[str, str]] = set()  # folders and runs, since the last success
         self._due_codes: set[str] = set()  # of the next run
         self._own = OwnFiles()
         self._said = ""  # by the last submission
@@ -93,7 +95,7 @@ class WorkspaceWeek:
         if self._has_packages:
             steps += ["add_requirement"] * 2
         self._random.shuffle(steps)
-        for step in (*steps, "run"):
+        for step in (*steps, "free_space", "run"):
             self._change_something()
             self.diary.append(f"-- {step}")
             getattr(self, step)()
@@ -170,7 +172,6 @@ class WorkspaceWeek:
                 self._delete_in_the_shell(Path(path))
             else:
                 self.differences.add(Difference.DELETED_DOWNLOAD)
-                self._due_codes.add("workspace_keeps_download")
 
     def _delete_in_the_shell(self, path: Path) -> None:
         missing = next(
@@ -287,6 +288,16 @@ class WorkspaceWeek:
         _remove(self._shell.folder / "scratch")
         self.run()
 
+    def free_space(self) -> None:
+        """Delete a downloaded checkpoint on the node. From then on, it is a file of your own."""
+        self.run()
+        checkpoint = max(self._shell.folder.glob("model/checkpoint-*"))
+        self._tell("workspace", "delete", ".", f"model/{checkpoint.name}", code=0)
+        _remove(checkpoint)
+        del self._runs_of[f"model/{checkpoint.name}/weights"]
+        self.run()
+        assert (self._laptop / "model" / checkpoint.name / "weights").exists()
+
     def fill_disk(self) -> None:
         """Only the worker has a small disk, and only if the test may mount one."""
         if not any(node.data.is_mount() for node in self._nodes):
@@ -393,21 +404,35 @@ class WorkspaceWeek:
         outputs = below(self._project.outputs, end)
         edits = dict(below(self._project.outputs, before).items() - self._downloads.items())
         unseen = below(self._project.ignored, edits)
-        deleted = self._downloads.keys() - outputs.keys()
-        expected = {path: text for path, text in before.items() if path not in deleted} | outputs
+        expected = before | outputs
         for path, text in unseen.items():
             if not is_forced and outputs.get(path) == self._downloads.get(path):
                 expected[path] = text
             elif path in outputs:
                 copies = self._laptop.glob(f".jobd-replaced/*/{path}")
                 assert text in map(Path.read_text, copies), f"a download has destroyed your {path}"
-                run.due_codes.update(() if is_forced else ["own_file_replaced"])
+        for path in self._rest_of_replaced_runs(run, before, expected):
+            copies = self._laptop.glob(f".jobd-replaced/*/{path}")
+            assert expected.pop(path) in map(Path.read_text, copies), f"{path} is lost"
+            del self._downloads[path]
         unlike = sorted(self._project.files().items() ^ expected.items())
         assert not unlike, f"the laptop has other files than the shell: {unlike}"
         self._own.you_change(path for path, _ in expected.items() ^ before.items())
-        self._downloads = {path: text for path, text in outputs.items() if path in self._written}
+        self._downloads = {p: text for p, text in self._downloads.items() if p not in outputs}
+        self._downloads |= {path: text for path, text in outputs.items() if path in self._written}
+        self._runs_of |= dict.fromkeys(outputs.keys() & self._written, run.id)
         if end.items() - outputs.items() - expected.items():
             self.differences.add(Difference.GET)
+
+    def _rest_of_replaced_runs(self, run: Run, before: Files, after: Files) -> list[str]:
+        """Return the unedited downloads that the shell has lost, and that a success takes away."""
+        changed = (path for path in self._runs_of.keys() & before if before[path] != after[path])
+        self._replaced |= {(folder_of(path), self._runs_of[path]) for path in changed}
+        if not (last := run.attempts[-1]).outcome.has_succeeded:
+            return []
+        replaced, self._replaced = self._replaced, set()
+        lost = dict(self._downloads.items() & before.items()).keys() - last.end.keys()
+        return [path for path in lost if (folder_of(path), self._runs_of.get(path)) in replaced]
 
     def _check_artifacts(self, run: Run) -> None:
         """Later runs haven't changed the artifacts of an earlier run."""

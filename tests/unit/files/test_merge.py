@@ -226,11 +226,10 @@ def test_a_later_download_replaces_a_changed_file_only_on_request(tmp_path):
     change(run.job, JOB)
     with pytest.raises(Conflict, match="a already exists"):
         run.download()
-    (download := run.download(overwrite=True)).write()
+    with collecting_facts() as said:
+        run.download(overwrite=True).write()
     assert contents(run.mine) == JOB | {"b": "my edit", "c": "old"}
-    assert "replace a; your version" in download.notices[0].text and set_aside(run, "a") == [
-        "my edit"
-    ]
+    assert "replace a; your version" in said[0] and set_aside(run, "a") == ["my edit"]
 
 
 @pytest.mark.parametrize("has_record", [True, False])
@@ -293,11 +292,11 @@ def test_get_sets_aside_a_file_that_the_job_never_had(tmp_path, monkeypatch, has
         monkeypatch.setattr(os, "link", no_link)
     run = Run(tmp_path, {"d/w.pt": "a month of work"})
     change(run.job, {"d/w.pt": "fresh"})
-    with Received(run.mine) as received:
-        (download := run.download(before=Before(run.mine, ["."]), received=received)).write()
+    with Received(run.mine) as received, collecting_facts() as said:
+        run.download(before=Before(run.mine, ["."]), received=received).write()
     (kept,) = run.mine.glob(".jobd-replaced/*/d/w.pt")
     assert (kept.read_text(), (run.mine / "d/w.pt").read_text()) == ("a month of work", "fresh")
-    assert f"now in .jobd-replaced/{kept.parts[-3]}" in download.notices[0].text
+    assert f"now in .jobd-replaced/{kept.parts[-3]}" in said[0]
 
     shutil.rmtree(run.job)
     second = Run(tmp_path, {".jobdignore": "*.pt\n!.jobd-replaced/*"})
@@ -341,24 +340,6 @@ def test_the_last_three_downloads_and_all_of_my_files_stay(tmp_path, monkeypatch
     assert set_aside(run, "w.pt") == ["D", "E", "F", "edited", "mine"]
     assert len(list(run.mine.glob(".jobd-replaced/2*"))) == 5
     assert re.findall(r"w.pt \(from job (.)\)", said[-1]) in (["B", "C"], ["C", "B"])
-
-
-def test_only_runs_that_share_a_file_are_mixed_and_that_is_said_once(tmp_path):
-    def download(job_id, *paths):
-        change(tmp_path, {"job": None})
-        run = Run(tmp_path, {})
-        change(run.job, dict.fromkeys(paths, job_id))
-        with Received(run.mine) as received:
-            planned = run.download(before=run._before, received=received, job_id=job_id)
-            planned.write()
-        return planned.notices
-
-    assert not download("A", "run/best.pt", "run/epoch-90.pt", "other/a.pt")
-    assert not download("B", "more/b.pt")
-    (notice,) = download("C", "run/best.pt", "run/epoch-1.pt")
-    assert notice.code == "mixed_downloads" and "--workspace" in notice.remedy
-    assert "run/epoch-90.pt (from job A)" in notice.text and "a.pt" not in notice.text
-    assert not download("D", "run/best.pt", "run/epoch-1.pt")
 
 
 def test_the_place_of_a_replaced_file_begins_with_the_time(tmp_path):

@@ -1,28 +1,32 @@
-"""What a download says when it meets the files of another run, and which of them it sets aside.
+"""Which files of another run a download sets aside, and which of those expire.
 
 In a row, `a=1 b=2` are two files with their contents, and `a` alone has its job's id in it.
 `d/EMPTY` stands for an empty folder.
 """
 
 import errno
-import re
+import shutil
 import tempfile
 from contextlib import nullcontext
 from pathlib import Path
 from types import SimpleNamespace
 
+import msgspec
 import pytest
 
 from actors.core.files.bundle import bundle
 from actors.errors import Conflict
 from actors.folders.packing import pack, walk
 from actors.folders.resuming import version_of
+from actors.model.workspace_files import HeldFile
+from jobd.files.cache_files import cache_of
 from jobd.files.downloads.download import Download, write_replanning
 from jobd.files.downloads.earlier_downloads import earlier_downloads
 from jobd.files.downloads.merge import Before, FilesDiffer
 from jobd.files.downloads.received import Received
+from jobd.files.downloads.replaced_runs import Success
 from jobd.files.downloads.sent_sets import Sent, remember
-from jobd.files.downloads.set_aside import set_aside_deleted, setting_aside
+from jobd.files.downloads.set_aside import setting_aside
 from jobd.notices import collecting_facts
 from tests.support.tables import table
 from tests.unit.files.local_files import fail_links, write
@@ -50,6 +54,7 @@ class Folder:
         remember(start, self.mine)
         spec = spec(start.summary.digest) if spec else {"files": [{"set": start.summary.digest}]}
         options["sent"] = Sent(spec, self.mine, continues=lambda other: other == resumes)
+        options.setdefault("success", naming("r"))
         options.setdefault("before", Before(self.mine, ["."]))
 
         def chunks(digests):
@@ -69,12 +74,6 @@ class Folder:
             self.done = write_replanning(planned, None, 1, notices.append, progress)
         self.codes = [notice.code for notice in notices]
         self.said = "\n".join([*(notice.text for notice in notices), *facts])
-        self.remedies = "\n".join(notice.remedy for notice in notices)
-
-    def named(self, words):
-        """Return the files that the last download has listed after some words."""
-        found = re.search(rf"{words}: (.*)", self.said)
-        return re.sub(r" \(from job .\)|,| and", "", found[1]) if found else ""
 
     def files(self, pattern="**/*"):
         found = (path for path in self.mine.glob(pattern) if path.is_file())
@@ -95,78 +94,138 @@ def folder(memory_folder, monkeypatch):
     return Folder(top)
 
 
-def from_job(_):
-    return {"files": [{"job": "A"}]}
+def naming(*artifacts, answers=None):
+    """Return a success. `answers` has the time of the last deletion in each workspace."""
+
+    def ask(workspace_id, files):
+        if workspace_id not in answers:
+            return {}
+        return {file.path: HeldFile("missing", "", None, answers[workspace_id]) for file in files}
+
+    return Success(artifacts, ask)
 
 
-WARNED, NAMED = "beside the new files", "unchanged from an earlier run"
+FAILED, TOP = {"success": None}, {"success": naming(".")}
 
 
 @table(
     {
-        "they share a name in a folder": ("r/w r/old", "r/w", {}, "r/old", ""),
-        "or in the top folder": ("w old", "w", {}, "old", ""),
-        "the old file is further down": ("r/w r/deep/old", "r/w", {}, "r/deep/old", ""),
-        "one of the folders above is shared": ("r/w r/d/old", "r/w r/d/new", {}, "r/d/old", ""),
-        "a subfolder of the top is a result of its own": ("w r/old", "w", {}, "", ""),
-        "they share no name": ("r/a", "r/b", {}, "", ""),
-        "everything is replaced": ("r/a r/b", "r/a r/b", {}, "", ""),
-        "the old file wasn't asked for": ("r/w r/old", "r/w", {"paths": ["r/w"]}, "", ""),
-        "it is another task's": ("0/w 0/old 1/old", "w", {"inside": "0"}, "0/old", ""),
-        "a resume has deleted a file": ("r/old", "r/new", {"resumes": "A"}, "r/old", ""),
-        "the job has made the same bytes": ("r/w r/b", "r/w r/b=A", {}, "", ""),
-        "it may have written a sent file again": ("w b", "w b=A", {"sent": "b=A"}, "", ""),
-        "or one in a numbered folder": ("1/w 1/b", "1/w 1/b=A 2/w 2/b", {"spec": from_job}, "", ""),
-        "or one whose number is in no series": ("w gpt2", "w gpt2=A", {"spec": from_job}, "", ""),
-        "it was sent a series and went on": ("w e1", "w e1=A e2", {"sent": "e1=A"}, "", "e1"),
-        "it has got that from the job": ("w e1", "w e1=A e2", {"spec": from_job}, "", "e1"),
-        "a series of folders": ("r/w r/1/b", "r/w r/1/b=A r/2/b", {"spec": from_job}, "", "r/1/b"),
-        "it has only added files": ("r/e1", "r/e1=A r/e2", {"spec": from_job}, "", ""),
-        "a resume builds on its own files": ("w e1", "w e1=A e2", {"resumes": "A"}, "", ""),
-        "it has begun a series anew": ("e-1 e-2", "e-1 e-2=A", {"spec": from_job}, "e-2", ""),
-        "it has gone beyond the old file": (
-            "e-1 e-2 e-3",
-            "e-1 e-2=A e-3",
-            {"spec": from_job},
-            "",
-            "e-2",
-        ),
-        "the same number": ("e-01 e-1", "e-01 e-1=A", {"spec": from_job}, "", "e-1"),
-        "it has only added to a series": ("e-2", "e-1 e-2=A", {"spec": from_job}, "", ""),
+        "the job replaces a file": ("r/w r/old", "r/w", {}, "r/old"),
+        "the rest is further down": ("r/w r/d/old", "r/w", {}, "r/d/old"),
+        "the replaced file is": ("r/d/w r/old", "r/d/w", {}, "r/old"),
+        "the top folder is named": ("w d/old", "w", TOP, "d/old"),
+        "the download names the folder too": ("r/w r/old", "r/w", {"paths": ["./r/"]}, "r/old"),
+        "the job has started with the run": ("r/w r/old", "r/w", {"resumes": "A"}, "r/old"),
+        "a task's folder": ("0/r/w 0/r/old 1/r/old", "r/w", {"inside": "0"}, "0/r/old"),
+        "a task's top folder": ("0/w 0/old 1/old", "w", TOP | {"inside": "0"}, "0/old"),
+        "they share no name": ("r/a", "r/b", {}, ""),
+        "they share only an identical file": ("r/w r/old", "r/w=A r/new", {}, ""),
+        "everything is replaced": ("r/a r/b", "r/a r/b", {}, ""),
+        "the rest is in another folder": ("r/w rr/old old", "r/w", {}, ""),
+        "each folder counts by itself": ("r/w s/a", "r/w s/b", {"success": naming("r", "s")}, ""),
+        "the job has failed": ("r/w r/old", "r/w", FAILED, ""),
+        "the artifacts are a pattern": ("r/w r/old", "r/w", {"success": naming("r/*")}, ""),
+        "the download is a pattern": ("r/w r/old", "r/w", {"paths": ["*"]}, ""),
+        "the download is a part": ("r/d/w r/d/old", "r/d/w", {"paths": ["r/d"]}, ""),
+        "the names differ only in case": ("r/w r/old", "r/w r/OLD", {}, ""),
     }
 )
-def test_which_files_of_an_earlier_run_are_named(first, second, options, warned, named, folder):
+def test_which_files_of_an_earlier_run_go_with_the_replaced_ones(
+    first, second, options, rest, folder
+):
     folder.get("A", first)
+    before = folder.files()
     folder.get("B", second, **options)
-    assert (folder.named(WARNED), folder.named(NAMED)) == (warned, named)
-    assert ("--workspace" in folder.remedies) is (bool(warned) and "spec" not in options)
+    assert " ".join(before.keys() - folder.files().keys()) == rest and not folder.codes
+    assert len(list(folder.mine.glob(".jobd-replaced/*/"))) <= 1
+    assert ("the rest of the earlier run" in folder.said) is bool(rest)
+    if rest:
+        ((copy, text),) = folder.files(f".jobd-replaced/*/{rest}").items()
+        assert f"{rest}, is now in {copy.removesuffix(f'/{rest}')}" in folder.said and text == "A"
 
 
 @table(
     {
-        "an edited file is yours": ("B", {"r/old": "my edit"}),
-        "a job doesn't mix with itself": ("A", {}),
+        "an older job takes nothing": ("B r/w r/b; A r/w", "r/b r/w"),
+        "the newer job undoes that": ("B r/w; A r/w r/a; B r/w", "r/w"),
+        "a job doesn't replace itself": ("A r/w r/a; A r/w=new", "r/a r/w"),
+        "a third run stays": ("A r/a; B r/w r/b; C r/w", "r/a r/w"),
+        "a file that a run has made again is of that run": (
+            "A r/a; B r/a=A r/w; C r/w",
+            "r/w",
+        ),
+        "a success completes what a failure has begun": ("A r/w r/a; B! r/w r/b; C r/w", "r/w"),
+        "also with the same bytes": ("A r/w r/a; B! r/w; C r/w=B", "r/w"),
+        "or what its own running download has begun": ("A r/w r/a; B! r/w=1; B r/w", "r/w"),
+        "but only at the same paths": ("A r/w r/a; B! r/w; C r/c", "r/a r/c r/w"),
+        "a file that you fetch again stays": ("A r/w r/a; B r/w; A r/a; B r/w; C r/w", "r/a r/w"),
     }
 )
-def test_only_an_unchanged_file_of_another_job_is_left_over(job_id, edits, folder):
+def test_the_folder_after_several_downloads(downloads, files, folder):
+    """The download of `B!` is not that of a success."""
+    for download in downloads.split("; "):
+        job, _, names = download.partition(" ")
+        folder.get(job[0], names, **(FAILED if "!" in job else {}))
+    assert " ".join(sorted(folder.files("r/*"))) == files
+
+
+def test_your_files_edits_and_folders_stay_and_an_emptied_download_folder_goes(folder):
+    (folder.mine / "r/mine").mkdir(parents=True)
+    folder.get("A", "r/w r/edited r/mine/a r/d/e/a r/shared/a")
+    write(folder.mine, {"r/w": "edit", "r/edited": "edit", "r/shared/own": "own"})
+    folder.get("B", "r/w")
+    left = sorted(str(path.relative_to(folder.mine)) for path in folder.mine.glob("r/**/*"))
+    assert left == ["r/edited", "r/mine", "r/shared", "r/shared/own", "r/w"]
+    assert not {"r/d", "r/d/e/a"} & {*Received(folder.mine)}
+
+
+def test_nothing_is_moved_through_a_link_of_yours(folder):
+    folder.get("A", "r/w r/d/old")
+    (folder.mine / "r/d").symlink_to((folder.mine / "r/d").rename(folder.top / "archive"))
+    folder.get("B", "r/w")
+    assert (folder.top / "archive/old").exists()
+
+
+@table(
+    {
+        "nobody has deleted it": ("w1", "w1", {"w1": 0}, False),
+        "a user has": ("w1", "w1", {"w1": 2**50}, True),
+        "its workspace is gone": ("w1", "w2", {"w2": 0}, True),
+        "the new job has no workspace": ("w1", "", {"w1": 2**50}, True),
+        "the new job's workspace had got it": ("", "w2", {"w2": 2**50}, True),
+    }
+)
+def test_a_download_from_a_workspace_may_be_the_last_copy(first, second, answers, stays, folder):
+    folder.get("a", "r/w r/old", workspace_id=first)
+    folder.get("b", "r/w", workspace_id=second, success=naming("r", answers=answers))
+    assert ("r/old" in folder.files()) is stays
+
+
+def test_a_rest_that_cannot_be_moved_is_an_error_and_the_next_download_moves_it(folder):
     folder.get("A", "r/w r/old")
-    write(folder.mine, edits)
-    folder.get(job_id, "r/w=new")
-    assert not folder.named(WARNED)
+    write(folder.mine, {".jobd-replaced": "not a folder"})
+    with pytest.raises(Conflict, match="r/old can't be moved"):
+        folder.get("B", "r/w", resumes="A")
+    (folder.mine / ".jobd-replaced").unlink()
+    folder.get("B", "r/w")
+    assert folder.files("r/*") == {"r/w": "B"} and folder.aside() == ["A"]
 
 
-@pytest.mark.parametrize("job_id", ["A", "B"])
-def test_a_job_has_not_started_with_its_own_files_or_those_of_a_later_job(job_id, folder):
-    folder.get("B", "r/w r/e1")
-    folder.get(job_id, "r/w=new r/e1=B r/e2", spec=from_job)
-    assert not folder.named(NAMED)
+@pytest.mark.parametrize(("sent", "maker"), [("", "B"), ("w=same", "A")])
+def test_an_identical_file_passes_to_the_job_that_has_made_it_again(sent, maker, folder):
+    write(folder.mine, {"own": "same"})
+    folder.get("A", "w=same own=same")
+    folder.get("B", "w=same own=same", sent=sent, workspace_id="w1")
+    received = Received(folder.mine)
+    assert [received.job_of("w"), received.job_of("own")] == [maker, None]
+    assert (received.run_of("w"), received.workspace_of("w"), folder.done.files) == ("B", "w1", 2)
 
 
-@pytest.mark.parametrize(("sent", "owner"), [("", "B"), ("w=same", "A")])
-def test_an_identical_file_passes_to_the_job_that_has_made_it_again(sent, owner, folder):
-    folder.get("A", "w=same")
-    folder.get("B", "w=same", sent=sent)
-    assert Received(folder.mine).job_of("w") == owner and folder.done.files == 1
+def test_a_run_includes_the_downloads_with_which_it_has_started(folder):
+    folder.get("A", "r/a")
+    folder.get("B", "r/a=A r/w", sent="r/a=A")
+    folder.get("C", "r/w")
+    assert folder.files("r/*") == {"r/w": "C"}
 
 
 LATER = {"before": None}
@@ -200,11 +259,11 @@ def built(digest):
     return {"backend": {"build": {"set": digest}}}
 
 
-@pytest.mark.parametrize(("files", "codes"), [("w", []), ("w unsent", ["own_file_replaced"])])
-def test_the_files_of_a_build_are_set_aside_without_a_warning(files, codes, folder):
+@pytest.mark.parametrize("files", ["w", "w unsent"])
+def test_the_files_of_a_build_are_set_aside_without_a_warning(files, folder):
     write(folder.mine, contents_of(files, "mine"))
     folder.get("A", files, sent="w=mine", spec=built)
-    assert folder.codes == codes and "your version is now in .jobd-replaced/" in folder.said
+    assert not folder.codes and "your version is now in .jobd-replaced/" in folder.said
     assert folder.aside() == ["mine"] * len(files.split())
     assert folder.files()[".jobd-replaced/.gitignore"] == "*\n"
 
@@ -243,31 +302,39 @@ def test_which_requested_paths_have_no_result(files, options, unmatched, folder)
     assert folder.done.unmatched == unmatched
 
 
-def test_a_download_that_a_job_has_deleted_is_moved_and_only_its_last_copies_stay(
-    folder, monkeypatch
-):
-    monkeypatch.setattr("shutil.disk_usage", lambda _: SimpleNamespace(used=85, free=15))
-    for job_id in "ABCD":
+@pytest.fixture
+def low_disk(monkeypatch):
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(used=85, free=15))
+
+
+def test_the_rest_of_a_run_never_expires_even_if_its_path_is_used_again(folder, low_disk):
+    for number in range(5):
+        folder.get(f"{number}a", "r/w r/old")
+        folder.get(f"{number}b", "r/w")
+    assert len(folder.files(".jobd-replaced/*/r/old")) == 5
+    assert sorted(folder.files(".jobd-replaced/*/r/w").values()) == ["3a", "3b", "4a"]
+
+
+def test_a_replaced_copy_is_no_rest_of_its_run(folder):
+    folder.get("A", "w v", **TOP)
+    folder.get("B", "w", **FAILED)
+    (copy,) = folder.files(".jobd-replaced/*/w")
+    folder.get("C", "w v", **TOP)
+    assert folder.files()[copy] == "A"
+
+
+def test_no_copy_of_0_9_0_expires_because_its_job_may_only_have_lacked_it(folder, low_disk):
+    for job_id in "AB":
         folder.get(job_id, "w")
-        with Received(folder.mine) as received, collecting_facts() as facts:
-            set_aside_deleted(received, {"w": job_id})
-        assert "w" not in received and "the job has deleted w" in facts[0]
-    assert "w" not in folder.files() and folder.aside() == ["B", "C", "D"]
-    assert len(list(received)) == 3
+    (file,) = cache_of("received").iterdir()
+    old = {path: fields[:4] for path, fields in msgspec.msgpack.decode(file.read_bytes()).items()}
+    file.write_bytes(msgspec.msgpack.encode(old))
+    for job_id in "CDEF":
+        folder.get(job_id, "w")
+    assert folder.aside() == list("ACDE")
 
 
-def test_the_checkpoints_that_a_trainer_rotates_away_count_as_one_path(folder, monkeypatch):
-    monkeypatch.setattr("shutil.disk_usage", lambda _: SimpleNamespace(used=85, free=15))
-    for job_id in "BCDE":
-        files = f"ckpt-{job_id}/w ckpt-{job_id}/optimizer"
-        folder.get(job_id, files)
-        with Received(folder.mine) as received, collecting_facts() as facts:
-            set_aside_deleted(received, dict.fromkeys(files.split(), job_id))
-    assert folder.aside() == list("CCDDEE") and "ckpt-B/w (from job B)" in facts[-1]
-
-
-def test_files_that_you_still_have_keep_their_own_copies(folder, monkeypatch):
-    monkeypatch.setattr("shutil.disk_usage", lambda _: SimpleNamespace(used=85, free=15))
+def test_files_that_you_still_have_keep_their_own_copies(folder, low_disk):
     for job_id in "AB":
         for number in range(4):
             folder.get(f"{job_id}{number}", f"fold-{number}/w")
@@ -280,7 +347,7 @@ def test_a_failed_download_keeps_the_copy_of_a_file_that_it_has_touched(new, fol
     versions = {path: version_of((folder.mine / path).stat()) for path in "ab"}
     with (
         pytest.raises(KeyboardInterrupt),
-        setting_aside(Received(folder.mine), versions, [].append),
+        setting_aside(Received(folder.mine), versions),
     ):
         (folder.mine / "a").unlink()
         write(folder.mine, new)

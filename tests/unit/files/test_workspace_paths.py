@@ -3,17 +3,25 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import threading
 
 import pytest
 
+from actors import limits
 from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.disk_users.directories import OtherData
 from actors.backends.folder_store.contents import FolderContents
 from actors.backends.folder_store.kept import KeptDirectories
 from actors.backends.folder_store.workspaces import WorkspaceDirectories
+from actors.backends.job_files import sent_files
 from actors.backends.job_files.secret_files import write_secret_files
-from actors.core.disk.workspace_paths import PathDeletion, how_to_free
+from actors.core.disk.workspace_paths import (
+    PathDeletion,
+    how_to_free,
+    last_deletion_ms,
+    with_deletion,
+)
 from actors.core.files.kept import KeptFolder, Selection, workspace_folder
 from actors.core.retention.folder_limits import FolderAge
 from actors.core.store.txn import Committed
@@ -24,6 +32,7 @@ from actors.execution.folder_service.workspaces import WorkspaceFolders
 from actors.execution.moving.move_keeper import MoveProgress
 from actors.files.threads import FileThreads
 from actors.model import keys
+from actors.model.workspace_files import AskedFile
 from actors.runtime.hosts.clock import SystemClock
 from tests.sim.jobs.workspace import ID
 from tests.unit.jobs.given import NODE
@@ -106,7 +115,46 @@ def test_a_waiting_run_is_no_obstacle_and_the_new_size_is_recorded(node):
     node.project.run()
     deleted = asyncio.run(node.delete())
     assert [path.name for path in node.top.iterdir()] == ["new"]
-    assert node.project.workspace.size_bytes == deleted.size_bytes == 2 * len(BLOCK)
+    assert node.project.workspace.size_bytes == deleted.size_bytes
+    assert deleted.size_bytes // len(BLOCK) == 2
+
+
+def _deleted_ms(node, *paths):
+    answers = node.store.compare(ID, list(map(AskedFile, paths)), lambda: None)
+    return [answers[path].deleted_ms for path in paths]
+
+
+@pytest.mark.parametrize("is_full", [False, True])
+def test_a_deletion_is_noted_first_or_else_once_it_has_made_room(node, monkeypatch, is_full):
+    was_there = []
+
+    def commit(*arguments):
+        was_there.append((node.top / "old").exists())
+        if is_full and was_there[-1]:
+            raise OSError(errno.ENOSPC, "full")
+        sent_files.commit(*arguments)
+
+    monkeypatch.setattr(sent_files, "sync_file_system", lambda _: None)
+    monkeypatch.setattr("actors.backends.folder_store.workspaces.commit", commit)
+    before_ms = SystemClock().now_ms()
+    asyncio.run(node.delete())
+    old_ms, new_ms = _deleted_ms(node, "old", "new")
+    assert old_ms >= before_ms and not new_ms
+    assert was_there == ([True, False] if is_full else [True])
+
+
+def test_a_deletion_in_the_checkpoint_says_nothing_about_the_files(node):
+    (saves := node.work.checkpoint(FOLDER)).mkdir(parents=True, exist_ok=True)
+    (saves / "old").touch()
+    node.store.delete_paths(PathDeletion(ID, ("old",), checkpoint=True), 1, lambda: None)
+    assert _deleted_ms(node, "old") == [0]
+
+
+def test_the_last_deletion_around_a_path_counts_and_too_many_cover_everything(monkeypatch):
+    monkeypatch.setattr(limits, "FILE_SET_ENTRIES", 2)
+    deleted = with_deletion(with_deletion({}, ["a/b"], 1), ["a"], 2)
+    assert [last_deletion_ms(deleted, path) for path in ("a/b", "a/c", "ab")] == [2, 2, 0]
+    assert last_deletion_ms(with_deletion(deleted, ["c"], 3), "ab") == 3
 
 
 @pytest.mark.parametrize("starter", ["attempt", "move"])

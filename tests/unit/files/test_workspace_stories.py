@@ -21,6 +21,7 @@ from tests.unit.files.workspace_pair import ID, Pair, files_of, go_on, set_aside
 TWO_MODELS = "run; job out/w=1 out/same=s; run; job out/w=2; get r2"
 SENT_DATA = "you .jobdignore=data data/a=1 data/b=1; run data"
 IGNORED_OUT = "you .jobdignore=out"
+DOWNLOADED = "run; job out/d/a=1 out/w=1; get r1"
 
 
 @pytest.fixture
@@ -361,40 +362,52 @@ def test_a_replaced_file_gets_a_later_second_and_the_run_waits_for_it(pair, monk
             "out/same=s out/w=3",
             "out/w=2",
         ),
-        "a job's deletion arrives": (
-            "run; job out/d/w=1 out/v=1; get r1; run; job out/d=; get r2",
-            "out/v=1",
-            "out/d/w=1",
+        "a job's deletion arrives with a replaced file": (
+            f"{DOWNLOADED}; run; job out/d= out/w=2; get r2",
+            "out/w=2",
+            "out/d/a=1 out/w=1",
         ),
-        "an older job deletes no newer file": (
-            "run; job out/a=1; run; job out/b=2; get r2; get r1",
-            "out/a=1 out/b=2",
-            "",
+        "but not by itself": (f"{DOWNLOADED}; run; job out/d=; get r2", "out/d/a=1 out/w=1", ""),
+        "nor without the workspace's answer": (
+            f"{DOWNLOADED}; run; job out/d= out/w=2; away; get r2",
+            "out/d/a=1 out/w=2",
+            "out/w=1",
         ),
-        "a part deletes nothing": (
-            "run; job out/a=1 out/b=1; get r1; run; job out/a=; get r2 --part",
-            "out/a=1 out/b=1",
-            "",
+        "your deletion there takes nothing here": (
+            f"{DOWNLOADED}; delete out/d; run; job; run; job out/w=3; get r3",
+            "out/d/a=1 out/w=3",
+            "out/w=1",
         ),
-        "nor do other paths": (
-            "run; job out/a=1 out/b=1; get r1; run; job out/a=; get r2 out/b",
-            "out/a=1 out/b=1",
-            "",
+        "nor does it after the job has ended": (
+            f"{DOWNLOADED}; run; job out/w=2; delete out/d; get r2; run; job out/w=3; get r3",
+            "out/d/a=1 out/w=3",
+            "out/w=1 out/w=2",
         ),
-        "your edit outlasts a deletion": (
-            "run; job out/a=1 out/b=1; get r1; run; job out/a=; you out/a=m; get r2",
-            "out/a=m out/b=1",
-            "",
+        "it doesn't protect other files": (
+            f"{DOWNLOADED}; delete out/w; run; job out/d= out/w=2; get r2",
+            "out/w=2",
+            "out/d/a=1 out/w=1",
+        ),
+        "nor the later files at its path": (
+            "run; job out/a=1; delete out; run; job out/a=2 out/w=2; get r2; "
+            "run; job out/a= out/w=3; get r3",
+            "out/w=3",
+            "out/a=2 out/w=2",
+        ),
+        "an older job takes no newer file": (
+            "run; job out/w=1; run; job out/b=2 out/w=2; get r2; get r1",
+            "out/b=2 out/w=1",
+            "out/w=2",
+        ),
+        "your edit outlasts a job's deletion": (
+            f"{DOWNLOADED}; run; job out/d= out/w=2; you out/d/a=m; get r2",
+            "out/d/a=m out/w=2",
+            "out/w=1",
         ),
         "a folder that the job still has stays": (
-            "run; job out/d/a=1; get r1; run; job out/d/a=; get r2",
-            "out/d/",
-            "out/d/a=1",
-        ),
-        "a file that you both have deleted": (
-            "run; job out/a=1 out/b=1; get r1; run; job out/a=; you out/a=; get r2",
-            "out/b=1",
-            "",
+            f"{DOWNLOADED}; run; job out/d/a= out/w=2; get r2",
+            "out/d/ out/w=2",
+            "out/d/a=1 out/w=1",
         ),
         "your edit of an unchanged file stays": (
             f"{IGNORED_OUT}; run; job out/w=1; get r1; you out/w=m; run; job; get r2",
@@ -424,23 +437,20 @@ def test_the_files_after_a_download(story, files, set_aside, pair):
     assert (files_of(pair.mine), set_aside_in(pair.mine)) == (files, set_aside)
 
 
-@table(
-    {
-        "a whole folder": ("get r1; you out=", "out"),
-        "a folder inside it": ("get r1; you out/d=", "out/d"),
-        "a single file": ("get r1; you out/d/a=", "out/d/a"),
-        "a folder of which you have fetched a part": ("get r1 out/d/a; you out=", "out/d/a"),
-    }
-)
-def test_the_line_for_a_deleted_download(steps, paths, pair):
-    assert f"rm -rf -- {paths}`" in pair.play(f"run; job out/d/a=1 out/d/b=1; {steps}; run").said
-    assert not pair.play("run").notices
+def test_a_run_says_once_that_the_workspace_keeps_a_deleted_download(pair):
+    pair.play(f"{DOWNLOADED}; you out=; delete out/w; run")
+    assert pair.said == "the workspace keeps its own version of out/d/a, which a job has written"
+    assert not pair.play("run").said
 
 
-def test_the_job_of_another_workspace_deletes_none_of_your_downloads(pair):
-    pair.play("run; job out/a=1 out/b=1; get r1; run; job out/a=")
-    LocalWorkspace(pair.mine).adopt("1" * 26)
-    assert files_of(pair.play("get r2").mine) == "out/a=1 out/b=1"
+def test_a_download_that_is_left_only_here_is_not_sent_back(pair):
+    pair.play(f"{DOWNLOADED}; delete out/d; run; job out/w=2; get r2; run")
+    assert files_of(pair.theirs) == "out/w=2"
+
+
+def test_a_file_that_you_restore_from_the_rest_of_a_run_is_yours(pair):
+    pair.play(f"{DOWNLOADED}; run; job out/d= out/w=2; get r2; you out/d/a=1; run")
+    assert files_of(pair.theirs) == "out/d/a=1 out/w=2"
 
 
 def test_a_download_transfers_nothing_twice(pair):

@@ -4,6 +4,7 @@ you a=1 b=      write files, or delete those without contents; `d/a->x` is a lin
 run FLAGS       submit a run and let it start; `lost` submits a run that never starts
 job a=1 b=      the last run writes or deletes files, and then has the artifacts `out`
 get JOB PATHS   download a run, such as `r1`, or else the foreign job `x` with the same files
+delete PATHS    delete paths in the workspace, as `jobctl workspace delete` does
 away            the workspace's node gives no answers from now on
 """
 
@@ -18,6 +19,8 @@ from pathlib import Path, PurePath
 from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.directories.workspace_comparison import Comparison
 from actors.backends.folder_store.shared import JobDirectories
+from actors.backends.folder_store.workspaces import WorkspaceDirectories
+from actors.core.disk.workspace_paths import PathDeletion
 from actors.core.files.bundle import bundle
 from actors.core.files.kept import workspace_folder
 from actors.core.files.layout import lay_out
@@ -27,10 +30,12 @@ from actors.core.files.times import with_times
 from actors.core.files.unreceived import unreceived_notice
 from actors.core.files.workspace_update import Visit, take_changes
 from actors.folders.packing import pack, walk
+from actors.model.ids import id_time_ms
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
 from jobd.files.downloads.download import Download, write_replanning
 from jobd.files.downloads.received import Received
+from jobd.files.downloads.replaced_runs import Success
 from jobd.files.downloads.sent_sets import Sent
 from jobd.files.outputs import EarlierJobs
 from jobd.files.sources import prepare
@@ -53,6 +58,7 @@ class Pair:
         self.mine, work = top / "mine", WorkDirectories(top / "work")
         self.mine.mkdir()
         LocalWorkspace(self.mine).adopt(ID)
+        self._workspaces = WorkspaceDirectories(work)
         self._store, self._folder = JobDirectories(work, None), work.path(workspace_folder(ID))
         self.theirs = self._folder / "files"
         self._chunks, self._sets, self._jobs = {}, {}, {}
@@ -86,6 +92,9 @@ class Pair:
         packed = pack(found, store=self._chunks.__setitem__)
         self._chunks |= packed.listing
         self._jobs[max(self._jobs)]["artifacts"] = packed
+
+    def delete(self, *paths: str) -> None:
+        self._workspaces.delete_paths(PathDeletion(ID, paths), id_time_ms(max(self._jobs)), go_on)
 
     def away(self) -> None:
         self.is_away = True
@@ -131,7 +140,7 @@ class Pair:
         self._store.send(workspace_folder(ID), sending, self._chunks.get, go_on, go_on)
         self.notices += self._store.notices(workspace_folder(ID), job_id)
         spec |= {"artifacts": {"paths": ["out"]}}
-        self._jobs[job_id] = {"id": job_id, "started_at": job_id, "spec": spec}
+        self._jobs[job_id] = {"id": job_id, "spec": spec}
 
     def get(self, job_id: str, *words: str) -> None:
         """`--force` overwrites, and `--part` means that the set lacks some artifacts."""
@@ -140,9 +149,10 @@ class Pair:
             self._change(foreign := self.mine.with_name("foreign"), paths)
             packed, paths = pack(walk(foreign), store=self._chunks.__setitem__), []
             self._chunks |= packed.listing
-            job = {"id": "x", "started_at": "x", "spec": {}}
+            job = {"id": "x", "spec": {}}
         else:
             packed = (job := self._jobs[job_id])["artifacts"]
+        success = Success(["out"], lambda id_, files: self._ask(files) if id_ == ID else {})
         sent, self.notices = Sent(job["spec"], self.mine), []
         with Received(self.mine) as received, collecting_facts() as self.facts:
             planned = Download(
@@ -151,6 +161,7 @@ class Pair:
                 self.mine,
                 paths,
                 job_id=job_id,
+                workspace_id=job["spec"].get("workspace", {}).get("id", ""),
                 sent=sent,
                 received=received,
                 overwrite="--force" in words,
@@ -158,6 +169,7 @@ class Pair:
                 workspace=WorkspaceDownload.of(
                     self.mine, job, sent, is_complete="--part" not in words
                 ),
+                success=None if "--part" in words else success,
             )
             self.done = write_replanning(planned, None, 1, self.notices.append)
         self.choose(planned.downloads(), job_id)

@@ -79,7 +79,7 @@ class Desk:
             (folder / name).symlink_to(target)
         with self.client() as client:
             left = ArtifactRecord(set=client.upload(folder), files=1, size_bytes=1, skipped=skipped)
-        job_id = self.submit(artifacts=["*"], **more)
+        job_id = self.submit(**({"artifacts": ["*"]} | more))
         self.served.do(settle, self.node)
         attempt = self.served.do(self.node.start, job_id)
         self.served.do(self.node.end, attempt, Ending(outcome, "exit", artifacts=left))
@@ -194,17 +194,6 @@ def link_not_created(desk):
 
 def link_target_not_downloaded(desk):
     return _download(desk.leave("a", "m/b", links=[("m/link", "../a")]), "m")
-
-
-def mixed_downloads(desk):
-    with desk.client() as client:
-        client.download_files(desk.leave("run/best", "run/epoch-90"))
-    return _download(desk.leave("run/best"))
-
-
-def own_file_replaced(desk):
-    Path("a").write_text("mine")
-    return _download(desk.leave("a"))
 
 
 def newest_job_unsuccessful(desk):

@@ -176,8 +176,6 @@ ROWS = {
     "link_target_not_downloaded": Scene(BOTH, has_spec=True),
     "make_may_skip_edits": Elsewhere(JOBCTL, "integration/python/test_command_projects.py"),
     "newest_job_unsuccessful": Scene(JOBCTL),
-    "mixed_downloads": Scene(BOTH, has_spec=True),
-    "own_file_replaced": Scene(BOTH, has_spec=True),
     "task_files_deleted": Elsewhere(BOTH, "integration/job_files/test_keeping.py"),
     # Clients and commands
     "autocommit_off": Elsewhere(PYTHON, "integration/python/test_django.py"),
