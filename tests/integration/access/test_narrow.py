@@ -55,7 +55,7 @@ def test_jobctl_runs_a_pipeline_and_gets_its_results(jobctl):
     assert jobctl("job", "output", step).text.strip() == "3"
     jobctl("job", "download", step, code=0)
     assert Path("vectors").read_text() == "42\n"
-    for command in ("get", "attempts", "files", "artifacts", "wait"):
+    for command in ("get", "attempts", "files", "output-files", "wait"):
         shown = jobctl("job", command, step)
         assert (shown.code, "hunter2" in shown.text) == (0, False), shown
     jobctl("runs", "get", run["id"], code=0)
