@@ -862,6 +862,9 @@ REPLACED_KEEP_S: Final = 14 * 24 * 3600
 # Jobs and tasks whose artifacts are kept. Beyond that, those of cheap work are deleted first, and
 # the job name with the most loses its oldest.
 RESULTS: Final = 20_000
+# Cheap jobs and tasks whose artifacts stay beyond the default age. They are counted every hour, and
+# the job name with the most loses its oldest. A definition's newest artifacts don't count.
+AGED_RESULTS: Final = 1_000
 # Jobs and runs that stay beyond their age for their costly results. Beyond that, the name with the
 # most loses its oldest.
 OVERDUE_RECORDS: Final = 1_000

@@ -1,13 +1,14 @@
 """The controller for artifacts, cached results and the promises of `jobctl job keep`.
 
-It deletes their records when they expire, the artifacts that exceed their limit, and the copies of
-a checkpoint that a job's artifacts have superseded. While the store has any job or artifacts, it
+It deletes their records when they expire, the artifacts that exceed their limits, and the copies
+of a checkpoint that a job's artifacts have superseded. While the store has any job or artifacts, it
 also records the hours in which its node is up.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from math import inf
 from typing import ClassVar, Final
 
 from actors import limits
@@ -27,6 +28,7 @@ from actors.model import keys
 from actors.model.keeping import KEEPING_SCHEMA
 from actors.runtime import Effect, Effects
 
+_COUNT_AGED_S: Final = 3600.0
 _PAUSE_S: Final = 0.002  # between two pages of `trimming`
 
 
@@ -40,6 +42,7 @@ class ExpiryHome(Home):
     def __init__(self, view: View, peers: Peers) -> None:
         super().__init__(view, peers)
         self._trimming: Iterator[Txn | None] | None = None
+        self._trimmed_s = -inf  # the monotonic time at which the last trimming began
         self._hour_ms: int | None = None  # the monotonic time at which the current hour began
 
     def rescan(self) -> Effects:
@@ -61,7 +64,7 @@ class ExpiryHome(Home):
         return super().changed(change)
 
     def decide(self) -> Iterator[Effect]:
-        """Do what is due, count the node's hours, and enforce the limit on artifacts."""
+        """Do what is due, count the node's hours, and enforce the limits on artifacts."""
         yield from self._count_hours()
         yield from self._trim()
         yield from super().decide()
@@ -77,10 +80,17 @@ class ExpiryHome(Home):
                 txn = add_hours(self.view, node, hours, self.clock.now_ms())
                 yield from self.submit(keys.uptime(node), txn)
 
+    def _is_trimming_due(self) -> bool:
+        """Artifacts age without a change in the store, so only reading them gives their number."""
+        count = self.view.count("result")
+        is_count_due = self.clock.monotonic_s() >= self._trimmed_s + _COUNT_AGED_S
+        return count > limits.RESULTS or (count > limits.AGED_RESULTS and is_count_due)
+
     def _trim(self) -> Iterator[Effect]:
-        if self._trimming is None and self.view.count("result") > limits.RESULTS:
+        if self._trimming is None and self._is_trimming_due():
             if self._homes.rank(keys.ARTIFACTS) != 0 or not self._peers.keeps_time:
                 return
+            self._trimmed_s = self.clock.monotonic_s()
             self._trimming = trimming(self.view, self._reuses, self.clock.now_ms())
         if self._trimming is None or self.undecided(keys.ARTIFACTS):
             return

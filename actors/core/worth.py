@@ -22,12 +22,13 @@ class Worth(IntEnum):
     """What deleting a result would cost, from the least to the most."""
 
     EXPIRED = 0
-    CHEAP = 1
-    OVERDUE = 2
-    PROMISED_CHEAP = 3  # cheap work with a `keep`
-    PROMISED = 4
-    KEPT = 5
-    NEEDED = 6
+    AGED = 1  # the artifacts of cheap work, after their date
+    CHEAP = 2
+    OVERDUE = 3
+    PROMISED_CHEAP = 4  # cheap work with a `keep`, or the newest artifacts of a definition
+    PROMISED = 5
+    KEPT = 6
+    NEEDED = 7
 
 
 class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -44,6 +45,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     until_ms: int
     expires_on_time: bool = False  # even if it is costly
     is_promised: bool = False  # even if it is cheap
+    outlasts_date: bool = False  # even if it is cheap, as artifacts do
+    is_newest: bool = False  # the cheap artifacts of a definition's last success, which don't age
     size_bytes: int = 0
     is_costly: bool = False
     is_needed: bool = False  # by unfinished work
@@ -56,7 +59,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     @property
     def stays_longer(self) -> bool:
         """Whether the result stays after its date, while there is room."""
-        return self.is_costly and not self.expires_on_time
+        return (self.is_costly or self.outlasts_date) and not self.expires_on_time
 
 
 def worth_of(result: Result, now_ms: int) -> Worth:
@@ -66,10 +69,14 @@ def worth_of(result: Result, now_ms: int) -> Worth:
     # `jobctl job keep` puts a result beyond every age and limit, for as long as it says.
     if now_ms < result.kept_until_ms:
         return Worth.KEPT
+    if result.is_newest:
+        return Worth.PROMISED_CHEAP
     if now_ms >= result.until_ms:
-        # A costly result is now *overdue*, and stays while there is room. Any other result expires,
-        # and so does a result whose date a spec or an admin has set.
-        return Worth.OVERDUE if result.stays_longer else Worth.EXPIRED
+        # Cheap folders and logs expire, and so does a result whose date a spec or an admin has set.
+        if not result.stays_longer:
+            return Worth.EXPIRED
+        # Any other result stays while there is room.
+        return Worth.OVERDUE if result.is_costly else Worth.AGED
     # Until its date, a result is *promised* if costly work wrote it, or if its spec has a `keep`.
     if result.is_costly:
         return Worth.PROMISED
@@ -107,8 +114,9 @@ def tier_of(result: Result, now_ms: int) -> Tier:
 
 def rank_of(tier: Tier, oldest: tuple[int, str], count: int, size_bytes: int | None) -> Rank:
     """Rank a name by the end and key of its oldest result, and by its size or else count."""
-    # Overdue results are counted, not weighed, so one model outlasts a schedule's many results.
-    is_counted = size_bytes is None or tier.worth == Worth.OVERDUE
+    # After their date, results are counted and not weighed, so that one model or one archive
+    # outlasts a schedule's many results.
+    is_counted = size_bytes is None or tier.worth in (Worth.AGED, Worth.OVERDUE)
     return Rank(tier, -(count if is_counted else size_bytes or 0), *oldest)
 
 
@@ -158,14 +166,18 @@ def for_room(results: Iterable[Result], now_ms: int, *shortages: int) -> list[Re
     worths = {each: worth_of(each, now_ms) for each in results}
     dispensable = [e for e, worth in worths.items() if worth <= Worth.OVERDUE or e.is_superseded]
     ordered = list(in_order(dispensable, now_ms, by_size=True))
-    cheap = [each for each in ordered if worths[each] <= Worth.CHEAP and not each.is_file_set]
+    cheap = [each for each in ordered if _goes_in_any_case(each, worths[each])]
     cheap_bytes, all_bytes = (sum(e.size_bytes for e in some) for some in (cheap, ordered))
-    # Cheap results go in any case. Cheap file sets, overdue results and then superseded results go
-    # only if together they end a shortage.
+    # The other results go only if together they end a shortage.
     ended_bytes = max((each for each in shortages if each <= all_bytes), default=0)
     if ended_bytes > cheap_bytes:
         return _freeing(ordered, ended_bytes, now_ms)
     return _freeing(cheap, max(shortages, default=0), now_ms)
+
+
+def _goes_in_any_case(result: Result, worth: Worth) -> bool:
+    """Return whether a short disk takes a result even if that doesn't end the shortage."""
+    return worth == Worth.AGED or (worth <= Worth.CHEAP and not result.is_file_set)
 
 
 def _freeing(ordered: Iterable[Result], wanted_bytes: float, now_ms: int) -> list[Result]:

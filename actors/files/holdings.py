@@ -27,7 +27,7 @@ from actors.core.store.level import too_new
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.text.sizes import size_text
-from actors.core.worth import Result, for_room, in_order
+from actors.core.worth import Result, Worth, for_room, in_order, worth_of
 from actors.errors import AskTimeout, Busy, Conflict, ReadOnly, TooLarge
 from actors.files.threads import FileThreads
 from actors.model.keeping import Reason
@@ -301,7 +301,7 @@ class Holdings:
         return size_bytes if size_bytes > self._store.usage().room_bytes else 0
 
     async def reserve(self, digest: str, size_bytes: int) -> bool:
-        """Add a set to the `optional` ones if it fits. Spare sets and old inputs make way."""
+        """Add a set to the `optional` ones if it fits. `_free_unneeded` makes room."""
         if size_bytes > await self._optional_room():
             await self.sweep(limits.FILE_PIN_S)
             await self._free_unneeded(size_bytes - await self._optional_room())
@@ -311,14 +311,18 @@ class Holdings:
         return True
 
     async def _free_unneeded(self, size_bytes: int) -> bool:
-        """Free this many bytes of spare sets and old inputs, or none. Return whether it did."""
+        """Free this many bytes, or none, and return whether it did.
+
+        It takes spare sets, old inputs and aged artifacts.
+        """
         before = (await self._usage()).used_bytes
         spare = [held async for held, used_ms in self._sets() if self.is_spare(held, used_ms)]
         beyond_bytes = size_bytes - await self._threads.run(self._store.freed_by, spare)
         if beyond_bytes > 0:
             # The inputs that have to go anyway may be large enough to save the caches.
             async with self._evicting:
-                if not await self._free_sets(await self._old_inputs(), beyond_bytes):
+                going = [*await self._old_inputs(), *await self._aged_sets()]
+                if not await self._free_sets(going, beyond_bytes):
                     return False
         lacking_bytes = size_bytes - (before - (await self._usage()).used_bytes)
         return lacking_bytes <= 0 or await self.evict(lacking_bytes) >= lacking_bytes
@@ -352,7 +356,7 @@ class Holdings:
         return is_backed_up_by(self._view, digest, self._peers.node, self._peers.voters())
 
     async def fit_into_share(self, size_bytes: int, folders_bytes: int) -> None:
-        """Let an evacuated folder displace spare sets and old inputs. Raises ReadOnly.
+        """Let an evacuated folder displace what `_free_unneeded` takes. Raises ReadOnly.
 
         It has to fit into the share for files, beside the sets and the node's other folders.
         """
@@ -428,6 +432,11 @@ class Holdings:
     async def _old_inputs(self) -> list[str]:
         room = self._room(self._now_ms())
         return [digest async for digest in self._idle_sets() if room.is_old_input(digest)]
+
+    async def _aged_sets(self) -> list[str]:
+        now_ms = self._now_ms()
+        ordered = in_order(await self.results(), now_ms, by_size=True)
+        return [result.key for result in ordered if worth_of(result, now_ms) == Worth.AGED]
 
     async def _finished_sets(self, size_bytes: int) -> list[str]:
         """Return the old inputs and then the results, in the order in which they free bytes."""

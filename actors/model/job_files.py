@@ -119,7 +119,7 @@ class ArtifactRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True)
     keeps_a_week: bool = False
     has_result: bool = False  # the output of a Python function names some of the files
     is_costly: bool = False  # read it with `name_and_cost`, because older records lack it
-    name: str = ""  # of its job, if it `is_costly`
+    name: str = ""  # of its job; older records have it only if they are costly
     is_output: bool = False  # the set has the task's large output, under `keys.stored_output`
     away_ms: int = 0  # for how long nobody could fetch it before an evacuation; it needs no schema
 

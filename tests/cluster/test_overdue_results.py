@@ -1,4 +1,4 @@
-"""On real nodes, the results of costly work stay until their disk is low."""
+"""On real nodes, artifacts and the results of costly work stay until their disk is low."""
 
 import os
 import shutil
@@ -42,6 +42,33 @@ def test_models_outlast_their_week_a_drain_a_longer_age_and_their_pc(tmp_path):
         until(lambda: home.jobctl("cluster", "remove", "pc").code == 0)
         home.jobctl("node", "prune", "cloud", code=0)
         check_that_all_stay_on("newpc")
+
+
+def test_the_last_good_backup_outlasts_two_weeks_and_a_low_disk(tmp_path):
+    with home_with(tmp_path, cloud=200) as home:
+        home.install("cloud")
+        script = f"test ! -e {tmp_path}/broken && head -c {MODEL_BYTES} /dev/urandom > b.tgz"
+        options = "--cron", "0 3 29 2 *", "--get", "b.tgz"
+        home.jobctl("job", "create", "backup", *options, "--", "sh", "-c", script, code=0)
+
+        def back_up():
+            home.jobctl("start", "backup", code=0)
+            return home.cloud.ended(home.cloud.call("GET", "/jobs?limit=1")["items"][0]["id"])["id"]
+
+        older, newest = back_up(), back_up()
+        (tmp_path / "broken").touch()
+        back_up()
+        home.calendar.jump(16, 12)
+        home.await_upkeep()
+        assert home.has_models([older, newest], MODEL_BYTES)
+        assert "until a later run succeeds" in home.jobctl("job", "get", newest, code=0).text
+
+        home.calendar.jump(17, 12)  # files that were just read would stay
+        game = shutil.disk_usage(tmp_path / "cloud").free - 11 * MIB
+        (tmp_path / "cloud/game").write_bytes(os.urandom(game))
+        until(lambda: not home.holders(older), 120)
+        home.await_upkeep()
+        assert home.has_models([newest], MODEL_BYTES) and not home.needs_attention("deleted on")
 
 
 def test_a_disk_full_of_overdue_results_takes_new_work_and_reports_what_went(tmp_path, monkeypatch):

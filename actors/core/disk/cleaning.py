@@ -118,14 +118,15 @@ def can_make_room(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> bool:
 def beyond_limits(
     items: Iterable[DiskItem], disks: Disks, now_ms: int
 ) -> dict[Reason, list[DiskItem]]:
-    """Return the overdue results that a node deletes although its disk isn't low."""
-    overdue = _overdue(items, now_ms)
+    """Return the results after their date that a node deletes although its disk isn't low."""
+    late = _of_worth(items, now_ms, Worth.AGED, Worth.OVERDUE)
     going: dict[Reason, list[DiskItem]] = {}
     if disks.data.is_windows_drive:
         # WSL's virtual disk doesn't shrink, so it would be too late once the drive is low.
         share_bytes = disks.data.total * limits.OVERDUE_DISK_PERCENT // 100
-        excess = beyond(overdue, now_ms, size_bytes=share_bytes)
-        going["share"] = [overdue.pop(result) for result in excess]
+        excess = beyond(late, now_ms, size_bytes=share_bytes)
+        going["share"] = [late.pop(result) for result in excess]
+    overdue = _of_worth(late.values(), now_ms, Worth.OVERDUE)
     excess = beyond(overdue, now_ms, count=limits.OVERDUE_RESULTS)
     going["limit"] = [overdue[result] for result in excess]
     return going
@@ -133,18 +134,19 @@ def beyond_limits(
 
 def bulky_overdue(items: Iterable[DiskItem], disks: Disks, now_ms: int) -> list[DiskItem]:
     """Return the overdue results on the data disk, largest first, if they take much of it."""
-    overdue = [item for item in _overdue(items, now_ms).values() if disks.of(item) == disks.data]
+    here = (item for item in items if disks.of(item) == disks.data)
+    overdue = _of_worth(here, now_ms, Worth.OVERDUE).values()
     noted_bytes = disks.data.total * limits.OVERDUE_NOTED_PERCENT // 100
     if not 0 < noted_bytes <= sum(item.size_bytes for item in overdue):
         return []
     return sorted(overdue, key=lambda item: -item.size_bytes)
 
 
-def _overdue(items: Iterable[DiskItem], now_ms: int) -> dict[Result, DiskItem]:
+def _of_worth(items: Iterable[DiskItem], now_ms: int, *worths: Worth) -> dict[Result, DiskItem]:
     return {
         item.result: item
         for item in items
-        if item.result and worth_of(item.result, now_ms) == Worth.OVERDUE
+        if item.result and worth_of(item.result, now_ms) in worths
     }
 
 

@@ -17,11 +17,12 @@ from actors.core.job.files.artifact_records import (
     runs_of,
 )
 from actors.core.job.keeping import kept_until_ms, record_deletion
+from actors.core.job.origin.starter import starter_of
 from actors.core.records.retention_policy import policy_of, same_policy, stays_when_overdue
 from actors.core.retention.uptime import postponed_ms
 from actors.core.store.txn import Txn, at, merged
 from actors.core.store.view import View, walk
-from actors.core.worth import Result, Worth, breaks_promise, in_order, worth_of
+from actors.core.worth import Result, Worth, beyond, breaks_promise, in_order, worth_of
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord
 from actors.model.keeping import FOREVER_MS, Deletion, Reason
@@ -48,6 +49,8 @@ def result_of(
     )
     # No disk will ever need the room of a lost set. Until its date, its node may still join again.
     expires_on_time = expires_on_time or is_lost(view, record.set)
+    outlasts_date = record.files > 0
+    may_be_newest = outlasts_date and not (is_costly or expires_on_time)
     failures_ms = [run.since_ms for run in runs if run.state not in RUN_SUCCEEDED]
     if failures_ms and not record.has_own_keep:
         # A rerun will want the artifacts, so they are promised for as long as finished runs are.
@@ -66,11 +69,29 @@ def result_of(
         until_ms=until_ms,
         expires_on_time=expires_on_time,
         is_promised=is_promised,
+        outlasts_date=outlasts_date,
+        is_newest=may_be_newest and _is_last_success(view, keys.task_parts(key)[0]),
         size_bytes=record.size_bytes,
         is_costly=is_costly,
         is_needed=has_open_parent(view, key) or any(e.state not in RUN_TERMINAL for e in runs),
         kept_until_ms=kept_until_ms(view, keys.task_parts(key)[0]),
     )
+
+
+def _is_last_success(view: View, job_id: str) -> bool:
+    """Return whether a job is the last success of a definition, or is a step of that success."""
+    if (job := view.get(keys.job(job_id))) is None:
+        return False
+    if runs := list(runs_of(view, job_id).values()):
+        outermost = runs[-1].record
+        definition: str = keys.pipeline(outermost.pipeline)
+        ended_ms = outermost.since_ms
+        has_succeeded = outermost.state in RUN_SUCCEEDED
+    else:
+        definition, ended_ms = starter_of(view, job.record.cause), job.record.since_ms
+        has_succeeded = job.record.state == "succeeded"
+    health = view.get(keys.health(definition))
+    return has_succeeded and health is not None and health.record.success_ms == ended_ms
 
 
 def _users(view: View, key: Key[ArtifactRecord], reuses: Reuses) -> list[Run]:
@@ -105,24 +126,24 @@ def expire(
 
 
 def trimming(view: View, reuses: Reuses, now_ms: int) -> Iterator[Txn | None]:
-    """Yield the transactions that delete the records of the least worth beyond `RESULTS`.
+    """Yield the transactions that delete the records beyond `RESULTS`, or else `AGED_RESULTS`.
 
     Yields None between pages. The state may change at each yield.
     """
+    is_full = view.count("result") > limits.RESULTS
     results: list[Result] = []
     lost: list[Result] = []
     for count, (key, entry) in enumerate(walk(view, keys.ARTIFACTS), 1):
-        result = result_of(view, key, entry.record, reuses, now_ms)
-        (lost if is_lost(view, entry.record.set) else results).append(result)
+        if is_full or expires_ms(view, entry.record) <= now_ms:
+            result = result_of(view, key, entry.record, reuses, now_ms)
+            (lost if is_lost(view, entry.record.set) else results).append(result)
         if count % _READ_PER_STEP == 0:
             yield None
-    needed = (each for each in results if each.is_needed and each.kept_until_ms <= now_ms)
-    ordered = chain(lost, in_order(results, now_ms), needed)
-    going = list(islice(ordered, max(0, len(lost) + len(results) - limits.RESULTS)))
-    if going and not going[-1].is_costly and (worth := worth_of(going[-1], now_ms)) < Worth.KEPT:
-        # Choosing means reading all records, so a hundredth of the limit goes at once.
-        peers = takewhile(lambda each: worth_of(each, now_ms) == worth, ordered)
-        going += islice(peers, limits.RESULTS // 100)
+    if is_full:
+        going = _beyond_results(results, lost, now_ms)
+    else:
+        aged = (each for each in results if worth_of(each, now_ms) == Worth.AGED)
+        going = beyond(aged, now_ms, count=limits.AGED_RESULTS)
     for start in range(0, len(going), _DELETED_PER_TXN):
         parts = []
         for result in going[start : start + _DELETED_PER_TXN]:
@@ -132,6 +153,17 @@ def trimming(view: View, reuses: Reuses, now_ms: int) -> Iterator[Txn | None]:
             if current and result_of(view, key, current.record, reuses, now_ms) == result:
                 parts.append(deletion(view, key, now_ms, "limit"))
         yield merged(now_ms, *parts) if parts else None
+
+
+def _beyond_results(results: list[Result], lost: list[Result], now_ms: int) -> list[Result]:
+    needed = (each for each in results if each.is_needed and each.kept_until_ms <= now_ms)
+    ordered = chain(lost, in_order(results, now_ms), needed)
+    going = list(islice(ordered, max(0, len(lost) + len(results) - limits.RESULTS)))
+    if going and not going[-1].is_costly and (worth := worth_of(going[-1], now_ms)) < Worth.KEPT:
+        # Choosing means reading all records, so a hundredth of the limit goes at once.
+        peers = takewhile(lambda each: worth_of(each, now_ms) == worth, ordered)
+        going += islice(peers, limits.RESULTS // 100)
+    return going
 
 
 def deletion(
@@ -145,7 +177,8 @@ def deletion(
 ) -> Txn | None:
     """Return the transaction that deletes a record, unless a rerun or a new policy comes first.
 
-    Its deletion is recorded if the work was costly, or if the record goes before its `keep` ends.
+    Its deletion is recorded if the work was costly, if the record is the newest of its definition,
+    or if it goes before its `keep` ends.
     """
     if (entry := view.get(key)) is None:
         return None
@@ -159,7 +192,7 @@ def deletion(
         reason = "pruned"
     elif worth_of(result, now_ms) == Worth.EXPIRED:  # a low disk or a limit came first
         reason = "age"
-    if result.is_costly or (record.has_own_keep and reason != "age"):
+    if result.is_costly or result.is_newest or (record.has_own_keep and reason != "age"):
         gone = Deletion(
             kind="output" if record.is_output else "artifacts",
             reason=reason,

@@ -5,7 +5,7 @@ A record passes through these stages:
     recent   for `TERMINAL_KEEP_S`, or less if there are too many of its kind
     kept     until the policy's age, within its budget (`kept.py`), if it can be run again, or
              has a costly folder or checkpoint
-    overdue  beyond that age, while it has a costly result
+    overdue  beyond that age, while it has a costly result or artifacts
     held     while it is a run that an unfinished or failed rerun reuses
     leaving  until the history has it, and its eviction commits
 
@@ -161,7 +161,7 @@ class Finished:
     def _moves(self, now_ms: int) -> Iterator[None]:
         while True:
             due = self._kept.due(now_ms)
-            if due is not None and due.has_result:
+            if due is not None and (due.has_result or due.has_artifacts):
                 yield from self._keep(due.key, now_ms)
             elif key := due.key if due is not None else self._kept.surplus(self._held_bytes):
                 self.let_go(key)

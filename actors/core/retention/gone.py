@@ -13,7 +13,7 @@ from actors.core.job.keeping import kept_until_ms, utc_text, why_deleted
 from actors.core.job.output import is_only_a_file
 from actors.core.job.work import Work, load
 from actors.core.python.tags import FILE
-from actors.core.records.retention_policy import policy_of
+from actors.core.records.retention_policy import policy_of, stays_when_overdue
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
@@ -21,7 +21,8 @@ from actors.model.job import TERMINAL
 from actors.model.job_files import KEEP_MS, Artifacts
 from actors.model.keeping import OUTPUTS_SCHEMA, Reason, ResultKind
 
-_CHEAP: Final = "because only the results of costly work stay longer"
+_CHEAP: Final = "because only the outputs of costly work stay longer"
+_NO_ROOM: Final = "to make room, or at a limit on the number of results, or under an earlier age"
 _ASKED: Final = "at the end of the time that its spec had set"
 _AGED: Final = "at the end of the cluster's age for artifacts"
 # After these endings, the attempt's artifacts were collected.
@@ -55,16 +56,19 @@ def artifacts_gone(store: View, jobs: View, job_id: str, task: int, now_ms: int)
     work = _ended(jobs, job_id, task)
     if work is None or work.record.last[-1].reason not in _COLLECTED:
         return None
-    wanted = work.spec.artifacts or Artifacts(())
+    wanted, policy = work.spec.artifacts or Artifacts(()), policy_of(store)
     has_own_keep = wanted.keeps_a_week or wanted.keep_ms != KEEP_MS
-    age_ms = wanted.keep_ms if has_own_keep else policy_of(store).artifacts_ms
+    age_ms = wanted.keep_ms if has_own_keep else policy.artifacts_ms
     if has_result:
-        age_ms = max(age_ms, policy_of(store).finished_ms)
+        age_ms = max(age_ms, policy.finished_ms)
     due_ms = work.record.since_ms + age_ms
     if now_ms < due_ms:
-        cause = "to make room, or at a limit on the number of results, or under an earlier age"
-        return Gone(now_ms, "disk", f"deleted early, {cause}")
-    return _expired(due_ms, _ASKED if has_own_keep else _default_cause(work))
+        return Gone(now_ms, "disk", f"deleted early, {_NO_ROOM}")
+    if has_own_keep:
+        return _expired(due_ms, _ASKED)
+    if was_costly(work) or not stays_when_overdue(policy, "artifacts_ms", work.record.since_ms):
+        return _expired(due_ms, _AGED)
+    return Gone(now_ms, "disk", f"deleted after {utc_text(due_ms)}, {_NO_ROOM}")
 
 
 def file_until_ms(store: View, jobs: View, job_id: str, task: int) -> int | None:
@@ -87,7 +91,7 @@ def output_gone(store: View, jobs: View, job_id: str, task: int, now_ms: int) ->
         return None
     if was_costly(work) and level_of(store) < OUTPUTS_SCHEMA:  # an upgraded node still has it
         return None
-    return _expired(due_ms, _default_cause(work))
+    return _expired(due_ms, _AGED if was_costly(work) else _CHEAP)
 
 
 def _ended(jobs: View, job_id: str, task: int) -> Work | None:
@@ -103,10 +107,6 @@ def _names_files(jobs: View, job_id: str, task: int) -> bool:
     if output is None or spec is None or "function" not in spec.record.backend:
         return False
     return f'"{FILE}":'.encode() in (output.record.json or b"")
-
-
-def _default_cause(work: Work) -> str:
-    return _AGED if was_costly(work) else _CHEAP
 
 
 def _expired(due_ms: int, cause: str) -> Gone:

@@ -62,7 +62,7 @@ class Kept:
     def add(self, unit: Unit, now_ms: int) -> bool:
         """Keep a unit, or return False if it has expired or is too large.
 
-        A unit with a costly result has the worth of costly work.
+        A unit has the worth of its results, so that their job can be found as long as they last.
         """
         aged_ms = unit.ended_ms + self._policy.finished_ms
         stays_longer = stays_when_overdue(self._policy, "finished_ms", unit.ended_ms)
@@ -73,14 +73,18 @@ class Kept:
             until_ms=max(aged_ms, unit.promised_ms) if stays_longer else aged_ms,
             expires_on_time=not stays_longer,
             is_costly=unit.has_result,
+            outlasts_date=unit.has_artifacts,
+            is_newest=unit.has_newest and stays_longer and not unit.has_result,
             is_failure=unit.is_failure,
         )
         unit.tier = tier_of(result, now_ms)
         # A unit that alone exceeds the failures' part of the budget must not displace the others.
         if unit.tier.worth == Worth.EXPIRED or self.cost(unit) > self._failures_bytes:
             return False
-        # After its age, a unit is measured again each day, and leaves when its result has gone.
-        unit.due_ms = aged_ms if now_ms < aged_ms else now_ms + _MEASURE_AGAIN_MS
+        # After its age, a unit is measured again each day, and leaves when its result has gone. The
+        # newest artifacts may have a successor at any time.
+        is_settled = now_ms < aged_ms and not result.is_newest
+        unit.due_ms = aged_ms if is_settled else now_ms + _MEASURE_AGAIN_MS
         self.units[unit.key] = unit
         self._by_age.add((unit.due_ms, unit.key))
         self._change(unit, 1)

@@ -1,4 +1,4 @@
-"""Name the limits at which a costly result may go although no disk is low."""
+"""Name the limits at which a result may go although no disk is low."""
 
 from __future__ import annotations
 
@@ -12,13 +12,18 @@ from actors.model import keys
 from actors.model.node import WINDOWS_DRIVE_SCHEMA
 
 
-def limits_on(view: View, kind: str, nodes: Iterable[str], *, stays_longer: bool) -> Iterator[str]:
+def limits_on(
+    view: View, kind: str, nodes: Iterable[str], *, stays_longer: bool, is_costly: bool
+) -> Iterator[str]:
     """Yield the limits on one kind of a job's files, which these nodes have."""
     if stays_longer:
         if kind == "artifacts":
             yield "each node's share for files (storage.files.max_percent)"
         yield from _shares_of_disks(view, nodes)
-        yield f"{limits.OVERDUE_RESULTS:,} overdue results on a node"
+        if kind == "artifacts" and not is_costly:
+            yield f"the aged artifacts of {limits.AGED_RESULTS:,} quick jobs and tasks"
+        else:
+            yield f"{limits.OVERDUE_RESULTS:,} overdue results on a node"
     if kind == "artifacts":
         yield f"the artifacts of {limits.RESULTS:,} jobs and tasks"
         return

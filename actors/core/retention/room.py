@@ -50,15 +50,20 @@ class DeletionRules:
         owners = self._owners(digest)
         return bool(owners) and all(map(self._inputs.can_do_without, owners))
 
+    def is_aged(self, digest: str) -> bool:
+        """Return whether a set may go, and is only the artifacts of cheap work after their date."""
+        result = self.result(digest)
+        return result is not None and worth_of(result, self._now_ms) == Worth.AGED
+
     def result(self, digest: str) -> Result | None:
-        """Return a set of artifacts that may go, as its newest costly result or else as cheap."""
+        """Return a set of artifacts that may go, as the result of the most worth that it is."""
         record, owners = holders.record_of(self._view, digest), self._owners(digest)
         if record is None or not any(map(_is_result, owners)):
             return None
         if is_cache(self._view, digest, self._node) or not all(map(self._may_go, owners)):
             return None
-        cheap = Result(key=digest, name=digest, ended_ms=0, until_ms=FOREVER_MS)
-        result = max(self._costly(owners), key=lambda costly: costly.ended_ms, default=cheap)
+        results = (self._as_result(digest, owner) for owner in owners if _is_result(owner))
+        result = max(results, key=lambda each: (worth_of(each, self._now_ms), each.ended_ms))
         is_original = self._node in makers_of(self._view, digest)
         return replace(
             result,
@@ -137,7 +142,9 @@ class DeletionRules:
         worth = worth_of(result, self._now_ms)
         if result.is_costly:
             return worth == Worth.OVERDUE
-        if worth == Worth.CHEAP:
+        if result.is_newest:
+            return False
+        if worth in (Worth.AGED, Worth.CHEAP):
             return record.created_ms + limits.TERMINAL_KEEP_S * 1000 <= self._now_ms
         if worth >= Worth.KEPT or self._now_ms < expires_ms(self._view, record):
             return False
@@ -145,12 +152,13 @@ class DeletionRules:
         runs = runs_of(self._view, keys.task_parts(key)[0])
         return self._inputs.settled_run(next(iter(runs), "")) is not None
 
-    def _costly(self, owners: list[str]) -> list[Result]:
-        results = []
-        for owner in owners:
-            if keys.is_under(owner, keys.ARTIFACTS) and (entry := self._view.get(owner)):
-                results.append(self._result(owner, entry.record))  # noqa: PERF401
-        return [result for result in results if result.is_costly]
+    def _as_result(self, digest: str, owner: str) -> Result:
+        """Return what a set is to one of its owners. Unless it is past its date, it is cheap."""
+        if keys.is_under(owner, keys.ARTIFACTS) and (entry := self._view.get(owner)):
+            result = self._result(owner, entry.record)
+            if worth_of(result, self._now_ms) in (Worth.AGED, Worth.OVERDUE):
+                return result
+        return Result(key=digest, name=digest, ended_ms=0, until_ms=FOREVER_MS)
 
     def _result(self, key: Key[ArtifactRecord], record: ArtifactRecord) -> Result:
         reuses = self._reuses if runs_of(self._view, keys.task_parts(key)[0]) else Reuses()

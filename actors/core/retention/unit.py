@@ -7,9 +7,11 @@ from typing import Final
 
 import msgspec
 
+from actors.core.dag.reuses import Reuses
 from actors.core.job.files.checkpoint import awaits_resume
 from actors.core.job.kept_files.artifacts import recorded_work
 from actors.core.job.work import load
+from actors.core.retention.artifacts import result_of
 from actors.core.retention.outputs import results_of_task
 from actors.core.retention.remaining import possible_files, remaining_files
 from actors.core.retention.uptime import promised_ms
@@ -34,7 +36,9 @@ class Unit(msgspec.Struct, gc=False):
     runs: int = 0
     steps: int = 0
     has_result: bool = False  # of costly work; a log counts only while it is promised
-    promised_ms: int = 0  # the last date of those results
+    has_artifacts: bool = False  # that outlast their date, even if they are cheap
+    has_newest: bool = False  # the newest artifacts of a definition
+    promised_ms: int = 0  # the last date of its costly results
     tier: Tier = Tier(Worth.CHEAP)
     due_ms: int = 0  # when it expires, or has to be measured again
 
@@ -82,6 +86,10 @@ def measure_job(state: State, job_id: str, unit: Unit, now_ms: int) -> Iterator[
         if promised := _last_promise_ms(state, job_id, index, now_ms):
             unit.promised_ms = max(unit.promised_ms, promised)
             unit.has_result |= now_ms < promised or has_costly_files(state, job_id, index, now_ms)
+        if (artifacts := state.get(artifacts_key := keys.artifacts(job_id, index))) is not None:
+            result = result_of(state, artifacts_key, artifacts.record, Reuses(), now_ms)
+            unit.has_artifacts |= result.stays_longer
+            unit.has_newest |= result.is_newest
         unit.size_bytes += _size(state, keys.task(job_id, index))
         if (output := state.peek(key := keys.output(job_id, index))) is not None:
             unit.size_bytes += _size(state, key)

@@ -186,7 +186,7 @@ _ARTIFACTS: Final = {
     **durations(
         "keep",
         "keep_ms",
-        "how long the artifacts are kept; `jobctl cluster retention` sets the default",
+        "how long the artifacts are kept; unless you set it, they then stay while there is room",
         default="7d",
     ),
 }

@@ -180,6 +180,9 @@ class Evacuations:
             items += of_workspace(view, node, workspace_id)
         async for digest, _ in self._scan(keys.FILE_SETS):
             items += (to_evacuate if with_originals else of_set)(view, node, digest)
+        # Aged artifacts come last, so that they take only the room that the rest has left.
+        rules = DeletionRules(view, node, now_ms)
+        items.sort(key=lambda item: item.kind == "artifacts" and rules.is_aged(item.digest))
         return [e for e in items if e.kind != "folder" or await self._has_alone(node, e, now_ms)]
 
     async def _scan(self, prefix: Any) -> AsyncIterator[tuple[str, Any]]:

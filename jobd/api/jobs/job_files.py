@@ -81,8 +81,8 @@ class ChunksBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 async def list_results(call: Call[ListQuery, None]) -> Reply:
     """List the file sets that a job's tasks have left as `artifacts`.
 
-    They outlive the job's record, and are kept until `expires_at`. Those of costly work stay longer
-    while there is room, unless `artifacts.keep` or an admin has set their age.
+    They outlive the job's record, and are kept until `expires_at`. They then stay while there is
+    room, unless `artifacts.keep` or an admin has set their age.
     """
     job_id = call.path("id")
     if not call.gateway.job_files.has_results(job_id):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, islice
 from typing import Final, NamedTuple
 
@@ -45,6 +45,8 @@ class _Kept(NamedTuple):
     until_ms: int
     stays_longer: bool
     caches: Iterable[str] = ()
+    is_cheap: bool = False  # although it may stay longer
+    is_newest: bool = False
 
 
 def with_kept(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
@@ -66,9 +68,9 @@ def with_kept(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
     if work is not None and work.job.state in TERMINAL:
         on_nodes = _on_nodes(view, work, job, now_ms) if job.left_files or job.checkpoints else ()
         parts += (part for part in on_nodes if any(is_member(view, node) for node in part.nodes))
-        is_costly = any(part.stays_longer for part in (*parts, output) if part)
-        if parts or keep_ms or is_costly:
-            parts += _own(view, work, now_ms, is_costly=is_costly)
+        lasting = [part for part in (*parts, output) if part and part.stays_longer]
+        if parts or keep_ms or lasting:
+            parts += _own(view, work, now_ms, lasting)
     if not (parts or keep_ms):
         return job
     kept = [_kept_view(part, keep_ms) for part in parts]
@@ -89,7 +91,7 @@ def _kept_view(part: _Kept, keep_ms: int) -> KeptView:
     until_ms = max(part.until_ms, keep_ms)
     until = stamp(until_ms) if until_ms < FOREVER_MS else None
     nodes = sorted(set(part.nodes))
-    return KeptView(part.kind, nodes, until, part.stays_longer, sorted(part.caches))
+    return KeptView(part.kind, nodes, until, part.stays_longer, sorted(part.caches), part.is_newest)
 
 
 def _with_deleted(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
@@ -139,7 +141,15 @@ def _sets(view: View, prefix: Key[ArtifactRecord], now_ms: int) -> Iterator[_Kep
         sets = {entry.record.set for _, entry in records}
         nodes = {node for digest in sets for node in holders_of(view, digest)}
         lasting = {node for digest in sets for node in lasting_holders(view, digest)}
-        yield _Kept("artifacts", nodes, first.until_ms, first.stays_longer, nodes - lasting)
+        yield _Kept(
+            "artifacts",
+            nodes,
+            first.until_ms,
+            first.stays_longer,
+            caches=nodes - lasting,
+            is_cheap=not first.is_costly,
+            is_newest=first.is_newest,
+        )
 
 
 def _plain_outputs(view: View, jobs: View, job_id: str, now_ms: int) -> Iterator[_Kept]:
@@ -172,11 +182,15 @@ def _on_nodes(view: View, work: Work, job: JobDetail, now_ms: int) -> Iterator[_
             yield _Kept(place, [each.node for each in dated], first.until_ms, first.stays_longer)
 
 
-def _own(view: View, work: Work, now_ms: int, *, is_costly: bool) -> Iterator[_Kept]:
+def _own(view: View, work: Work, now_ms: int, lasting: Sequence[_Kept]) -> Iterator[_Kept]:
+    """Yield the log and the record of a job whose `lasting` parts stay beyond their date."""
+    is_costly = any(not part.is_cheap for part in lasting)
     if work.job.started_ms and view.get(keys.deletion(work.job_id, "logs")) is None:
         nodes = [each.node for each in work.job.last]
         yield _Kept("logs", nodes, *_aged(view, work, "logs_ms", now_ms, is_costly=is_costly))
-    yield _Kept("record", (), *_aged(view, work, "finished_ms", now_ms, is_costly=is_costly))
+    until_ms, _ = _aged(view, work, "finished_ms", now_ms, is_costly=is_costly)
+    may_stay = stays_when_overdue(policy_of(view), "finished_ms", work.job.since_ms)
+    yield _Kept("record", (), until_ms, may_stay and bool(lasting))
 
 
 def _aged(view: View, work: Work, age: Age, now_ms: int, *, is_costly: bool) -> tuple[int, bool]:

@@ -1,4 +1,4 @@
-"""Add the limits that could delete a job's costly results to its details."""
+"""Add the limits that could delete a job's results to its details."""
 
 from __future__ import annotations
 
@@ -17,12 +17,15 @@ def with_result_limits(view: View, job: JobDetail) -> JobDetail:
     """Add the limits on the files that `kept` lists, unless a user keeps them for good."""
     parts = filter(None, (job.output_kept, *job.kept))
     files = [part for part in parts if part.until and part.kind not in ("logs", "record")]
-    if not files or not (any(part.stays_longer for part in files) or _was_costly(view, job.id)):
+    is_costly = bool(files) and _was_costly(view, job.id)
+    if not (is_costly or any(part.stays_longer for part in files)):
         return job
     named = (
         limit
         for part in files
-        for limit in limits_on(view, part.kind, part.nodes, stays_longer=part.stays_longer)
+        for limit in limits_on(
+            view, part.kind, part.nodes, stays_longer=part.stays_longer, is_costly=is_costly
+        )
     )
     return replace(job, result_limits=list(dict.fromkeys(named)))
 

@@ -38,7 +38,7 @@ def retention(session: Session, /, form: str, **settings: str | None) -> None:
     names the results of costly work that would go, and asks on a terminal. A longer age never
     shortens a result's life. A spec's own `artifacts.keep` overrides --artifacts.
 
-    Under the default ages, the results of costly work stay longer while there is room. Under any
+    Under the default ages, artifacts and costly results stay longer while there is room. Under any
     other age, new results are deleted on time. The checkpoint of a failed job follows --finished.
     Each node keeps other checkpoints and folders for its `storage.failed_folders.keep`. To keep a
     single job, use `jobctl job keep`.

@@ -5,7 +5,6 @@ from __future__ import annotations
 from contextlib import contextmanager
 from types import SimpleNamespace
 
-from actors import limits
 from actors.core.cluster import node_state
 from actors.core.dag.reuses import Reuses
 from actors.core.files import references
@@ -205,7 +204,7 @@ class Cluster(WithAlert):
         for key, _ in list(self.state.scan(keys.ARTIFACTS)):
             if txn := artifacts.expire(self.state, key, Reuses(), self.state.revision, self.now):
                 self.commit(txn)
-        if self.state.count("result") > limits.RESULTS:
+        for _ in ("RESULTS", "AGED_RESULTS"):
             for txn in filter(None, artifacts.trimming(self.state, Reuses(), self.now)):
                 self.commit(txn)
 

@@ -112,6 +112,7 @@ class Facts:
         self.raised_ms = dict.fromkeys(DEFAULT_DAYS, 0)  # since when an age exceeds its default
         self.jobs: dict[str, Job] = {}  # those in the store
         self.files: list[Files] = []
+        self.last_backup: Job | None = None  # the last success of that quick schedule
         self.latest_costly_run: dict[tuple[str, str], Job] = {}  # by name and node
 
     def end(self, job: Job) -> None:
@@ -159,6 +160,11 @@ class Facts:
         for files in self.files:
             if not self.up.isdisjoint(files.nodes):
                 files.fetchable_ms += ms
+
+    def is_last_backup(self, files: Files) -> bool:
+        job = files.job
+        is_newest = files.kind == "artifacts" and job is self.last_backup and job.has_record
+        return is_newest and "artifacts" not in job.asked_ages
 
     def on(self, node: str) -> list[Files]:
         return [files for files in self.files if node in files.nodes]

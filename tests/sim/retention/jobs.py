@@ -1,4 +1,4 @@
-"""Run a job in the simulated year. This plays its program and its slot."""
+"""Run a job in the simulated year. This plays its program, its slot and its schedule's health."""
 
 from __future__ import annotations
 
@@ -14,9 +14,12 @@ from actors.core.files.kept import job_folder
 from actors.core.job.attempt import launch
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.kept_files.artifacts import Collected, is_uncollected, with_artifacts
+from actors.core.job.work import put
+from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.model import keys
 from actors.model.cause import Cause
+from actors.model.health import HealthRecord
 from actors.model.ids import make_id
 from actors.model.job import TERMINAL
 from actors.model.job_files import ArtifactRecord, Artifacts
@@ -28,7 +31,7 @@ from tests.sim.retention.machine import CLOUD, Machine
 from tests.unit.jobs.file_sets import sent
 
 _COPIED = 2**30  # node.copy_artifacts_up_to
-_NIGHTLY = Cause("schedule", "night@2026-01-01T02:00:00+00:00")
+_SCHEDULES = ("night", "backup")
 
 
 @dataclass(kw_only=True)
@@ -87,7 +90,8 @@ class Run:
                 return False
             cluster.facts.add(files, CLOUD)
             await cluster.cloud.files.holdings.promise(files.key)
-        cause = _NIGHTLY if job.name == "night" else None
+        fire = f"{job.name}@2026-01-01T02:00:00+00:00"
+        cause = Cause("schedule", fire) if job.name in _SCHEDULES else None
         request = {"principal": "", "body_hash": "", "cause": cause, "now_ms": cluster.now}
         cluster.commit(decisions.accept(cluster.state, self._spec, job.id, **request))
         cluster.facts.jobs[job.id] = job
@@ -106,6 +110,10 @@ class Run:
             await self._attempt("")
         job.has_succeeded = cluster.job(job.id).state == "succeeded"
         cluster.facts.end(job)
+        if job.name == "backup" and job.has_succeeded:
+            cluster.facts.last_backup = job
+            health = HealthRecord(success_ms=cluster.job(job.id).since_ms)
+            cluster.commit(Txn((), (put(keys.health(keys.schedule(job.name)), health),)))
         cluster.finished.update(keys.job(job.id))
         for files in self._written.values():
             cluster.facts.add(files, machine.name)

@@ -23,11 +23,12 @@ class Class(IntEnum):
     EXPIRED = 0
     CACHE = 1
     OLD_INPUT = 2
-    CHEAP = 3
-    OVERDUE = 4
-    SUPERSEDED = 5
-    PROMISED = 6
-    NEEDED = 7
+    AGED = 3
+    CHEAP = 4
+    OVERDUE = 5
+    SUPERSEDED = 6
+    PROMISED = 7
+    NEEDED = 8
 
 
 class Ledger:
@@ -53,6 +54,10 @@ class Ledger:
             return Class.EXPIRED if has_date_passed else self._promised_class(files, node)
         if files.kind in _IN_FOLDERS and (surely or node != files.maker):
             has_date_passed = self._up_ms(files, node) >= age_ms  # an evacuation restarts it
+        if not job.is_costly and files.kind == "artifacts" and age not in job.asked_ages:
+            if facts.is_last_backup(files):
+                return Class.PROMISED
+            return Class.AGED if has_date_passed else Class.CHEAP
         if not job.is_costly or (files.kind == "logs" and not job.has_record):
             return Class.EXPIRED if has_date_passed else Class.CHEAP
         if not surely:
@@ -94,6 +99,14 @@ class Ledger:
         wait_ms = HOUR_MS if job.has_succeeded else facts.days["finished"] * DAY_MS
         return Class.OLD_INPUT if facts.now_ms - job.ended_ms >= wait_ms else Class.NEEDED
 
+    def _aged(self) -> list[Files]:
+        """Return the artifacts that have aged, wherever they are."""
+        return [
+            files
+            for files in self._facts.files
+            if any(self._class(files, node) == Class.AGED for node in files.nodes)
+        ]
+
     def _having(self, node: str, *classes: Class) -> list[Files]:
         return [
             files
@@ -108,6 +121,8 @@ class Ledger:
         classes = [self._class(files, node) for files, node in gone]
         before = [(files, node) for files in self._facts.files for node in files.nodes]
         is_crowded = bool(gone) and step.action == "trim" and self._is_crowded(step, surely=False)
+        aged = self._aged() if gone else ()
+        sets = {files for files, node in before if _limit_of(files, node) == "RESULTS"}
         self._facts.drop(gone)
         for (files, node), class_ in zip(gone, classes, strict=True):
             self.seen[files.kind, class_.name, step.action] += 1
@@ -117,9 +132,11 @@ class Ledger:
             need(class_ != Class.NEEDED, "rule 6" if files.kind == "input" else "job keep", what)
             if class_ == Class.CACHE:
                 self._check_cache(step, files, what)
-            elif class_ == Class.OLD_INPUT and step.action == "cache":
+            elif class_ == Class.AGED and step.action == "trim" and len(sets) <= limits.RESULTS:
+                need(len(aged) > limits.AGED_RESULTS <= len(self._aged()), "rule 2", what)
+            elif class_ in (Class.OLD_INPUT, Class.AGED) and step.action == "cache":
                 need(step.is_admitted and step.arriving > step.before.cache_room, "rule 6", what)
-            elif class_ == Class.OLD_INPUT and step.action == "take":
+            elif class_ in (Class.OLD_INPUT, Class.AGED) and step.action == "take":
                 need(step.is_admitted and step.arriving > step.before.room, "rule 6", what)
             elif class_ == Class.OLD_INPUT:
                 need(self._admits(step) and not self._having(node, Class.CACHE), "rule 6", what)
@@ -148,9 +165,10 @@ class Ledger:
             other
             for other, holder in before
             if _limit_of(other, holder) == limit and (other.is_set or holder == node)
+            if limit != "KEPT_FOLDERS" or other.job.has_succeeded == files.job.has_succeeded
         }
         amount = sum(other.size for other in counted) if files.kind == "logs" else len(counted)
-        if limit == "KEPT_FOLDERS":  # a failure may have written nothing
+        if limit == "KEPT_FOLDERS" and not files.job.has_succeeded:
             amount += step.before.empty_folders
         need(amount > vars(limits).get(limit, amount), "rule 1", what)
         for other in counted:
@@ -167,6 +185,11 @@ class Ledger:
         need(is_low or (self._admits(step) and class_ != Class.SUPERSEDED), "rule 2", what)
         if step.action == "receive" and not is_low:
             need(not self._having(step.node, Class.OLD_INPUT), "rule 6", what)
+        if class_ > Class.AGED:
+            aged = self._having(step.node, Class.AGED)
+            # An evacuation's files are pinned for some minutes after their arrival.
+            idle = [e for e in aged if self._up_ms(e, step.node) > limits.FILE_PIN_S * 1000]
+            need(not idle, "rule 2", f"{what} before {idle}")
         if class_ >= Class.OVERDUE:
             ends_shortage = any(free <= mark < step.after.free for mark in step.before.marks)
             need(ends_shortage or self._admits(step), "rule 2", f"{what}, in vain")
@@ -194,11 +217,13 @@ class Ledger:
             need(after.cache_room >= 0, "rule 4", f"uploads lack their quarter after {step}")
         elif step.action == "cache":
             self.seen["not copied"] += 1
-            room = after.cache_room + self._size(step.node, Class.CACHE, Class.OLD_INPUT)
+            room = after.cache_room + self._size(
+                step.node, Class.CACHE, Class.OLD_INPUT, Class.AGED
+            )
             need(room < step.arriving, "rule 4", f"older caches could have admitted {step}")
         elif step.action == "receive" and not step.is_admitted:
             self.seen["refused"] += 1
-            room = after.room + self._size(step.node, Class.CACHE, Class.OLD_INPUT)
+            room = after.room + self._size(step.node, Class.CACHE, Class.OLD_INPUT, Class.AGED)
             need(room < step.arriving, "rule 6", f"caches and inputs could have admitted {step}")
         elif step.action == "clean" and after.free <= after.marks[0]:
             self.seen["stopped"] += 1
@@ -211,6 +236,7 @@ class Ledger:
     def trimmed(self, step: Step) -> None:
         """Check a node that has just applied all of its ages and limits."""
         need(not self._is_crowded(step, surely=True), "rule 2", f"too much is overdue in {step}")
+        need(len(self._aged()) <= limits.AGED_RESULTS, "rule 2", f"too much has aged in {step}")
         late = [files for files in self._having(step.node, Class.EXPIRED) if files.kind != "input"]
         need(not late, "rule 3", f"{late} should have gone")
 
@@ -219,6 +245,10 @@ class Ledger:
         need(not job.is_kept, "job keep", f"{job} lost its record")
         is_old = self._facts.now_ms - job.ended_ms >= self._facts.days["finished"] * DAY_MS
         need(is_old, "rule 1", f"{job} lost its record")
+        if not (job.is_costly or job.asked_ages):
+            its = [files for files in self._facts.files if files.job is job and files.is_set]
+            lasting = [files for files in its if files.kind == "artifacts" and not files.keep_days]
+            need(not lasting, "rule 2", f"{job} lost its record before {lasting}")
 
 
 def _age_of(files: Files) -> str:

@@ -36,8 +36,9 @@ class Rules:
         for files in dict.fromkeys(files for files, _ in gone):
             remaining = files.copies - {node for other, node in gone if other is files}
             if not files.is_costly_result:
-                if files.keep_days and not (remaining or self._is_asked(files)):
-                    self._check_report(files)  # they went before their `keep` had ended
+                is_promised = files.keep_days or self._facts.is_last_backup(files)
+                if is_promised and not (remaining or self._is_asked(files)):
+                    self._check_report(files)  # they went before their promise had ended
             elif not files.copies:  # an evacuation has left them behind
                 continue
             elif remaining and (files.is_set or files.job.has_record):

@@ -1,4 +1,4 @@
-"""Two promises that few simulated years put to the test."""
+"""Promises that few simulated years put to the test."""
 
 from __future__ import annotations
 
@@ -44,3 +44,19 @@ def test_a_voter_without_room_for_caches_still_copies_from_a_drained_node(is_dra
         return any(files.kind == "artifacts" for files in cluster.facts.on(cluster.cloud.name))
 
     assert asyncio.run(is_copied()) == is_drained
+
+
+def test_an_evacuation_gives_its_room_to_a_model_before_aged_artifacts() -> None:
+    async def evacuated() -> list[str]:
+        cluster = Cluster()
+        pc = cluster.join("pc", Disk(500 * GB, other_data=0))
+        for name, hours in [("report", 0)] * 4 + [("train", 1)]:
+            run = Run(cluster, pc, Program(name=name, hours=hours, artifacts=6 * GB))
+            await run.submit()
+            await run.finish()
+        cluster.wait(8 * DAY_MS)
+        cluster.drain(pc)
+        await cluster.evacuate(pc)
+        return [files.job.name for files in cluster.facts.on(cluster.cloud.name)]
+
+    assert asyncio.run(evacuated()) == ["train"]

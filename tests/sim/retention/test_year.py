@@ -11,6 +11,7 @@ from actors.core.disk import cleaning
 from actors.core.files import holders
 from actors.core.files.kept import KeptFolder
 from actors.core.files.port import ChunkUsage
+from actors.core.job.kept_files import folder_fate
 from actors.core.records.retention_policy import default_policy
 from actors.core.retention import artifacts, folder_limits, sole_copies
 from actors.core.retention.room import DeletionRules
@@ -31,6 +32,7 @@ def test_a_year_breaks_no_rule() -> None:
     assert {("CACHE", "cache"), ("CACHE", "prune"), ("OLD_INPUT", "receive")} <= outcomes
     assert {("CHEAP", "trim"), ("OVERDUE", "trim"), ("OVERDUE", "clean")} <= outcomes
     assert {("PROMISED", "trim"), ("SUPERSEDED", "clean")} <= outcomes and seen["stopped"]
+    assert {("AGED", "trim"), ("AGED", "clean")} <= outcomes
     for kind in ("artifacts", "output", "folder", "checkpoint"):
         assert seen["evacuated", kind] and seen["last copy", kind, "asked"]
     assert seen["last copy", "folder", "removed"] and seen["alert"]
@@ -61,6 +63,8 @@ BUGS = {
     "a cache counts as evacuated": (evacuations, "to_evacuate", sole_copies.of_set),
     "a longer age expires results": (artifacts, "stays_when_overdue", is_default),
     "outputs expire on time": (kept_outputs, "pending_result", lambda *_: None),
+    "the last backup ages": (artifacts, "_is_last_success", lambda *_: False),
+    "quick jobs lose their files": (folder_fate, "_may_have_left_files", lambda *_: False),
     "status is silent": (lost_results, "loss_of", lambda *_: None),
     "no alert comes": (screens, "assess_losses", lambda *_: None),
 }

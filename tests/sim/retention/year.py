@@ -2,9 +2,10 @@
 
     python -m tests.sim.retention.year [SEEDS [FIRST]]        # 200 seeds from 0 by default
 
-There are trainings, batches with large outputs, uploads, sweeps with typos, and a season with a
-nightly job that leaves 30 GB. Other programs fill the disks, and the PC reboots during jobs. Its
-owner prunes, drains, evacuates and replaces it, changes the ages, and takes a long holiday.
+There are trainings, batches with large outputs, uploads, quick reports, a monthly backup, sweeps
+with typos, and a season with a nightly job that leaves 30 GB. Other programs fill the disks, and
+the PC reboots during jobs. Its owner prunes, drains, evacuates and replaces it, changes the ages,
+and takes a long holiday.
 
 The sizes are real, and `LIMITS` lowers the counts so far that they are reached. The nodes apply
 their ages and limits every sixth day, and clean whenever a disk is low.
@@ -29,6 +30,7 @@ from tests.sim.retention.machine import Machine, Threads
 
 LIMITS = {
     "RESULTS": 24,
+    "AGED_RESULTS": 4,
     "KEPT_FOLDERS": 2,
     "LEFT_FOLDERS": 8,
     "OVERDUE_RESULTS": 12,
@@ -68,6 +70,8 @@ class Owner:
                 await self._run(cluster.cloud, "transcribe", 1, sent=recording, artifacts=1000)
             if season <= self.day < season + 60:
                 await self._run(self._pc, "night", 2, fails="artifacts" not in night, **night)
+            if self.day % 30 == 0:  # it fails throughout the last months
+                await self._run(cluster.cloud, "backup", 0, artifacts=10**8, fails=self.day > 250)
             await self._experiment()
             if self.day % 6 == 0:
                 await cluster.trim()
@@ -132,7 +136,8 @@ class Owner:
             await self._run(pc, "batch", 1, output=rng.choice((200_000, 50 * 10**6)))
         elif dice < 0.35:
             keep_days = rng.choice((0, 0, 5))
-            await self._run(pc, "report", 0, artifacts=10**8, log=2 * GB, keep_days=keep_days)
+            written = {"artifacts": 10**8, "unnamed": 1000, "log": 2 * GB}
+            await self._run(pc, "report", 0, keep_days=keep_days, **written)
         elif dice < 0.37:
             for _ in range(rng.randint(2, 5)):
                 await self._run(pc, "train", 0, unnamed=1000, fails=True)

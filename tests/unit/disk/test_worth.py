@@ -5,12 +5,17 @@ from __future__ import annotations
 import pytest
 from hypothesis import strategies as st
 
+from actors import limits
+from actors.core.disk.cleaning import beyond_limits
+from actors.core.disk.disk_users import DiskItem, Disks
+from actors.core.disk.ports import DiskUsage
 from actors.core.worth import Result, Worth, beyond, for_room, in_order, worth_of
 from tests.support.properties import given, settings
 
 NOW = 1_000
 PAST, FUTURE = NOW, NOW + 1
 ON_TIME = {"expires_on_time": True}
+LASTING = {"outlasts_date": True}
 OWN_KEEP = {"expires_on_time": True, "is_promised": True}
 
 
@@ -32,6 +37,9 @@ def keys_of(results):
         (True, ON_TIME, Worth.PROMISED, Worth.EXPIRED),
         (True, OWN_KEEP, Worth.PROMISED, Worth.EXPIRED),
         (False, {}, Worth.CHEAP, Worth.EXPIRED),
+        (False, LASTING, Worth.CHEAP, Worth.AGED),
+        (False, LASTING | ON_TIME, Worth.CHEAP, Worth.EXPIRED),
+        (False, LASTING | {"is_newest": True}, Worth.PROMISED_CHEAP, Worth.PROMISED_CHEAP),
         (False, ON_TIME, Worth.CHEAP, Worth.EXPIRED),
         (False, OWN_KEEP, Worth.PROMISED_CHEAP, Worth.EXPIRED),
     ],
@@ -75,6 +83,25 @@ def test_a_short_disk_takes_costly_results_only_if_they_end_a_shortage():
     assert keys_of(for_room(results, NOW, 112, 5)) == "typo old"
 
 
+def aged(key, size):
+    return result(key, size, PAST, costly=False, is_file_set=True, **LASTING)
+
+
+def test_aged_artifacts_go_first_and_the_name_with_the_most_loses_its_oldest():
+    results = [aged("archive0", 9), aged("report2", 1), aged("report3", 1)]
+    results += [result("typo1", 50, costly=False), result("young", costly=False, is_file_set=True)]
+    assert keys_of(for_room(results, NOW, 1)) == "report2"
+    assert keys_of(for_room(results, NOW, 999)) == "report2 archive0 report3 typo1"
+
+
+def test_aged_artifacts_share_a_windows_drive_with_overdue_results_but_not_their_count(monkeypatch):
+    monkeypatch.setattr(limits, "OVERDUE_RESULTS", 1)
+    results = aged("report1", 6), aged("report2", 4), result("model0", 5, PAST)
+    items = [DiskItem(kind="artifacts", name=e.key, size_bytes=1, result=e) for e in results]
+    going = beyond_limits(items, Disks(DiskUsage(0, 100, is_windows_drive=True)), NOW)
+    assert going == {"share": items[:1], "limit": []}
+
+
 RESULTS = st.lists(
     st.builds(
         Result,
@@ -84,6 +111,7 @@ RESULTS = st.lists(
         until_ms=st.sampled_from([PAST, FUTURE]),
         expires_on_time=st.booleans(),
         is_promised=st.booleans(),
+        outlasts_date=st.booleans(),
         size_bytes=st.integers(0, 9),
         is_costly=st.booleans(),
         kept_until_ms=st.sampled_from([0, 0, FUTURE]),

@@ -115,6 +115,7 @@ def test_a_step_keeps_its_first_outcome_up_to_the_limit(node, parent) -> None:
 
 
 def test_the_files_of_a_result_stay_as_long_as_finished_jobs_do(node, parent) -> None:
+    node.call("POST", "/cluster/retention", {"artifacts": "6d"})
     leave(node, node.call("POST", "/jobs", JOB)["id"], has_result=True)
     node.pass_time(13 * DAY_S)
     assert node.stored("result")

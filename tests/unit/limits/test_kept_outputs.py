@@ -96,7 +96,7 @@ def test_a_costly_output_stays_and_a_cheap_one_says_when_it_went(outputs, node):
         assert (part["nodes"], part["stays_longer"]) == (["n1"], job_id == costly)
     assert node.call("GET", f"/jobs/{costly}/results")["items"] == []
     outputs.pass_time(8 * DAY_S)
-    why = "deleted by 2027-01-22 at 08:01 UTC, because only the results of costly work stay longer"
+    why = "deleted by 2027-01-22 at 08:01 UTC, because only the outputs of costly work stay longer"
     with pytest.raises(Refused, match=f"the output of job {cheap} was {why}"):
         outputs.read(cheap)
     assert [part["detail"] for part in outputs.shown(cheap, "deleted")] == [why]
@@ -172,15 +172,9 @@ def test_outputs_follow_the_current_age_and_outlive_a_wrong_clock(outputs, node)
     assert not outputs.files.jobs()
 
 
-@pytest.mark.parametrize(
-    ("age", "why"),
-    [
-        ("", "2027-01-22 at 08:00 UTC, because only the results of costly work stay longer"),
-        ("2d", "2027-01-17 at 08:00 UTC, at the end of the time that its spec had set"),
-    ],
-)
-def test_cheap_artifacts_are_explained_from_the_end_of_their_job(node, age, why):
-    job_id = left(node, keep=age)
+def test_cheap_artifacts_are_explained_from_the_end_of_their_job(node):
+    why = "2027-01-17 at 08:00 UTC, at the end of the time that its spec had set"
+    job_id = left(node, keep="2d")
     assert node.call("GET", f"/jobs/{job_id}")["deleted"] == []
     node.pass_time(8 * DAY_S)
     (part,) = node.call("GET", f"/jobs/{job_id}")["deleted"]
@@ -203,4 +197,4 @@ def test_the_files_of_a_quick_functions_result_are_explained_too(node):
         return [artifacts_gone(state, view, job_id, 0, later_ms) for view in (state, jobs)]
 
     of_command, of_function = node.do(explain)
-    assert of_command is None and "deleted by 2027-01-29" in of_function.detail
+    assert of_command is None and "deleted after 2027-01-29" in of_function.detail

@@ -74,10 +74,26 @@ def test_a_costly_result_stays_with_its_record_while_there_is_room(node) -> None
     assert shown["artifacts"]["until"].startswith("2027-01-22T08:01")
     assert shown["artifacts"]["nodes"] == ["n1"]
     assert [each["stays_longer"] for each in shown.values()] == [True] * 3
-    assert not any(each["stays_longer"] for each in kept(node, cheap).values())
+    longer = {kind for kind, each in kept(node, cheap).items() if each["stays_longer"]}
+    assert longer == {"artifacts", "record"}
     node.pass_time(100 * DAY_S)
-    assert results(node) == node.stored("job") == [model]
+    assert results(node) == node.stored("job") == [model, cheap]
     assert kept(node, model) == shown
+
+
+@pytest.mark.limits(AGED_RESULTS=2)
+def test_the_name_with_the_most_aged_artifacts_loses_its_oldest_in_silence(node) -> None:
+    archive, first, second = (left(node, name=name) for name in ("archive", "report", "report"))
+    node.pass_time(WEEK_S - HOUR_S)
+    trim(node)
+    assert results(node) == [archive, first, second]
+    node.pass_time(2 * HOUR_S)
+    trim(node)
+    assert results(node) == [archive, second]
+    assert "deleted after" in node.call("GET", f"/jobs/{first}")["deleted"][0]["detail"]
+    assert deletions(node) == node.call("GET", "/attention")["items"] == []
+    node.pass_time(2 * WEEK_S)
+    assert node.stored("job") == [archive, second]
 
 
 def test_a_keep_and_an_admins_age_delete_on_time_and_say_so(node) -> None:
@@ -219,7 +235,9 @@ def test_a_record_of_0_5_0_is_costly_if_its_job_was(node) -> None:
     node.pass_time(WEEK_S - 1)
     assert results(node) == [model, cheap]
     node.pass_time(4 * WEEK_S)
-    assert results(node) == node.stored("job") == [model]
+    node.call("POST", "/cluster/retention", {"artifacts": "1h"})
+    node.pass_time(0)
+    assert deletions(node) == [(model, "age")]
 
 
 def test_only_a_costly_record_needs_the_new_schema() -> None:
@@ -290,7 +308,7 @@ def test_a_kept_job_outlasts_every_age_and_limit_until_that_is_undone(small) -> 
 
 
 def test_a_duration_extends_the_ages_but_never_shortens_them(node) -> None:
-    long, short = left(node), left(node)
+    long, short = left(node, keep="7d"), left(node, keep="7d")
     keep(node, long, "30d")
     keep(node, short, "1h")
     node.pass_time(WEEK_S - 60)
@@ -330,6 +348,15 @@ def test_the_kept_jobs_are_bounded(node) -> None:
 
 
 # -- one order for sent files, cheap artifacts and costly results
+
+
+def test_a_low_disk_takes_aged_artifacts_before_younger_ones(node) -> None:
+    left(node, size_bytes=300_000)
+    node.pass_time(2 * WEEK_S)
+    young = left(node, size_bytes=400_000)
+    node.pass_time(DAY_S)
+    node.wait(cleaner_of(node, 1_950_000).clean())
+    assert results(node) == [young]
 
 
 def test_cheap_artifacts_go_before_an_overdue_model(node) -> None:
@@ -387,6 +414,15 @@ def test_old_inputs_make_way_for_a_cache(small) -> None:
     assert small.stored("job") == [job_id]
 
 
+def test_aged_artifacts_make_way_for_a_cache_but_younger_ones_do_not(small) -> None:
+    holdings, _ = small.node.files.holdings, left(small, size_bytes=700_000)
+    small.pass_time(DAY_S)
+    assert not small.wait(holdings.reserve("a" * 64, 100_000))
+    small.pass_time(WEEK_S)
+    assert small.wait(holdings.reserve("a" * 64, 100_000))
+    assert results(small) == []
+
+
 def test_an_evacuation_displaces_old_inputs_but_no_result(small) -> None:
     holdings, digest = small.node.files.holdings, "a" * 64
     model = trained(small, files=[{"set": send(small, 400_000)}], size_bytes=400_000)
@@ -440,7 +476,8 @@ def test_a_job_names_the_limits_that_could_delete_its_costly_result(node) -> Non
 
     model, on_time, cheap = trained(node), trained(node, keep="30d"), left(node)
     assert "storage.files.max_percent" in named(model) and "Windows" not in named(model)
-    assert (named(on_time), named(cheap)) == ("the artifacts of 20,000 jobs and tasks", "")
+    assert named(on_time) == "the artifacts of 20,000 jobs and tasks"
+    assert "aged artifacts of 1,000" in named(cheap) and "aged" not in named(model)
     profile = NodeProfile(1, Resources(), (), is_on_windows_drive=True)
     wsl = keys.node(node.node.peers.node), encode(NodeRecord("pc", profile=profile))
     node.do(node.node.commit, Txn((), (wsl,)))

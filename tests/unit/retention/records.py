@@ -9,10 +9,12 @@ from actors.core.records.retention_policy import default_policy
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
 from actors.model import keys
+from actors.model.cause import Cause
 from actors.model.checkpoint import Custody
 from actors.model.codec import SCHEMA, decode, encode
 from actors.model.dataset import Dataset
 from actors.model.file_set import FileSet
+from actors.model.health import HealthRecord
 from actors.model.ids import make_id
 from actors.model.job import TERMINAL, Attempt, Job, Output, Summary, Task
 from actors.model.job_files import KEEP_MS, ArtifactRecord, Artifacts, FileSource
@@ -180,6 +182,14 @@ def artifacts(key=RESULT, **fields):
     """A task's artifacts, which only `PC` holds."""
     record = artifact_record(**fields)
     return {key: record} | file_set(PC, digest=record.set) | used_by(key, record.set)
+
+
+def last_success(at_ms=END, definition=None):
+    return {keys.health(definition or keys.schedule("nightly")): HealthRecord(success_ms=at_ms)}
+
+
+NIGHTLY = Cause("schedule", "nightly@2027-01-01T03:00:00+00:00")
+BACKUP = job(cause=NIGHTLY) | artifacts() | last_success()
 
 
 def dataset(name="photos", *, on=PC, is_from_job=False):

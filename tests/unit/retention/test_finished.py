@@ -9,6 +9,7 @@ from actors.core.records.retention_policy import default_policy
 from actors.core.retention.finished import KINDS, PREFIXES, Finished
 from actors.core.retention.kept import Kept
 from actors.core.retention.unit import Unit, measure_job, measure_run
+from actors.core.worth import Worth
 from actors.model import keys
 from actors.model.broadcast import Broadcast, Policy, Reduce
 from actors.model.cause import Cause
@@ -19,6 +20,7 @@ from actors.model.topic import Batch
 from actors.model.trigger import ServerJob, ServeSource
 from tests.support.tables import table
 from tests.unit.retention.records import (
+    BACKUP,
     COSTLY,
     DAY,
     DEFINED,
@@ -30,6 +32,7 @@ from tests.unit.retention.records import (
     OTHER,
     OUTER,
     RERUN,
+    RESULT,
     RUN,
     SENT,
     WEEK,
@@ -39,6 +42,7 @@ from tests.unit.retention.records import (
     deleted,
     job,
     keep,
+    last_success,
     left,
     left_files,
     policy,
@@ -101,6 +105,9 @@ class Index:
         "an unfinished broadcast": (broadcast("running"), CAST_KEY, NEVER),
         "a kept job": (job() | keep(), JOB_KEY, NEVER),
         "the run of a kept job": (job(run=RUN) | run() | keep(), RUN_KEY, NEVER),
+        "aged artifacts": (job() | artifacts(), JOB_KEY, NEVER),
+        "artifacts with a keep": (job() | artifacts(keep_ms=5 * WEEK), JOB_KEY, 2 * WEEK),
+        "the last backup and an admin's age": (BACKUP | policy(finished_ms=DAY), JOB_KEY, DAY),
         "a costly folder": (job(left=left()), JOB_KEY, NEVER),
         "a costly folder and an admin's age": (
             job(left=left()) | policy(finished_ms=DAY),
@@ -418,6 +425,22 @@ def test_which_results_keep_a_record(records, age_ms, has_result, promised_ms):
     )
 
 
+def test_a_record_leaves_a_day_after_its_aged_artifacts():
+    index = Index(job() | artifacts())
+    assert index.leaving(3 * WEEK) == []
+    index.write({RESULT: None})
+    assert index.leaving(3 * WEEK + DAY) == [JOB_KEY]
+
+
+def test_the_record_of_the_last_backup_loses_its_rank_a_day_after_a_later_success():
+    index = Index(BACKUP)
+    index.leaving(HOUR)
+    assert index.finished._kept.units[JOB_KEY].tier.worth == Worth.PROMISED_CHEAP
+    index.write(last_success(END + 1))
+    index.leaving(HOUR + DAY)
+    assert index.finished._kept.units[JOB_KEY].tier.worth == Worth.CHEAP
+
+
 # -- the budget
 
 
@@ -449,6 +472,16 @@ OLD = {"ended_ms": 1, "has_result": True}
         "held runs count as failures": ([unit("F", 70), unit("a", 25)], 6, "F"),
         "even if there is no other": ([unit("a", 25)], 80, "a"),
         "costly results go last": ([unit("a", 70, has_result=True), unit("F", 31)], 0, "F"),
+        "aged artifacts go first": (
+            [unit("a", 1, ended_ms=1, has_artifacts=True), unit("b", 70), unit("c", 30)],
+            0,
+            "a",
+        ),
+        "a costly unit keeps its rank beside the newest artifacts": (
+            [unit("a", 70, has_result=True, has_newest=True), unit("b", 31, has_newest=True)],
+            0,
+            "b",
+        ),
         "one overdue record may stay": ([unit("a", 1, **OLD), unit("b", 1)], 0, ""),
         "two are too many": ([unit("a1", 1, **OLD), unit("a2", 1, **OLD), unit("b", 1)], 0, "a1"),
         "a blob counts once for a name": (

@@ -31,12 +31,14 @@ from actors.model.resources import Resources
 from tests.support.tables import table
 from tests.unit.retention.records import (
     ATTEMPT,
+    BACKUP,
     COSTLY,
     DAY,
     END,
     HOUR,
     JOB,
     MODEL,
+    NIGHTLY,
     OTHER,
     OUTER,
     PC,
@@ -55,6 +57,7 @@ from tests.unit.retention.records import (
     job,
     keep,
     large_output,
+    last_success,
     left,
     level,
     node,
@@ -74,12 +77,52 @@ from tests.unit.retention.records import (
 CHEAP, TRAINED = job() | artifacts(), job(last=COSTLY) | artifacts()
 ALWAYS_UP = uptime(15 * 24)
 STEP = job(run=RUN) | artifacts()
+ON_TIME = policy(artifacts_ms=6 * DAY)
 LOST_SET = removed(PC)
 
 
 @table(
     {
-        "cheap work": (CHEAP, WEEK, Worth.CHEAP, Worth.EXPIRED),
+        "cheap work": (CHEAP, WEEK, Worth.CHEAP, Worth.AGED),
+        "it left no files": (CHEAP | artifacts(files=0), WEEK, Worth.CHEAP, Worth.EXPIRED),
+        "it has an admin's age": (
+            CHEAP | policy(artifacts_ms=DAY),
+            DAY,
+            Worth.CHEAP,
+            Worth.EXPIRED,
+        ),
+        "the last backup": (BACKUP, WEEK, Worth.PROMISED_CHEAP, Worth.PROMISED_CHEAP),
+        "it has a successor": (BACKUP | last_success(END + 1), WEEK, Worth.CHEAP, Worth.AGED),
+        "it has failed": (BACKUP | job("failed", cause=NIGHTLY), WEEK, Worth.CHEAP, Worth.AGED),
+        "its schedule is gone": (job(cause=NIGHTLY) | artifacts(), WEEK, Worth.CHEAP, Worth.AGED),
+        "its record is gone": (artifacts() | last_success(), WEEK, Worth.CHEAP, Worth.AGED),
+        "it is costly": (
+            BACKUP | job(cause=NIGHTLY, last=COSTLY),
+            WEEK,
+            Worth.PROMISED,
+            Worth.OVERDUE,
+        ),
+        "an admin's age ends the last backup": (
+            BACKUP | policy(artifacts_ms=DAY),
+            DAY,
+            Worth.CHEAP,
+            Worth.EXPIRED,
+        ),
+        "the last success of a pipeline": (
+            STEP
+            | run(of_run=OUTER, pipeline="inner")
+            | run(id_=OUTER, since_ms=END + 1)
+            | last_success(END + 1, keys.pipeline("nightly")),
+            WEEK,
+            Worth.PROMISED_CHEAP,
+            Worth.PROMISED_CHEAP,
+        ),
+        "its run failed at the same time": (
+            STEP | run("failed") | last_success(END, keys.pipeline("nightly")),
+            2 * WEEK,
+            Worth.PROMISED_CHEAP,
+            Worth.AGED,
+        ),
         "costly work": (TRAINED, WEEK, Worth.PROMISED, Worth.OVERDUE),
         "its job has gone": (artifacts(is_costly=True), WEEK, Worth.PROMISED, Worth.OVERDUE),
         "a cheap keep": (artifacts(keep_ms=DAY), DAY, Worth.PROMISED_CHEAP, Worth.EXPIRED),
@@ -92,8 +135,8 @@ LOST_SET = removed(PC)
             Worth.OVERDUE,
         ),
         "its only node was removed": (TRAINED | LOST_SET, WEEK, Worth.PROMISED, Worth.EXPIRED),
-        "a user keeps the job": (CHEAP | keep(END + 3 * WEEK), 3 * WEEK, Worth.KEPT, Worth.EXPIRED),
-        "its run has succeeded": (STEP | run(), WEEK, Worth.CHEAP, Worth.EXPIRED),
+        "a user keeps the job": (CHEAP | keep(END + 3 * WEEK), 3 * WEEK, Worth.KEPT, Worth.AGED),
+        "its run has succeeded": (STEP | run(), WEEK, Worth.CHEAP, Worth.AGED),
         "its run goes on": (STEP | run("running"), 9 * WEEK, Worth.NEEDED, Worth.NEEDED),
         "the run around its run goes on": (
             STEP | run(of_run=OUTER) | run("running", OUTER),
@@ -117,13 +160,13 @@ LOST_SET = removed(PC)
             STEP | run("failed"),
             2 * WEEK,
             Worth.PROMISED_CHEAP,
-            Worth.EXPIRED,
+            Worth.AGED,
         ),
         "the last failure counts": (
             STEP | run("failed") | run("failed", RERUN, reuses=(RUN,), since_ms=END + WEEK),
             3 * WEEK,
             Worth.PROMISED_CHEAP,
-            Worth.EXPIRED,
+            Worth.AGED,
         ),
         "a keep ends it all the same": (
             STEP | run("failed") | artifacts(keep_ms=DAY),
@@ -146,7 +189,7 @@ def test_the_worth_of_artifacts_before_and_after_their_date(records, age_ms, bef
 @table(
     {
         "the default age of costly work waits": (TRAINED, Worth.PROMISED),
-        "that of cheap work doesn't": (CHEAP, Worth.EXPIRED),
+        "that of cheap work doesn't": (CHEAP, Worth.AGED),
         "nor does a keep": (TRAINED | artifacts(keep_ms=DAY), Worth.EXPIRED),
         "a voter had a copy all the time": (
             TRAINED | file_set(PC, VOTER) | uptime(200, VOTER),
@@ -161,13 +204,17 @@ def test_artifacts_whose_node_was_off(records, worth):
 
 @table(
     {
-        "cheap work": (CHEAP, END + WEEK),
+        "cheap work stays while there is room": (CHEAP, None),
+        "an admin's age": (CHEAP | ON_TIME, END + 6 * DAY),
         "costly work stays while there is room": (TRAINED, None),
-        "a keep that ends early": (CHEAP | keep(END + DAY), END + WEEK),
-        "a keep that ends late": (CHEAP | keep(END + 3 * WEEK), END + 3 * WEEK),
-        "a keep without an end": (CHEAP | keep(), None),
-        "a run that has succeeded": (STEP | run("succeeded_with_warnings"), END + WEEK),
-        "a failed run holds them": (STEP | run("failed"), None),
+        "a keep that ends early": (CHEAP | ON_TIME | keep(END + DAY), END + 6 * DAY),
+        "a keep that ends late": (CHEAP | ON_TIME | keep(END + 3 * WEEK), END + 3 * WEEK),
+        "a keep without an end": (CHEAP | ON_TIME | keep(), None),
+        "a run that has succeeded": (
+            STEP | ON_TIME | run("succeeded_with_warnings"),
+            END + 6 * DAY,
+        ),
+        "a failed run holds them": (STEP | ON_TIME | run("failed"), None),
         "unless they have a keep": (STEP | run("failed") | artifacts(keep_ms=DAY), END + DAY),
         "an unfinished run holds even those": (
             STEP | run("running") | artifacts(keep_ms=DAY),
@@ -190,7 +237,7 @@ def test_when_artifacts_expire(records, due_ms):
 
 
 def test_artifacts_stay_if_one_of_their_runs_has_changed_since_the_reruns_were_read():
-    state = store(STEP | run(of_run=OUTER))
+    state = store(STEP | ON_TIME | run(of_run=OUTER))
     as_of = state.revision
     write(state, run(id_=OUTER))
     assert expire(state, RESULT, Reuses(), as_of, END + WEEK) is None
@@ -207,7 +254,9 @@ def test_the_deletion_of_artifacts_loses_against_a_change(change):
 @table(
     {
         "cheap artifacts go in silence": (CHEAP, DAY, None),
-        "unless their keep hasn't ended": (artifacts(keep_ms=2 * DAY), DAY, ("disk", True)),
+        "so do aged ones": (CHEAP, WEEK, None),
+        "but not the last backup": (BACKUP, WEEK, ("disk", True)),
+        "nor those whose keep hasn't ended": (artifacts(keep_ms=2 * DAY), DAY, ("disk", True)),
         "it has ended": (artifacts(keep_ms=DAY), DAY, None),
         "promised artifacts": (TRAINED, DAY, ("disk", True)),
         "overdue artifacts": (TRAINED, WEEK, ("disk", False)),
@@ -234,10 +283,10 @@ def many(worths):
     return store(records)
 
 
-def trimmed(state):
+def trimmed(state, age_ms=HOUR):
     """Apply the limit, and return the places of the records that went."""
     before = [key for key, _ in state.scan(keys.ARTIFACTS)]
-    for txn in filter(None, trimming(state, Reuses(), END + HOUR)):
+    for txn in filter(None, trimming(state, Reuses(), END + age_ms)):
         commit(state, txn)
     return [n for n, key in enumerate(before) if read(state, key) is None]
 
@@ -256,6 +305,18 @@ def trimmed(state):
 )
 def test_which_artifacts_go_at_the_limit(worths, going):
     assert trimmed(many(worths)) == going
+
+
+@pytest.mark.limits(AGED_RESULTS=2)
+@table(
+    {
+        "young ones don't count": ("ccc", HOUR, []),
+        "nor do costly or kept ones": ("cpkc", 2 * WEEK, []),
+        "the oldest goes": ("pccc", 2 * WEEK, [1]),
+    }
+)
+def test_which_aged_artifacts_go_at_their_limit(worths, age_ms, going):
+    assert trimmed(many(worths), age_ms) == going
 
 
 @pytest.mark.limits(RESULTS=100)
@@ -322,7 +383,14 @@ def told(gone):
         "its task is unknown": (job(artifacts=MODEL, tasks=2), WEEK, None, ""),
         "it was lost": (job(artifacts=MODEL, last=(ran(reason="node_lost"),)), WEEK, None, ""),
         "before their date": (WANTED, WEEK - 1, ("disk", WEEK - 1), "deleted early"),
-        "at their date": (WANTED, WEEK, ("age", WEEK), "only the results of costly work"),
+        "at their date": (WANTED, WEEK, ("disk", WEEK), "deleted after"),
+        "an admin's age for cheap work": (
+            WANTED | ON_TIME,
+            WEEK,
+            ("age", 6 * DAY),
+            "cluster's age",
+        ),
+        "costly work": (job(artifacts=MODEL, last=COSTLY), WEEK, ("age", WEEK), "cluster's age"),
         "an admin's age": (
             job(artifacts=MODEL, last=COSTLY) | policy(artifacts_ms=DAY),
             WEEK,
@@ -337,7 +405,7 @@ def told(gone):
             "its spec",
         ),
         "large values last as long as the job": (
-            CALL | WITH_VALUES,
+            CALL | WITH_VALUES | ON_TIME,
             9 * WEEK,
             ("age", 2 * WEEK),
             "",
@@ -623,8 +691,15 @@ LIMITS = (
     }
 )
 def test_which_limits_a_job_names(records, kind, stays_longer, named):
-    text = "; ".join(limits_on(store(records), kind, [PC], stays_longer=stays_longer))
+    text = "; ".join(
+        limits_on(store(records), kind, [PC], stays_longer=stays_longer, is_costly=True)
+    )
     assert [words for words in LIMITS if words in text] == named
+
+
+def test_cheap_artifacts_have_their_own_limit():
+    text = "; ".join(limits_on(store(), "artifacts", [PC], stays_longer=True, is_costly=False))
+    assert "aged artifacts" in text and "overdue results" not in text
 
 
 @table(

@@ -26,6 +26,7 @@ from actors.model.spec import Placement
 from actors.model.trigger import ServerJob, ServeSource
 from tests.support.tables import table
 from tests.unit.retention.records import (
+    BACKUP,
     CHECKPOINT,
     COSTLY,
     DAY,
@@ -53,6 +54,7 @@ from tests.unit.retention.records import (
     file_set,
     job,
     keep,
+    last_success,
     left,
     node,
     policy,
@@ -153,6 +155,11 @@ STEP = IN_RUN | artifacts()
         "artifacts with a keep go by age": (artifacts(keep_ms=DAY), NEVER),
         "costly artifacts": (TRAINED, WEEK),
         "so do costly ones": (TRAINED | artifacts(keep_ms=DAY), NEVER),
+        "the last backup": (BACKUP, NEVER),
+        "the last success of a pipeline": (
+            STEP | run() | last_success(END, keys.pipeline("nightly")),
+            NEVER,
+        ),
         "a kept job": (CHEAP | keep(), NEVER),
         "a kept step of a failed run": (STEP | run("failed") | keep(), NEVER),
         "a rerun can repeat a failed run's step": (STEP | run("failed"), WEEK),
@@ -205,6 +212,23 @@ def test_which_copy_goes_first(records, on, is_second_copy):
 def test_which_sets_are_no_results(records, on):
     room = DeletionRules(store(records), on, END + DAY)
     assert room.result(SET) is None and not room.is_old_input(SET)
+
+
+@table(
+    {
+        "after their date": (CHEAP, WEEK, True),
+        "before it": (CHEAP, DAY, False),
+        "a later job has left the same files": (
+            CHEAP | artifacts(keys.artifacts(OTHER, 0), created_ms=END + DAY),
+            WEEK,
+            False,
+        ),
+        "they are a cached result too": (CHEAP | IN_CACHE, WEEK, False),
+        "the last backup": (BACKUP, WEEK, False),
+    }
+)
+def test_which_sets_are_aged(records, age_ms, is_aged):
+    assert DeletionRules(store(records), PC, END + age_ms).is_aged(SET) is is_aged
 
 
 def test_a_set_has_the_worth_of_its_newest_costly_job():

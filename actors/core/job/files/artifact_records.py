@@ -5,7 +5,7 @@ Rules:
    attempt. A record refers to its file set.
 2. A record is deleted when it expires (`actors/core/retention/artifacts.py`) or its job is deleted.
    A record with a function's result lasts at least as long as finished jobs do.
-3. The record of costly work says so and has its job's name, because the job's record may go first.
+3. A record has its job's name and says if its work was costly, since the job's record may go first.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def keep_artifacts(
         expires_ms=now_ms + wanted.keep_ms,
         keeps_a_week=wanted.keeps_a_week,
         is_costly=is_marked,
-        name=work.job.name if is_marked else "",
+        name=work.job.name,
     )
     kept = gain(view, key, [record.set])
     gone = _deletion(view, [key])

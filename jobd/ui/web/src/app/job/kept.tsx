@@ -30,7 +30,9 @@ export function Retention({ job }: { job: JobDetail }) {
     facts[`${capitalized(kind)} kept`] = (
       <>
         {nodes.length > 0 && `on ${nodes.map(nodeName).join(", ")}, `}
-        {until ? (
+        {until && part.is_newest ? (
+          "until a later run succeeds, and then while there is room"
+        ) : until ? (
           <>
             {stays_longer ? "while there is room; the promise ends" : "to be deleted"}{" "}
             <Time at={until} />
