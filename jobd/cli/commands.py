@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import click
 
+from jobd.cli.destructive import refuse_empty_values
 from jobd.cli.local_paths import complete_paths
 from jobd.system.loading import permanent_imports
 
@@ -144,6 +145,7 @@ class Commands(UserDict[str, click.Command]):
             command: click.Command = getattr(import_module(module), attribute)
         _say_whole(command)
         complete_paths(command)
+        refuse_empty_values(command)
         _add_aliases(command)
         self.data[name] = command
         return command

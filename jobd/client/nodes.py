@@ -174,23 +174,29 @@ class NodeVerbs(Verbs[C]):
         self,
         node: str,
         *,
-        volumes: Sequence[str] = (),
-        images: Sequence[str] = (),
-        folders: Sequence[str] = (),
-        checkpoints: Sequence[str] = (),
-        caches: Sequence[str] = (),
+        volumes: Sequence[str] | None = None,
+        images: Sequence[str] | None = None,
+        folders: Sequence[str] | None = None,
+        checkpoints: Sequence[str] | None = None,
+        caches: Sequence[str] | None = None,
         build_cache: bool = False,
         dry_run: bool = False,
-    ) -> Operation[DiskReport]:
-        """Delete the named items on a node, or else all unused items that can be recreated.
+        even_if_kept: bool = False,
+    ) -> Flow[DiskReport]:
+        """Delete the named items on a node. Without any list, delete all that can be recreated.
 
-        The result lists the deleted `items`. Check its `problems` for items that had to stay.
+        The result lists the deleted `items`. Check its `problems` for items that had to stay, such
+        as the folders of a kept job. If your lists are empty, so is the result.
         """
-        names = {"volumes": volumes, "images": images, "folders": folders}
-        newer = {"checkpoints": checkpoints, "caches": caches}  # older nodes reject these fields
-        names |= {key: each for key, each in newer.items() if each}
-        asked = {**names, "build_cache": build_cache, "dry_run": dry_run}
-        return Ops.prune_node(node, body=json_of(asked)).into(DiskReport)
+        lists = {"volumes": volumes, "images": images, "folders": folders}
+        lists |= {"checkpoints": checkpoints, "caches": caches}
+        has_lists = any(names is not None for names in lists.values())
+        if has_lists and not (any(lists.values()) or build_cache):
+            return DiskReport([], [], 0, [])
+        flags = {"build_cache": build_cache, "dry_run": dry_run, "even_if_kept": even_if_kept}
+        asked = {key: value for key, value in (lists | flags).items() if value}
+        report: DiskReport = yield Ops.prune_node(node, body=json_of(asked)).into(DiskReport)
+        return report
 
     @verb
     def node_logs(

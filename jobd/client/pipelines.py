@@ -164,9 +164,12 @@ class Runs(Section[C]):
         return Ops.get_run_definition(_id(run)).into(RunDefinition)
 
     @verb
-    def delete(self, run: JobLike | RunBegun) -> Operation[None]:
-        """Delete a finished run with its jobs, logs and artifacts. Raises NotFound, Conflict."""
-        return Ops.delete_run(_id(run))
+    def delete(self, run: JobLike | RunBegun, *, even_if_kept: bool = False) -> Operation[None]:
+        """Delete a finished run with its jobs, logs and artifacts. Raises NotFound, Conflict.
+
+        If one of its jobs is kept, you need `even_if_kept`.
+        """
+        return Ops.delete_run(_id(run), even_if_kept=even_if_kept or None)
 
     @verb
     def answer(

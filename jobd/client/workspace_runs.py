@@ -198,9 +198,9 @@ def _left_behind_notice(local: LocalWorkspace, found: dict[str, Any]) -> Notice:
     return Notice(
         "workspace_left_behind",
         f"{_lost_mark_fact(found)}, whose files a new workspace lacks",
-        f"to return there, run `jobctl workspace delete {shlex.quote(local.as_typed)}` after this "
-        "run, and start the next run in a terminal; to give up the old files, run "
-        f"`jobctl workspace delete {found['id']}`",
+        f"to return there, run `jobctl workspace delete {shlex.quote(local.as_typed)} --all` "
+        "after this run, and start the next run in a terminal; to give up the old files, run "
+        f"`jobctl workspace delete {found['id']} --all`",
     )
 
 

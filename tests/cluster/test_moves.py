@@ -112,7 +112,7 @@ def test_a_workspace_waits_through_a_drain_and_moves_when_asked(home, tmp_path):
     assert home.cloud.ended(job)["state"] == "succeeded"
     assert {"rented", "pc", "words"} <= set(home.log(job))
     home.tell("pc", "uncordon")
-    jobctl("workspace", "delete", ".", code=0)
+    jobctl("workspace", "delete", ".", "--all", code=0)
     assert not any(any(node.data.glob("work/workspace-*")) for node in (home.pc, home.rented))
 
 
@@ -125,7 +125,7 @@ def test_an_evacuation_says_that_the_new_node_cannot_run_a_workspaces_jobs(home,
     assert re.search(r"moved the workspace .* to node \w+\n.*needs label cost=hourly", told)
     home.tell("rented", "uncordon")
     jobctl("run", "--workspace", ".", *hourly, "--node", "rented", "--", "cat", "model", code=0)
-    jobctl("workspace", "delete", ".", code=0)
+    jobctl("workspace", "delete", ".", "--all", code=0)
 
 
 def test_a_queued_run_fails_if_the_first_run_has_chosen_a_node_where_it_never_fits(home, tmp_path):
@@ -142,7 +142,7 @@ def test_a_queued_run_fails_if_the_first_run_has_chosen_a_node_where_it_never_fi
     assert "node pc, which can never run this job" in detail and "--node" in detail
     assert home.cloud.ended(later)["state"] == "succeeded"
     assert not any(home.rented.data.glob("work/workspace-*/files"))
-    Jobctl(home.cloud.data, tmp_path)("workspace", "delete", ".", code=0)
+    Jobctl(home.cloud.data, tmp_path)("workspace", "delete", ".", "--all", code=0)
 
 
 @pytest.mark.parametrize("restarts", [False, True])
@@ -164,7 +164,7 @@ def test_a_given_up_run_exits_before_the_next_run_enters_its_workspace(home, tmp
         home.rented.thaw()
     assert home.cloud.ended(second)["state"] == "succeeded"
     assert home.log(second)[-2:] == ["first", "second"]
-    Jobctl(home.cloud.data, tmp_path)("workspace", "delete", ".", code=0)
+    Jobctl(home.cloud.data, tmp_path)("workspace", "delete", ".", "--all", code=0)
 
 
 def test_no_path_is_deleted_under_a_given_up_run_that_is_still_saving(home, tmp_path):
@@ -201,7 +201,7 @@ def test_no_path_is_deleted_under_a_given_up_run_that_is_still_saving(home, tmp_
         (tmp_path / "go").touch()
     until(lambda: isinstance(outcome(), dict))
     assert any(home.rented.data.glob("work/workspace-*/files/copy"))
-    jobctl("workspace", "delete", ".", code=0)
+    jobctl("workspace", "delete", ".", "--all", code=0)
 
 
 def test_a_move_shows_its_progress(home):

@@ -39,6 +39,10 @@ class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     job_name: str = ""  # of artifacts and inputs, whose `name` is the id of their job
     usage: WorkspaceUsage | None = None  # of a workspace in which paths can be deleted
 
+    def is_of_kept_job(self, now_ms: int) -> bool:
+        """Return whether `jobctl job keep` protects the item."""
+        return self.result is not None and self.result.kept_until_ms > now_ms
+
 
 class UnmeasuredError(Exception):
     """The sizes of these items are unknown, but the items can still be deleted."""

@@ -57,7 +57,8 @@ def _checked(path: str) -> str:
     if not names:
         raise InvalidInput(
             f"the path {path!r} would be the whole workspace, so nothing was deleted",
-            remedy="Name the files or folders in it. To delete the whole workspace, give no path.",
+            remedy="Name the files or folders in it. To delete the whole workspace, run "
+            "`jobctl workspace delete DIR --all`.",
         )
     return "/".join(names)
 

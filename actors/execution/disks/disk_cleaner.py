@@ -76,7 +76,9 @@ class DiskCleaner:
         owners, problems = await _listed([*self._users, *self._manual])
         return Outcome(list(owners), problems)
 
-    async def prune(self, named: Collection[tuple[str, str]], *, dry_run: bool) -> Outcome:
+    async def prune(
+        self, named: Collection[tuple[str, str]], *, dry_run: bool, even_if_kept: bool = False
+    ) -> Outcome:
         """Delete the items with these kinds and names, or else all spare items that are unused."""
         owners, problems = await _listed([*self._users, *self._manual] if named else self._users)
         if named:
@@ -89,6 +91,11 @@ class DiskCleaner:
         for item in sorted(chosen, key=lambda item: item.kind == "files"):
             if item.kept_for:
                 problems.append(f"{item.kind} {item.name} is in use by {item.kept_for}")
+            elif item.is_of_kept_job(self._clock.now_ms()) and not even_if_kept:
+                problems.append(
+                    f"{item.kind} {item.name} belongs to a kept job; "
+                    "to delete it anyway, add --even-if-kept"
+                )
             elif not dry_run and (problem := await _delete(owners[item], item, item.size_bytes)):
                 problems.append(problem)
             else:

@@ -43,7 +43,9 @@ class NodeDisk(Protocol):
     async def report(self) -> DiskReport:
         """List the contents."""
 
-    async def prune(self, named: Collection[tuple[str, str]], *, dry_run: bool) -> DiskReport:
+    async def prune(
+        self, named: Collection[tuple[str, str]], *, dry_run: bool, even_if_kept: bool
+    ) -> DiskReport:
         """Delete the items with these kinds and names, or else the spare ones. Raises Busy."""
 
     async def delete_paths(self, asked: PathDeletion) -> DeletedPaths:

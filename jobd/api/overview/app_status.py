@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Iterable
-from typing import Any, Final
+from typing import Annotated, Any, Final
+
+from msgspec import Meta
 
 from actors.core.deploy.definitions import owned
 from actors.core.deploy.worker_starts import starts_of
@@ -54,7 +56,7 @@ class StatusQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tr
 class ChangeCallsQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """With `function`, only the calls of that function are affected."""
 
-    function: str | None = None
+    function: Annotated[str, Meta(min_length=1)] | None = None
 
 
 async def _unsettled_calls(call: Call[Any, Any]) -> AsyncIterator[tuple[str, str, Entry[Job]]]:

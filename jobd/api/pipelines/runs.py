@@ -11,6 +11,7 @@ from actors.model import keys
 from actors.model.run import RUN_TERMINAL, RunState, RunSummary
 from jobd.api.history.callers import own_run
 from jobd.api.history.past_runs import summary_of
+from jobd.api.jobs.job_deletion import DeletionQuery
 from jobd.api.pipelines.graph_svg import draw
 from jobd.api.pipelines.run_deletion import erase_run
 from jobd.api.pipelines.run_list import RunList, page_of_runs
@@ -90,7 +91,7 @@ def _detail(call: Call[Any, Any], run: RunSummary) -> RunDetail:
 @ROUTES.add(
     "DELETE", "/runs/{id}", "write", "Delete a finished run", status=204, errors=("conflict",)
 )
-async def delete_run(call: Call[ChangeQuery, None]) -> Reply:
+async def delete_run(call: Call[DeletionQuery, None]) -> Reply:
     """Delete a finished run and its sub-runs, with their jobs, logs, artifacts and history.
 
     If the request is interrupted, repeat it to delete the rest.

@@ -13,7 +13,7 @@ from jobd.api.views.disk_views import DiskItemView, DiskReport, DiskView
 
 
 def disk_report(
-    disks: Disks, items: list[DiskItem], problems: list[str], view: View | None = None
+    disks: Disks, items: list[DiskItem], problems: list[str], view: View, now_ms: int
 ) -> DiskReport:
     """Return the report on some items."""
     largest = sorted(items, key=lambda e: (-e.size_bytes, e.kind, e.name))[: limits.DISK_ITEMS]
@@ -30,18 +30,26 @@ def disk_report(
             for name, disk in (("data", disks.data), ("engine", disks.engine))
             if disk is not None
         ],
-        [_item_view(item, view) for item in largest],
+        [_item_view(item, view, now_ms) for item in largest],
         len(items) - len(largest),
         problems,
     )
 
 
-def _item_view(item: DiskItem, view: View | None) -> DiskItemView:
+def _item_view(item: DiskItem, view: View, now_ms: int) -> DiskItemView:
     used_at, user = stamp_or_none(item.used_ms), item.kept_for or None
     is_of_job = item.kind in ("artifacts", "checkpoint", "folder", "inputs")
-    job = view.get(keys.job(item.name)) if view is not None and is_of_job else None
+    job = view.get(keys.job(item.name)) if is_of_job else None
     job_name = display_name(job.record) if job else None
     advice = how_to_free(item.usage) if item.usage else None
     return DiskItemView(
-        item.kind, item.name, item.size_bytes, used_at, item.is_spare, user, job_name, advice
+        item.kind,
+        item.name,
+        item.size_bytes,
+        used_at,
+        item.is_spare,
+        user,
+        job_name,
+        advice,
+        item.is_of_kept_job(now_ms),
     )

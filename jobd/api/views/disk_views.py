@@ -26,6 +26,7 @@ class DiskItemView(msgspec.Struct, frozen=True):
     A `spare` item can be recreated. An item can't be deleted while it is `in_use_by` something.
     The `name` of a `checkpoint` or a `folder` is its job's id. `job_name` is null once the job has
     moved to the history. For a `workspace`, `how_to_free` says how to delete its largest paths.
+    An item `is_kept` if it belongs to a kept job.
     """
 
     kind: str
@@ -36,6 +37,7 @@ class DiskItemView(msgspec.Struct, frozen=True):
     in_use_by: str | None
     job_name: str | None = None
     how_to_free: str | None = None
+    is_kept: bool = False
 
 
 class DiskReport(msgspec.Struct, frozen=True):

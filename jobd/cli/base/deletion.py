@@ -1,13 +1,35 @@
-"""Report a deletion, and warn about the definitions that still name the deleted object."""
+"""Delete several jobs or runs, report a deletion, and name the definitions that it affects."""
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Callable, Iterable
+from typing import Any, Final
 
+import click
+
+from actors.errors import Conflict
 from jobd.cli.base.client import Client
-from jobd.cli.base.output import warn
+from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import say_changed
 from jobd.client.referrers import still_needed
+
+even_if_kept_option: Final = click.option(
+    "--even-if-kept", is_flag=True, help="Also delete what `jobctl job keep` protects."
+)
+
+
+def delete_each(ids: Iterable[str], delete: Callable[[str], None]) -> None:
+    """Delete jobs or runs, and skip those that the node refuses. Raises the last Conflict."""
+    refusals = []
+    for id_ in ids:
+        try:
+            delete(id_)
+        except Conflict as refusal:
+            refusals.append(refusal)
+    for earlier in refusals[:-1]:
+        note(f"jobctl: {earlier.message}")
+    if refusals:
+        raise refusals[-1]
 
 
 def note_deleted(client: Client, key: str) -> None:

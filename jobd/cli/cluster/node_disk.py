@@ -9,6 +9,7 @@ import click
 
 from actors.core.text.sizes import size_text
 from jobd.cli.base.complete import NODE
+from jobd.cli.base.deletion import even_if_kept_option
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import prose
 from jobd.cli.base.drawing.display import is_screen
@@ -83,6 +84,7 @@ def disk(session: Session, reference: str, form: str) -> None:
     help="Delete this cache of the jobs, such as home/huggingface.",
 )
 @click.option("--build-cache", is_flag=True, help="Delete Docker's unused build cache.")
+@even_if_kept_option
 @click.option("--dry-run", is_flag=True, help="Only show what would be deleted.")
 @output_option
 @pass_session
@@ -91,13 +93,11 @@ def prune(session: Session, /, reference: str, form: str, **asked: Any) -> None:
 
     By default, this deletes everything that is unused and can be recreated, such as pulled images,
     Python environments, spare copies of files, and the build cache if JobD has built an image. If
-    you name items, it deletes only those. The exit code is 1 if an item is missing, is in use, or
-    can't be deleted.
+    you name items, it deletes only those. The exit code is 1 if an item is missing, is in use,
+    belongs to a kept job, or can't be deleted.
     """
-    for key in ("checkpoints", "caches"):  # older nodes reject these fields
-        if not asked[key]:
-            del asked[key]
-    report = session.client.call(Ops.prune_node(node_id(session, reference), body=asked))
+    body = {key: value for key, value in asked.items() if value}
+    report = session.client.call(Ops.prune_node(node_id(session, reference), body=body))
     verb = "would delete" if asked["dry_run"] else "deleted"
     lines = [
         f"{verb} {item['kind']} {item['name']} ({size_text(item['size_bytes'])})"
@@ -140,4 +140,5 @@ def _deleted_with(item: dict[str, Any]) -> str:
     if (item["kind"], item["name"]) == ("cache", "build"):
         return "prune --build-cache"
     has_flag = item["kind"] in ("volume", "image", "folder", "checkpoint", "cache")
-    return f"prune --{item['kind']}" if has_flag else ""
+    even_if_kept = " --even-if-kept" if item.get("is_kept") else ""
+    return f"prune{even_if_kept} --{item['kind']}" if has_flag else ""

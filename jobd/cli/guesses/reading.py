@@ -4,25 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 import click
 
 from jobd.cli.commands import descend
-
-_DESTRUCTIVE_VERBS: Final = (
-    "cancel",
-    "delete",
-    "delete-group",
-    "demote",
-    "kill",
-    "prune",
-    "remove",
-    "replace",
-    "reset",
-    "revoke",
-    "skip",
-)
+from jobd.cli.destructive import DESTRUCTIVE_VERBS
 
 
 class Reading(NamedTuple):
@@ -78,7 +65,7 @@ class Reading(NamedTuple):
     @property
     def is_destructive(self) -> bool:
         """Whether the command ends work or removes data."""
-        return self.ctx.command.name in _DESTRUCTIVE_VERBS
+        return self.ctx.command.name in DESTRUCTIVE_VERBS
 
     @property
     def only_shows(self) -> bool:

@@ -14,7 +14,7 @@ from jobd.cli.base.drawing.details import prose, summary
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import short
-from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
+from jobd.cli.base.failure import NOT_FOUND, Failure
 from jobd.cli.base.health_columns import health_text
 from jobd.cli.base.output import (
     age,
@@ -275,10 +275,7 @@ def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
     whose delay hasn't passed.
     """
     for target in targets:
-        app, slash, function = target.name.partition("/")
-        if slash and not function:  # as after an unset variable
-            remedy = "Add a function's name, or remove the slash to cancel the whole backlog."
-            raise Failure(f"{target.name} names no function", remedy=remedy, exit_code=USAGE)
+        app, _, function = target.name.partition("/")
         request = Ops.cancel_app_calls(app, function=function or None, body={"reason": reason})
         done = session.client.call(request)
         cancelled, unfinished = done["cancelled"], done["unfinished"]

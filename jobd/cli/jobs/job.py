@@ -11,6 +11,7 @@ import click
 from actors.core.text.commits import commit_text
 from actors.errors import JobdError
 from jobd.cli.base.complete import JOB
+from jobd.cli.base.deletion import delete_each, even_if_kept_option
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.gpu_text import use_text
@@ -259,17 +260,22 @@ def why(session: Session, reference: str, form: str) -> None:
 
 @job.command()
 @click.argument("references", metavar="JOB…", type=JOB, nargs=-1, required=True)
+@even_if_kept_option
 @pass_session
-def delete(session: Session, references: tuple[str, ...]) -> None:
+def delete(session: Session, references: tuple[str, ...], even_if_kept: bool) -> None:
     """Delete finished jobs and their output.
 
     You can give a name if exactly one job has that name. If there are several, they are listed and
-    nothing is deleted.
+    nothing is deleted. Kept and unfinished jobs are skipped and named, and the command then fails.
     """
-    for reference, job_id in [(each, look_up(session, each, ONLY)) for each in references]:
-        session.client.call(Ops.delete_job(job_id))
+    typed = {look_up(session, reference, ONLY): reference for reference in references}
+
+    def delete_one(job_id: str) -> None:
+        session.client.call(Ops.delete_job(job_id, even_if_kept=even_if_kept or None))
         say_changed(f"job/{shown_id(job_id)}", "deleted")
-        mention_starter(session.client, session.listed.get(job_id), reference)
+        mention_starter(session.client, session.listed.get(job_id), typed[job_id])
+
+    delete_each(typed, delete_one)
 
 
 add_verbs(job, "job")

@@ -31,7 +31,7 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.since import SINCE
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.jobs.job_metrics import progress_text
-from jobd.cli.jobs.list_screen import jobs_layout, overview_lines, rows_that_fit
+from jobd.cli.jobs.list_screen import jobs_layout, kept_mark, overview_lines, rows_that_fit
 from jobd.cli.specs.job_options import TYPES
 from jobd.client.endpoints import Ops
 from jobd.client.lost_data import missing_history
@@ -59,7 +59,11 @@ _WIDE: Final[tuple[Column, ...]] = (
 
 def _optional(page: dict[str, Any]) -> list[Column]:
     """Return the columns that appear only if a job on the page has a value for them."""
-    columns: list[Column] = [("PROGRESS", progress_text), ("STATUS", beyond_state)]
+    columns: list[Column] = [
+        ("PROGRESS", progress_text),
+        ("KEPT", kept_mark),
+        ("STATUS", beyond_state),
+    ]
     return [(title, cell) for title, cell in columns if any(map(cell, page["items"]))]
 
 

@@ -25,7 +25,7 @@ def jobs_layout(session: Session, *, is_filtered: bool) -> Layout:
         columns=(
             ("ID", lambda job: short(_work(job)["id"])),
             ("NAME", lambda job: _name(job) or titles.of(job)),
-            ("STATE", _state),
+            ("STATE", lambda job: joined(_state(job), kept_mark(job))),
             ("NODE", lambda job: "" if job.get("last_run") else session.place_of(job)),
             ("AGE", lambda job: age(_work(job).get("created_at") or job["submitted_at"])),
             ("TOOK", lambda job: took(_work(job))),
@@ -74,6 +74,11 @@ def queue_layout(session: Session) -> Layout:
         shorten=("NAME", "STATUS"),
         empty="No jobs are running or waiting.",
     )
+
+
+def kept_mark(job: dict[str, Any]) -> str:
+    """Return the mark of a job that `jobctl job keep` protects, or ""."""
+    return "kept" if job.get("is_kept") and not _folded(job) else ""
 
 
 def _folded(job: dict[str, Any]) -> str:

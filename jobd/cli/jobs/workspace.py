@@ -69,12 +69,13 @@ ResourceCommands(workspace).add_list(
 @click.argument("which", metavar="DIR|ID")
 @click.argument("paths", metavar="[PATH]…", nargs=-1, callback=with_slashes)
 @click.option("--checkpoint", is_flag=True, help="Look for the PATHs in $JOBD_CHECKPOINT.")
-@click.option("--yes", is_flag=True, help="Don't ask for confirmation.")
+@click.option("--yes", is_flag=True, help="Delete the PATHs without asking.")
+@click.option("--all", "whole", is_flag=True, help="Delete the whole workspace without asking.")
 @pass_session
 def delete_workspace(
-    session: Session, which: str, paths: tuple[str, ...], checkpoint: bool, yes: bool
+    session: Session, which: str, paths: tuple[str, ...], checkpoint: bool, yes: bool, whole: bool
 ) -> None:
-    """Delete a workspace on its node, or only some PATHs in it.
+    """Delete some PATHs in a workspace, or the whole workspace, on its node.
 
     Name its local folder, such as `.`, or its id. Your local files and the artifacts of its jobs
     stay. If you delete the whole workspace of a folder, that folder's next run starts a new one.
@@ -82,15 +83,24 @@ def delete_workspace(
     Each PATH is a file or a folder, written from the top of the workspace. You can delete PATHs on
     a full disk and while runs are waiting, but not while a job is running in the workspace.
 
-    At a terminal, the command names the size and asks first.
+    At a terminal, the command names the size and asks first. Elsewhere, or with --yes, it deletes
+    the whole workspace only with --all, so that an empty list of PATHs deletes nothing.
     """
     from jobd.files.workspaces.local_workspace import LocalWorkspace
 
     if checkpoint and not paths:
         raise Failure("--checkpoint needs a PATH", exit_code=USAGE)
+    if whole and paths:
+        raise Failure("give either PATHs or --all", exit_code=USAGE)
+    asks = is_attended() and not (yes or whole)
+    if not (paths or whole or asks):
+        raise Failure(
+            "no PATH was given, so nothing was deleted",
+            remedy="Name the paths to delete, or add --all to delete the whole workspace.",
+            exit_code=USAGE,
+        )
     local = LocalWorkspace(Path() if is_id(which) else Path(which))
     workspace_id = which if is_id(which) else _id_of(local)
-    asks = is_attended() and not yes
     if paths:
         body = {"paths": paths, "checkpoint": checkpoint}
         _delete_paths(session.client, workspace_id, body, asks=asks)

@@ -47,7 +47,10 @@ def full_id(call: ToolCall, text: str, *kinds: str) -> str:
 
 def find(call: ToolCall, reference: str) -> Target:
     """Resolve an id, RUN/STEP or RUN/STEP/INDEX. Raises Failure."""
-    id_, _, name = reference.removeprefix("job/").removeprefix("run/").partition("/")
+    id_, slash, name = reference.removeprefix("job/").removeprefix("run/").partition("/")
+    if slash and not name:
+        remedy = "Add a step's name, or remove the slash if you mean the whole run."
+        raise Failure(f"{reference!r} names no step", remedy=remedy)
     id_ = full_id(call, id_, "run") if name else full_id(call, id_, "job", "run")
     if not name:
         # The likelier kind comes first, because a miss searches the history.

@@ -9,6 +9,7 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import RUN
+from jobd.cli.base.deletion import delete_each, even_if_kept_option
 from jobd.cli.base.drawing.display import coloured, is_screen
 from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.ending import shown_id
@@ -214,15 +215,20 @@ def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
 
 @runs.command()
 @click.argument("references", metavar="RUN…", type=RUN, nargs=-1, required=True)
+@even_if_kept_option
 @pass_session
-def delete(session: Session, references: tuple[str, ...]) -> None:
+def delete(session: Session, references: tuple[str, ...], even_if_kept: bool) -> None:
     """Delete finished runs with their jobs, logs and artifacts.
 
-    You can give a pipeline's name if it has exactly one run.
+    You can give a pipeline's name if it has exactly one run. Unfinished runs and those with a kept
+    job are skipped and named, and the command then fails.
     """
-    for run_id in [session.one_run(reference) for reference in references]:
-        session.client.call(Ops.delete_run(run_id))
+
+    def delete_one(run_id: str) -> None:
+        session.client.call(Ops.delete_run(run_id, even_if_kept=even_if_kept or None))
         say_changed(f"run/{shown_id(run_id)}", "deleted")
+
+    delete_each([session.one_run(reference) for reference in references], delete_one)
 
 
 @runs.command()

@@ -31,7 +31,7 @@ from actors.core.store.view import View
 from actors.core.supervisor.isolation import ISOLATED_HOME
 from actors.core.text.sizes import size_text
 from actors.errors import AskTimeout, Busy, ConfigError, JobdError
-from actors.execution.disks.disk_cleaner import DiskCleaner
+from actors.execution.disks.disk_cleaner import DiskCleaner, Outcome
 from actors.execution.disks.disk_watch import DiskWatch
 from actors.execution.disks.workspace_sizes import WorkspaceSizes
 from actors.execution.folder_service.workspace_paths import DeletedPaths, WorkspacePaths
@@ -244,14 +244,18 @@ class DiskSpace:
         """List the contents of the disks. Concurrent requests share one listing."""
         if not self._runs("listing"):
             self._tasks["listing"] = asyncio.ensure_future(self._cleaner.survey())
-        items, problems = await self._result_of("listing")
-        return disk_report(await asyncio.to_thread(self._measure), items, problems, self._view)
+        return await self._report_on(await self._result_of("listing"))
 
-    async def prune(self, named: Collection[tuple[str, str]], *, dry_run: bool) -> DiskReport:
+    async def prune(
+        self, named: Collection[tuple[str, str]], *, dry_run: bool, even_if_kept: bool = False
+    ) -> DiskReport:
         """Delete items, even if the client leaves meanwhile. Raises Busy, AskTimeout."""
-        prune = partial(self._cleaner.prune, named, dry_run=dry_run)
-        items, problems = await self._free("prune", prune, dry_run=dry_run)
-        return disk_report(await asyncio.to_thread(self._measure), items, problems, self._view)
+        prune = partial(self._cleaner.prune, named, dry_run=dry_run, even_if_kept=even_if_kept)
+        return await self._report_on(await self._free("prune", prune, dry_run=dry_run))
+
+    async def _report_on(self, outcome: Outcome) -> DiskReport:
+        disks = await asyncio.to_thread(self._measure)
+        return disk_report(disks, *outcome, self._view, self._host.clock.now_ms())
 
     async def delete_paths(self, asked: PathDeletion) -> DeletedPaths:
         """Delete paths in a workspace, even if the client leaves meanwhile. Raises JobdError."""

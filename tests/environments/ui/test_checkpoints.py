@@ -48,6 +48,33 @@ def test_a_job_shows_its_dates_and_can_be_kept(tab):
     tab.sees("while there is room; the promise ends")
 
 
+def test_a_kept_job_is_marked_and_goes_only_after_a_dialog_that_says_so(tab):
+    best, other = (failed_job(tab.node, name) for name in ("model-best", "model-other"))
+    tab.node.call("POST", f"/jobs/{best}/keep", {})
+    tab.log_in("/jobs?q=model-")
+    expect(tab.row("Kept")).to_contain_text("model-best")
+    tab.main.get_by_label("Select all").check()
+    tab.press("Delete 1 job")
+    expect(tab.dialog).to_contain_text("skips 1 kept job: model-best")
+    tab.confirm()
+    expect(tab.row("model-")).to_have_count(1)
+
+    tab.page.goto(f"/node?id={tab.node.job(best)['node']}&tab=disk")
+    row = tab.row("model-best").filter(has_text="Kept · checkpoint")
+    row.get_by_role("button", name="Delete").click()
+    expect(tab.dialog).to_contain_text("Its job is kept")
+    tab.confirm()
+    expect(tab.dialog).to_contain_text("Deleted")
+
+    tab.page.goto(f"/job?id={best}")
+    expect(tab.main.locator("header")).to_contain_text("Kept")
+    tab.press("Delete")
+    expect(tab.dialog).to_contain_text("This job is kept")
+    tab.confirm()
+    expect(tab.dialog).to_have_count(0)
+    assert not {best, other} & {job["id"] for job in tab.node.call("GET", "/jobs")["items"]}
+
+
 def test_a_job_resumes_with_a_changed_spec(tab):
     tab.log_in(f"/job?id={failed_job(tab.node, 'tune')}")
     tab.press("Resume with changes")

@@ -168,7 +168,7 @@ def test_queued_runs_get_their_own_files_and_wait_through_a_hold_and_a_crash(pro
     project.write(code="v3")
     third = project.submit("cat code >>seen")
     assert node.job(second)["sentence"].startswith("waiting for job train")
-    assert "has not finished" in project.jobctl("workspace", "delete", ".").err
+    assert "has not finished" in project.jobctl("workspace", "delete", ".", "--all").err
     project.jobctl("job", "hold", first, code=0)
     until(lambda: node.job(first)["state"] == "pending")
     node.kill()
@@ -229,7 +229,7 @@ def test_only_its_own_command_deletes_a_workspace(project, node):
     assert str(project.folder) in project.jobctl("workspace", "list", code=0).text
     project.run("test -e big")
     remote = project.remote
-    project.jobctl("workspace", "delete", ".", code=0)
+    project.jobctl("workspace", "delete", ".", "--all", code=0)
     assert not remote.parent.exists()
     assert "the workspace is new" in project.run("! test -e big").err
 
@@ -254,7 +254,7 @@ def test_a_copied_folder_is_refused_without_a_terminal(project, monkeypatch):
     monkeypatch.chdir(shutil.copytree(project.folder, project.folder.with_name("copy")))
     ran = project.run("true", code=None)
     assert ran.code and "moved or copied" in ran.err
-    assert project.jobctl("workspace", "delete", ".").code and project.remote.exists()
+    assert project.jobctl("workspace", "delete", ".", "--all").code and project.remote.exists()
 
 
 def test_a_workspace_outlasts_a_restore_that_has_never_heard_of_it(project, node, tmp_path):
@@ -280,9 +280,9 @@ def test_a_workspace_is_not_deleted_with_the_only_copy_of_a_jobs_artifacts(proje
     project.jobctl("job", "hold", held, code=0)
     until(lambda: node.job(held)["state"] == "pending")
     project.jobctl("cancel", held, code=0)
-    assert held in project.jobctl("workspace", "delete", ".", code=None).err
+    assert held in project.jobctl("workspace", "delete", ".", "--all", code=None).err
     project.run("true")
-    project.jobctl("workspace", "delete", ".", code=0)
+    project.jobctl("workspace", "delete", ".", "--all", code=0)
     project.jobctl("job", "download", held, code=0)
     assert Path("model").read_text() == "night\n"
     assert "workspace delete" not in project.jobctl("job", "retry", held).err
@@ -290,7 +290,7 @@ def test_a_workspace_is_not_deleted_with_the_only_copy_of_a_jobs_artifacts(proje
 
 def test_a_new_workspace_names_the_downloads_that_it_starts_with(project):
     project.run("mkdir out; echo 1 >out/epoch", "--get", "out")
-    project.jobctl("workspace", "delete", ".", code=0)
+    project.jobctl("workspace", "delete", ".", "--all", code=0)
     assert "an earlier download of out/epoch" in project.run("date >out/epoch", "--get", "out").err
 
 
@@ -366,7 +366,7 @@ def test_a_terminal_gets_the_present_size_and_a_question(project, monkeypatch):
         project.jobctl("workspace", "delete", ".", *paths, code=0)
         assert not gone.exists()
     project.run("true")
-    project.jobctl("workspace", "delete", ".", "--yes", code=0)
+    project.jobctl("workspace", "delete", ".", "--all", code=0)
 
 
 def test_any_job_reads_the_folder_without_the_secret_files_of_any_run(project, node, tmp_path):
@@ -388,7 +388,7 @@ def test_any_job_reads_the_folder_without_the_secret_files_of_any_run(project, n
     listed = project.jobctl("job", "files", first, "--folder", code=0)
     assert "begun" in listed.text and "later runs" in listed.err
     assert "later runs" not in project.jobctl("job", "files", later.id, "--folder", code=0).err
-    project.jobctl("workspace", "delete", ".", code=0)
+    project.jobctl("workspace", "delete", ".", "--all", code=0)
     assert "has been deleted" in project.jobctl("job", "files", first, "--folder").err
 
 

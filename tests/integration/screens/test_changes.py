@@ -35,7 +35,8 @@ def test_changes_to_a_job(node):
     on_terminal(node, f"wait --until running {blocker}")
     job, submitted = said(node, "run -d true")
     assert submitted.endswith(f"`jobctl logs -f {job}`")
-    for verb in ("hold", "release", "next", "update --priority 3", "cancel", "keep", "delete"):
+    steering = ("hold", "release", "next", "update --priority 3", "cancel")
+    for verb in (*steering, "keep", "delete --even-if-kept"):
         assert re.match(rf"✓ \w+ the job {job}\b", said(node, f"job {verb} {job}")[-1])
     assert re.match(rf"✓ .*job {blocker}\b", said(node, f"cancel {blocker}")[0])
 

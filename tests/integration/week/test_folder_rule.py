@@ -161,4 +161,4 @@ def test_only_a_workspace_or_a_resume_finds_the_files_of_an_earlier_run(case, no
     if case.folder == "workspace":
         assert (second.node == first.node) == (case.between != "evacuation")
         assert second.path == first.path or case.between == "evacuation"
-        jobctl("workspace", "delete", ".", code=0)
+        jobctl("workspace", "delete", ".", "--all", code=0)

@@ -100,7 +100,7 @@ class WorkspaceWeek:
             self.diary.append(f"-- {step}")
             getattr(self, step)()
         self._check_artifacts(self._random.choice(self._runs))
-        self._jobctl("workspace", "delete", ".", code=0)
+        self._jobctl("workspace", "delete", ".", "--all", code=0)
 
     # -- the owner's changes
 

@@ -250,6 +250,12 @@ async def retry_job(a: Node, b: Node) -> None:
 
 @case
 async def delete_job(a: Node, b: Node) -> None:
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    kept_id = await ended(a)
+    b.replica.catch_up()
+    await a.ask("keep_job", {}, id=kept_id)
+    with pytest.raises(Conflict, match="is kept"):
+        await b.ask("delete_job", id=kept_id)
     job_id = await ended(a)
     await b.ask("delete_job", id=job_id)
     assert seen(a, keys.job(job_id)) is None

@@ -213,9 +213,30 @@ def test_a_slow_prune_continues_and_excludes_another(tmp_path):
         asyncio.run(run(directory))
 
 
+def test_a_prune_skips_the_folder_of_a_kept_job_unless_it_says_otherwise(tmp_path):
+    best = result("folder", "best", 20, kept_until_ms=FOREVER_MS)
+    once_kept = result("folder", "old", kept_until_ms=1)
+    disk, named = Disk(500, best, once_kept), [("folder", "best"), ("folder", "old")]
+    deleted, (problem,) = disk.prune(*named)
+    assert deleted == [once_kept] and "folder best belongs to a kept job" in problem
+
+    async def run(directory):
+        disk.left += [once_kept, IMAGE]
+        host = SimpleNamespace(clock=SystemClock())
+        with closing(DiskSpace(host, State(), directory, [disk])) as space:
+            assert [item.name for item in (await space.report()).items if item.is_kept] == ["best"]
+            await space.prune(named, dry_run=False, even_if_kept=True)
+
+    with closing(NodeDirectory.open(tmp_path, new_id="n")) as directory:
+        asyncio.run(run(directory))
+    assert disk.left == [IMAGE]
+
+
 @pytest.mark.limits(DISK_ITEMS=2)
 def test_a_report_lists_the_largest_items_and_counts_the_rest():
-    report = disk_report(Disk(0).measure(), [item("volume", "v", n) for n in range(5)], [])
+    report = disk_report(
+        Disk(0).measure(), [item("volume", "v", n) for n in range(5)], [], State(), 0
+    )
     assert ([each.size_bytes for each in report.items], report.omitted) == ([4, 3], 3)
 
 

@@ -343,7 +343,7 @@ def test_the_kept_jobs_are_bounded(node) -> None:
     refused("KEEP_TASKS", partial(keep, node, node.submit(tasks=4))).advises("--undo")
     with reach("KEEPS", lambda n: keep(node, jobs[n])).remedy("delete that job"):
         node.pass_time(60)
-        node.call("DELETE", f"/jobs/{jobs[0]}")
+        node.call("DELETE", f"/jobs/{jobs[0]}?even_if_kept=true")
         node.pass_time(60)
 
 

@@ -9,7 +9,7 @@ from tests.unit.limits.reaching import reach
 @pytest.mark.limits(WORKSPACES=2)
 def test_workspaces(node) -> None:
     full = reach("WORKSPACES", lambda n: node.call("PUT", f"/workspaces/{make_id(1, n)}", {}))
-    with full.remedy("jobctl workspace delete"):
+    with full.remedy("jobctl workspace delete ID --all"):
         node.call("DELETE", f"/workspaces/{make_id(1, 0)}")
 
 

@@ -130,7 +130,7 @@ class NoDisk:
     async def report(self):
         return DiskReport([], [], 0, [])
 
-    async def prune(self, named, *, dry_run):
+    async def prune(self, named, *, dry_run, even_if_kept):
         return await self.report()
 
 

@@ -220,7 +220,7 @@ def test_a_removed_node_ends_the_wait_and_the_error_says_how_to_start_anew(it):
     assert it.workspace.node == NODE
     with pytest.raises(Conflict, match="removed") as refused:
         it.run()
-    assert "jobctl workspace delete" in refused.value.remedy
+    assert "jobctl workspace delete DIR --all" in refused.value.remedy
 
 
 def test_a_deletion_lasts_until_every_node_has_confirmed_it(it):

@@ -38,7 +38,8 @@ def find_workspace(view: View, workspace_id: str) -> Entry[Workspace]:
 
 def lost_files_remedy(view: View) -> str:
     """Return the remedy for a workspace whose files are gone, or hidden by a restore."""
-    anew = "to start anew without its files, run `jobctl workspace delete DIR` on its local folder"
+    line = "jobctl workspace delete DIR --all"
+    anew = f"to start anew without its files, run `{line}` on its local folder"
     nodes = (keys.last(key) for key, _ in view.scan(keys.SESSIONS))
     for node in nodes:
         if (former := former_of(view, node)) and former.clusters and not former.is_adopted:

@@ -42,7 +42,7 @@ def create(view: View, workspace_id: str, folder: str, now_ms: int) -> Txn | Non
     if max(len(live), view.count(keys.WORKSPACES) // 2) >= limits.WORKSPACES:
         raise Conflict(
             f"the cluster already has {limits.WORKSPACES} workspaces (WORKSPACES)",
-            remedy="Delete those that you no longer need, with `jobctl workspace delete`.",
+            remedy="Delete those that you no longer need, with `jobctl workspace delete ID --all`.",
         )
     return _written(workspace_id, None, Workspace(folder=folder, used_ms=now_ms), now_ms)
 

@@ -124,7 +124,7 @@ def isolation_refusal() -> Forbidden:
     return Forbidden(
         "an isolated run has had this workspace, so it accepts only isolated runs: its files may "
         "contain that run's code",
-        remedy="Add --isolated, or start anew with `jobctl workspace delete DIR`.",
+        remedy="Add --isolated, or start anew with `jobctl workspace delete DIR --all`.",
     )
 
 

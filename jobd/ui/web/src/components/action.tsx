@@ -332,10 +332,11 @@ interface DeleteProps {
   id?: string;
   title?: string;
   context?: ReactNode;
+  command?: Command;
 }
 
 /** Delete the object of this page, and go to its list. */
-export function Delete({ noun, name, id = name, title, context }: DeleteProps) {
+export function Delete({ noun, name, id = name, title, context, command }: DeleteProps) {
   return (
     <Action
       label="Delete"
@@ -349,7 +350,7 @@ export function Delete({ noun, name, id = name, title, context }: DeleteProps) {
         </>
       }
       scopes={["write"]}
-      command={() => remove(noun, id)}
+      command={() => command ?? remove(noun, id)}
       goTo={() => pageOfList(noun)}
     />
   );

@@ -4,6 +4,7 @@ import { Action, ButtonTo, Delete } from "@/components/action";
 import { History } from "@/components/events";
 import { Loaded } from "@/components/feedback";
 import { Follow } from "@/components/job/follow";
+import { KeptMark } from "@/components/job/kept-mark";
 import { Log } from "@/components/job/log";
 import { WhyItWaits } from "@/components/job/reasons";
 import { changesOf, hasCheckpoint, RunAgain, workspaceOf } from "@/components/job/run-again";
@@ -17,7 +18,7 @@ import { Elapsed, Id, Snippet, Time, useNodeName, Value } from "@/components/tex
 import { RecordsLink } from "@/components/topic/consumer";
 import { JobTrend } from "@/components/trend";
 import { hasPage, pageOf, pageOfComparison, pageOfGroup, useParams } from "@/lib/address";
-import { verb } from "@/lib/command";
+import { removeKept, verb } from "@/lib/command";
 import { bytes, displayName, duration, pairs, tally } from "@/lib/format";
 import { mapOf } from "@/lib/maps";
 import { useApi } from "@/lib/queries";
@@ -52,7 +53,16 @@ function Actions({ job }: { job: JobDetail }) {
           noun="job"
           name={name}
           id={id}
-          context={hasCheckpoint(job) && <p className="ask">This also deletes the checkpoint.</p>}
+          title={job.is_kept ? `Delete kept job ${name}` : undefined}
+          command={job.is_kept ? removeKept(id) : undefined}
+          context={
+            <>
+              {job.is_kept && (
+                <p className="ask">This job is kept. This deletes it anyway, with its files.</p>
+              )}
+              {hasCheckpoint(job) && <p className="ask">This also deletes the checkpoint.</p>}
+            </>
+          }
         />
       </RunAgain>
     );
@@ -184,6 +194,7 @@ export default function Job() {
           actions={<Actions job={job} />}
           summary={
             <>
+              <KeptMark job={job} />
               <JobState job={job} />
               {job.finished_at && (
                 <>

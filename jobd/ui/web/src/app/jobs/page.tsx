@@ -34,9 +34,21 @@ const STATES: JobView["state"][] = [
 const COMPARED_IDS = 50;
 const ROWS = 200;
 
+function Skipped({ kept }: { kept: JobView[] }) {
+  const names = kept.map((job) => `${displayName(job)} (${shortId(job.id)})`);
+  return (
+    <p className="ask">
+      This skips {count(kept.length, "kept job")}: {names.join(", ")}. To delete a kept job, open
+      its page.
+    </p>
+  );
+}
+
 function BulkActions({ jobs, onDone }: { jobs: JobView[]; onDone: () => void }) {
   const ended = jobs.filter((job) => job.finished_at);
   const open = jobs.filter((job) => !job.finished_at);
+  const kept = ended.filter((job) => job.is_kept);
+  const deletable = ended.filter((job) => !job.is_kept);
   const named = (title: string) => ({ label: title, title, onDone });
   return (
     <>
@@ -62,11 +74,12 @@ function BulkActions({ jobs, onDone }: { jobs: JobView[]; onDone: () => void }) 
             command={() => ended.map(({ id }) => verb("job", "retry", id))}
           />
           <Action
-            {...named(`Delete ${count(ended.length, "job")}`)}
+            {...named(`Delete ${count(deletable.length, "job")}`)}
             note={IRREVERSIBLE}
+            context={kept.length > 0 && <Skipped kept={kept} />}
             destructive
             scopes={["write"]}
-            command={() => ended.map(({ id }) => remove("job", id))}
+            command={() => deletable.map(({ id }) => remove("job", id))}
           />
         </>
       )}

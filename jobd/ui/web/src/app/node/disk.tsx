@@ -3,6 +3,7 @@
 import { Action, IRREVERSIBLE } from "@/components/action";
 import { Meter } from "@/components/chart";
 import { Empty, Loaded } from "@/components/feedback";
+import { KeptMark } from "@/components/job/kept-mark";
 import { Link, Linked } from "@/components/link";
 import { Facts } from "@/components/page";
 import { actionColumn, Table, timeColumn } from "@/components/table";
@@ -45,7 +46,7 @@ function Problems({ problems }: DiskReport) {
 }
 
 function DeleteItem({ node, item }: { node: string; item: DiskItemView }) {
-  const { kind, name, size_bytes, in_use_by } = item;
+  const { kind, name, size_bytes, in_use_by, is_kept } = item;
   const { text } = useItemName(item);
   if (in_use_by || !DELETED_BY_NAME.includes(kind)) return null;
   return (
@@ -54,10 +55,11 @@ function DeleteItem({ node, item }: { node: string; item: DiskItemView }) {
       destructive
       title={`Delete ${kind} ${text}`}
       note={kind === "checkpoint" ? "You won't be able to resume the job." : IRREVERSIBLE}
+      context={is_kept && <p className="ask">Its job is kept. This deletes the {kind} anyway.</p>}
       scopes={["admin"]}
       command={() => ({
-        ...verb("node", "prune", node, `--${kind}`, name),
-        ...json({ [`${kind}s`]: [name] }),
+        ...verb("node", "prune", node, `--${kind}`, name, ...(is_kept ? ["--even-if-kept"] : [])),
+        ...json({ [`${kind}s`]: [name], even_if_kept: is_kept || undefined }),
       })}
       report={(pruned: DiskReport) => (
         <>
@@ -84,7 +86,17 @@ function Contents({ node, report }: { node: string; report: DiskReport }) {
         keyOf={({ kind, name }) => `${kind}/${name}`}
         columns={[
           { title: "Name", cell: (item) => <ItemName item={item} /> },
-          { title: "Kind", width: 112, under: "Name", cell: (item) => item.kind },
+          {
+            title: "Kind",
+            width: 144,
+            under: "Name",
+            cell: (item) => (
+              <>
+                <KeptMark job={item} />
+                {item.kind}
+              </>
+            ),
+          },
           {
             title: "In use by",
             minor: true,

@@ -6,6 +6,7 @@ import type { JobRow, JobView, RunView } from "@/lib/schema";
 import { Empty } from "../feedback";
 import { Link } from "../link";
 import { State } from "../state";
+import { KeptMark } from "./kept-mark";
 import { jobCount, MapDuration, MapState, OfMap } from "./map";
 import { StateWithProgress } from "./progress";
 import { durationColumn, linkColumn, timeColumn, type Column } from "../table";
@@ -104,7 +105,15 @@ export function useJobColumns(mapOf?: MapOf): Column<JobView>[] {
       ...linkColumn<JobView>("Name", displayName, (job) => pageOf("job", job.id)),
       apiSort: "name",
     },
-    { title: "State", cell: (job) => <StateWithProgress job={job} /> },
+    {
+      title: "State",
+      cell: (job) => (
+        <>
+          <KeptMark job={job} />
+          <StateWithProgress job={job} />
+        </>
+      ),
+    },
     {
       title: "Pipeline",
       minor: true,
