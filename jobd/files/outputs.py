@@ -6,14 +6,14 @@ import os
 import stat
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from actors.errors import InvalidInput
 from actors.folders.packing import Found, is_folder, walk
 from jobd.files.choosing.ignore import IGNORED
 from jobd.files.choosing.selection import Selection
-from jobd.files.downloads.earlier_downloads import earlier_downloads, named_results
+from jobd.files.downloads.earlier_downloads import earlier_downloads
 from jobd.files.downloads.received import with_jobs
 from jobd.files.local_paths import artifact_paths, entries_with, jobs_in
 from jobd.files.output_folders import OutputFolders, output_folders
@@ -39,14 +39,7 @@ class Outputs(NamedTuple):
     folders: OutputFolders = OutputFolders()
     downloads: tuple[tuple[str, str], ...] = ()  # with their jobs; sending them is mentioned
     superseded: tuple[str, ...] = ()  # downloads that would mix with another job's artifacts
-    results: tuple[str, ...] = ()  # the existing paths that the artifacts name
     in_workspace: tuple[str, ...] = ()  # downloads from the workspace in which the job runs
-
-    def is_result(self, path: str) -> bool:
-        """Return whether a job's changes to a local file are among its artifacts."""
-        return path in dict(self.downloads) or any(
-            map(PurePosixPath(path).is_relative_to, self.results)
-        )
 
 
 def outputs_in(folder: Path, place: str, spec: dict[str, Any], earlier: EarlierJobs) -> Outputs:
@@ -60,8 +53,7 @@ def outputs_in(folder: Path, place: str, spec: dict[str, Any], earlier: EarlierJ
     if earlier.resumed:  # only the results of later jobs are new to it, and ids sort by time
         downloads = {path: job for path, job in downloads.items() if job > earlier.resumed}
     superseded = earlier_downloads(folder, incoming_artifacts(spec, earlier), place)
-    results = named_results(folder, artifacts, place)
-    return Outputs(folders, tuple(downloads.items()), tuple(superseded), tuple(results))
+    return Outputs(folders, tuple(downloads.items()), tuple(superseded))
 
 
 def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Selection:

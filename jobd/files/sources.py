@@ -9,10 +9,9 @@ from __future__ import annotations
 import os
 import posixpath
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path, PurePath
-from stat import S_ISLNK, S_ISREG
+from stat import S_ISLNK
 from typing import Any, Final, NamedTuple
 
 from actors.core.files.links import Links
@@ -51,8 +50,6 @@ from jobd.files.transfer import Progress, counting
 from jobd.notices import ignored_by
 
 _NO_JOBS: Final = EarlierJobs()
-_SQLITE: Final = b"SQLite format 3\0"
-_SQLITE_PAGE: Final = 512  # the smallest; a database consists of whole pages
 
 
 class Source(NamedTuple):
@@ -349,15 +346,6 @@ def _notices(
     if scripts := [file.path for file in programs if has_windows_line_ending(Path(file.source))]:
         text = "Linux can't execute scripts with Windows line endings (CR LF)"
         yield Notice("windows_line_endings", text, f"save these with LF: {some_of(scripts)}")
-    if source.name:  # a database that is sent by its name is meant to be a copy
-        return
-    databases = (file.path for file in selection.found if _is_sqlite(file))
-    if copies := [path for path in databases if not source.outputs.is_result(path)]:
-        text = (
-            f"jobs get a copy of the database {some_of(copies)}, so their writes won't reach yours"
-        )
-        remedy = f"use a database server, or leave the file out with {ignore_file}"
-        yield Notice("database_copied", text, remedy)
 
 
 def _check_links(found: list[Found], ignore_file: str) -> None:
@@ -370,10 +358,3 @@ def _check_links(found: list[Found], ignore_file: str) -> None:
                 remedy=f"Add the line `/{link.path}` to {ignore_file}. If the job needs the link's "
                 f"target, also name the link, as in `--send {link.path}`.",
             ) from None
-
-
-def _is_sqlite(file: Found) -> bool:
-    if file.stat.st_size and file.stat.st_size % _SQLITE_PAGE == 0 and S_ISREG(file.stat.st_mode):
-        with suppress(OSError), Path(file.source).open("rb") as opened:
-            return opened.read(len(_SQLITE)) == _SQLITE
-    return False

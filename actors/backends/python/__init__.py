@@ -9,10 +9,11 @@ import os
 import sys
 from typing import Final
 
-from actors.core.python.failures import FATAL
+from actors.core.python.failures import DISCARDED_CHANGES, FATAL
 
 READY: Final = "ready"  # the file that marks an environment as complete
-REASONS: Final = ("input", "output", FATAL)  # with which a job may fail, besides `exit`
+# With these reasons a job may fail, besides `exit`.
+REASONS: Final = ("input", "output", FATAL, DISCARDED_CHANGES)
 
 
 def hold_environment() -> None:

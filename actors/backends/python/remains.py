@@ -112,7 +112,7 @@ class Remains:
     def move_files(self, folder: str) -> bool:
         """Move a call's files to a folder, and return whether none is left."""
         try:
-            names = [name for name in self._entries() - self._own_entries if name[0] not in "._"]
+            names = [name for name in self._entries() - self._own_entries if not self._stays(name)]
             for name in names:
                 os.rename(f"{self._directory}/{name}", f"{folder}/{name}")  # noqa: PTH104
         except OSError:
@@ -121,6 +121,11 @@ class Remains:
             self._first_moved = ", ".join(sorted(names)[:_NAMED_FILES])
             note(f"later calls in this worker won't find {self._first_moved}; {_TO_KEEP_FILES}")
         return True
+
+    def _stays(self, name: str) -> bool:
+        """An open connection to one of the worker's databases needs SQLite's files beside it."""
+        database, _, suffix = name.rpartition("-")
+        return name[0] in "._" or (suffix in ("shm", "wal") and database in self._own_entries)
 
     def recall_moved_files(self) -> None:
         """Tell a failed call about files on which the worker's globals may rely."""

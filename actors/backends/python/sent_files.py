@@ -8,57 +8,75 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
-from actors.backends.reports.notice_lines import report
-from actors.core.python.durable import WARNING
-from actors.core.python.variables import DISCARDED
+from actors.core.python.failures import DISCARDED_CHANGES
+from actors.core.python.variables import GUARDED_FILES
 from actors.model.notice import Notice
 
+SQLITE_LOG: Final = "-wal"  # has a database's new rows for as long as a connection is open
+_DATABASES: Final = (".db", ".db3", ".sqlite", ".sqlite3")
 _NAMED: Final = 3
 
 
 class SentFiles:
-    """The files in the working directory. Create it before the job's code runs."""
+    """The files that `core/python/guarded_files.py` lists. Create it before the job's code runs."""
 
     def __init__(self) -> None:
-        self._versions: dict[str, object] = {}  # by absolute path
-        self._folders: list[str] = []
-        if DISCARDED not in os.environ:
-            return
-        self._folders.append(top := os.getcwd())  # noqa: PTH109 - pathlib is slow to import
-        datasets = {os.path.normpath(f"{top}/{each}") for each in json.loads(os.environ[DISCARDED])}
-        for folder in (each for each in self._folders if each not in datasets):
-            with suppress(OSError), os.scandir(folder) as entries:
-                for entry in entries:
-                    if entry.is_file(follow_symlinks=False):
-                        self._versions[entry.path] = _version(entry.path)
-                    elif entry.is_dir(follow_symlinks=False) and entry.name != "__pycache__":
-                        self._folders.append(entry.path)
+        self._top = os.getcwd()  # noqa: PTH109 - pathlib is slow to import
+        self._digests: dict[str, list[str]] = {}  # of the chunks, by absolute path
+        with suppress(OSError), open(GUARDED_FILES, "rb") as file:  # noqa: PTH123
+            os.unlink(GUARDED_FILES)  # noqa: PTH108
+            self._digests = {f"{self._top}/{path}": each for path, each in json.load(file).items()}
+        self._versions = {path: version_of(path) for path in self._digests}
+        self.changed: list[str] = []  # these have new contents
+        self.removed: list[str] = []
 
-    def report_changes(self) -> str:
-        """Report any changes since the last report, and return the phrase for the job's detail."""
-        if not self._versions:
-            return ""
-        now = {path: _version(path) for path in self._suspects()}
-        if not (changed := [path for path in now if now[path] != self._versions[path]]):
-            return ""
-        self._versions |= now
-        names = sorted(repr(path.removeprefix(f"{self._folders[0]}/")) for path in changed)
+    def check(self) -> Notice | None:
+        """Look for changes since the last check, and describe them."""
+        for path in self._suspects():
+            if (version := version_of(path)) != self._versions[path]:
+                self._versions[path] = version
+                if version is None:
+                    self.removed.append(path)
+                elif _log_bytes(path) or not _has_chunks(path, self._digests[path]):
+                    self.changed.append(path)
+        if not (paths := self.changed or self.removed):
+            return None
+        names = sorted(repr(path.removeprefix(f"{self._top}/")) for path in paths)
         more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
-        notice = Notice(
-            "discarded_changes",
+        return Notice(
+            DISCARDED_CHANGES,
             f"the function changed only a temporary copy of {', '.join(names[:_NAMED])}{more}",
-            "to keep changes, use `artifacts`",
+            "to keep changes, use `artifacts` or a database server",
         )
-        report(notice)
-        return f"{WARNING}{notice.message}"
 
     def _suspects(self) -> Iterable[str]:
         return self._versions
 
 
-def _version(path: str) -> object:
+def version_of(path: str) -> tuple[int, ...] | None:
+    """Return a file's inode, its size and other signs of a write, or None if it is gone."""
     try:
         status = os.lstat(path)
     except OSError:
         return None
-    return status.st_ino, status.st_size, status.st_mtime_ns
+    return status.st_ino, status.st_size, status.st_mtime_ns, _log_bytes(path)
+
+
+def _log_bytes(path: str) -> int:
+    """Return the size of a database's log, which stays empty as long as connections only read."""
+    if path.endswith(_DATABASES):
+        with suppress(OSError):
+            return os.lstat(path + SQLITE_LOG).st_size
+    return 0
+
+
+def _has_chunks(path: str, digests: list[str]) -> bool:
+    from actors.core.files.listing import digest_of  # few calls need these modules
+    from actors.limits import FILE_CHUNK_BYTES
+
+    if not os.path.isfile(path):  # noqa: PTH113 - reading a pipe would block
+        return False
+    with suppress(OSError), open(path, "rb") as file:  # noqa: PTH123
+        is_same = all(digest_of(file.read(FILE_CHUNK_BYTES)) == digest for digest in digests)
+        return is_same and not file.read(1)
+    return False

@@ -31,7 +31,9 @@ SECTIONS: Final = {
 CODES: Final = frozenset(code for section in SECTIONS.values() for code in section)
 RETIRED: Final[frozenset[str]] = frozenset(
     {
+        "database_copied",
         "discarded_files",
+        "files_left_in_worker",
         "mixed_downloads",
         "own_file_replaced",
         "workspace_keeps_download",

@@ -48,9 +48,9 @@ _PYTHON: Final = {
         "The project's own package couldn't be built. Its modules can be imported, but its "
         "commands and compiled extensions are missing."
     ),
-    "discarded_changes": "A function changed its copy of a sent file, and that copy is deleted.",
-    "files_left_in_worker": (
-        "A costly call wrote files into a sent folder of its reused worker, and they aren't kept."
+    "discarded_changes": (
+        "A function changed or removed its copy of a sent file. A call that changes the contents "
+        "fails, unless it ignores this code."
     ),
     "repeated_call": (
         "A durable function called a step or a server directly. JobD doesn't record such a call, "

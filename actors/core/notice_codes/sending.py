@@ -32,10 +32,6 @@ CODES: Final[dict[str, str]] = {
     "credentials_not_sent": (
         "A login, a token or a password in uv's settings stays on your machine."
     ),
-    "database_copied": (
-        "A folder that you send has an SQLite database, and the job's writes to its copy won't "
-        "return."
-    ),
     "dependency_not_installed": (
         "The job may lack packages that a local project or one of its extras requires."
     ),

@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterator
 from typing import Any, Final
 
 FATAL: Final = "fatal"  # the reason of a failure that the function has declared final
+DISCARDED_CHANGES: Final = "discarded_changes"  # a reason, and its code for `ignore`
 _RETRY_AFTER: Final = "retry_after_"  # with milliseconds; in a detail, digits may be masked
 _DAMAGE: Final = (
     r"(?i)(?<![a-z])(cu(da|blas|dnn|fft|rand|solver|sparse|tlass|py)|nccl|nvrtc|tensorrt|triton|xla)"

@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from actors.core.python.guarded_files import guards_files
 from actors.core.python.variables import (
     APP_SETTINGS,
     ARGUMENT_FILES,
@@ -79,6 +80,7 @@ def _settings(spec: JobSpec) -> dict[str, object]:
         "limits": spec.limits,
         "resources": (spec.resources, spec.gpu),
         "isolated": spec.isolated,
+        "ignore": bool(files) and guards_files(spec),  # or a call would see another's changes
     }
 
 

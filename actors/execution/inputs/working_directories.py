@@ -30,6 +30,7 @@ from actors.core.job.kept_files.artifacts import (
     runs_apart,
     works_in_job_folder,
 )
+from actors.core.python.guarded_files import with_guard_list
 from actors.core.supervisor.launch import Launch, Volume, Work
 from actors.core.supervisor.supervisor_protocol import WorkerFiles
 from actors.errors import Corrupt, JobdError, NotFound, ReadOnly, Unavailable
@@ -230,7 +231,9 @@ class WorkingDirectories:
         def write(parts: list[Part], worker: Worker) -> None:
             entries, read = lay_out(parts), partial(_read_chunk, parts, files, worker)
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
-            self.store.fill_for_worker(attempt, entries, spec.user, spec.umask, read, worker.check)
+            listed, read_all = with_guard_list(spec, entries, read)
+            user, umask = spec.user, spec.umask
+            self.store.fill_for_worker(attempt, listed, user, umask, read_all, worker.check)
 
         async def prepare() -> None:
             with ExitStack() as in_use:
@@ -276,7 +279,8 @@ class WorkingDirectories:
                 self.folders.store.admit(folder, by_path, spec.user, worker.check)
                 by_path = {}
             add = partial(self._complete_directory, spec, laid_out, worker)
-            self.store.fill(attempt, entries, spec.user, read, worker.check, add, by_path)
+            listed, read_all = with_guard_list(spec, entries, read)
+            self.store.fill(attempt, listed, spec.user, read_all, worker.check, add, by_path)
             return
         _repair_chunks(entries, parts, files, worker)
         self.store.describe(attempt, entries, secrets, spec.user, context)

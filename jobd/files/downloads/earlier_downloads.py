@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import posixpath
 from collections.abc import Container, Iterator, Sequence
-from contextlib import suppress
 from pathlib import Path
 
 from actors.core.files.patterns import Patterns
@@ -35,17 +34,6 @@ def named_folders(folder: Path, artifacts: Sequence[str], place: str = "") -> li
     """Return the subfolders that `artifacts` name or lead through, up to their first wildcard."""
     paths = _fixed_paths(artifacts, place)
     return [path for path in paths if os.path.isdir(folder / path)]  # noqa: PTH112 - never raises
-
-
-def named_results(folder: Path, artifacts: Sequence[str], place: str = "") -> list[str]:
-    """Return the paths that `artifacts` name as a whole, and the top entries that they match."""
-    if not artifacts:
-        return []
-    patterns = Patterns(artifacts)
-    paths = [path for path in _fixed_paths(artifacts, place) if os.path.lexists(folder / path)]
-    with suppress(OSError):  # packing the folder reports this
-        paths += sorted(entry.name for entry in folder.iterdir())
-    return [path for path in paths if patterns.covers(posixpath.join(place, path))]
 
 
 def _fixed_paths(artifacts: Sequence[str], place: str) -> Iterator[str]:

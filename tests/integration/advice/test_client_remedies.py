@@ -6,8 +6,6 @@
 from __future__ import annotations
 
 import re
-import sqlite3
-from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -65,13 +63,6 @@ def test_credentials_not_sent(reader, spec, follow):
     login = "{UV_INDEX_OWN_USERNAME: {secret: login}, UV_INDEX_OWN_PASSWORD: {secret: login}}"
     give = editing("UV_INDEX_NAME_USERNAME", "#", f"environment: {login}")
     follow(SUBMIT, give, editing("login out of the URL", "//me:hush@", "//", "pyproject.toml"))
-
-
-def test_database_copied(reader, follow):
-    reader.write({"a": ""})
-    with closing(sqlite3.connect("site.db")) as database:
-        database.execute("create table t (a)")
-    follow("jobctl run -d --send . -- true", writing(".jobdignore", {".jobdignore": "site.db"}))
 
 
 def test_link_target_not_sent(reader, follow):

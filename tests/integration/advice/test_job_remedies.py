@@ -389,12 +389,12 @@ def test_only_src_sent(reader, follow):
     follow(RUN, run_as_command)
 
 
-def test_discarded_changes(reader, follow):
+def test_discarded_changes(reader):
     spec = "name: change\ntype: python\nmodule: a.py\nfunction: run\nfiles: [sent]\n#"
     reader.write(
         {"a.py": "def run(): open('sent', 'w').write('new')", "sent": "", "job.yaml": spec}
     )
-    follow(RUN, editing("`artifacts`", "#", "artifacts: [sent]"))
+    reader.follow(RUN, editing("`artifacts`", "#", "artifacts: [sent]"))
     assert done(reader, "jobctl job download change --to got 2>/dev/null && cat got/sent") == "new"
 
 
@@ -538,11 +538,3 @@ def test_module_not_sent(reader, follow):
     reader.write({"tasks.py": tasks, "helper.py": "N = 5", ".gitignore": "helper.py"})
     step = writing("`!NAME` to a .jobdignore", {".jobdignore": "!helper.py"})
     assert "5\n" in follow(CALL, step).text
-
-
-def test_files_left_in_worker(reader, follow):
-    write = "open('data/model', 'w').write('weights')"
-    functions(reader, write, "files=['data'], reuse=True, checkpoint={}, name='writer'")
-    reader.write({"data/a": ""})
-    follow(CALL, editing("`artifacts`", "reuse=", "artifacts=['data/model'], reuse=", "tasks.py"))
-    done(reader, "jobctl job download writer --to got && grep weights got/data/model")

@@ -60,7 +60,8 @@ CASES = list(dict.fromkeys(crossed([case for case in _EVERY if case.is_accepted]
 
 def kept_by_last_release(case):
     is_new = case.sending in ("--workspace", "--build")
-    return not (is_new or case.is_exception or (case.has_worker and case.ending == "crashed"))
+    is_lost_in_worker = case.has_worker and (case.path != PATHS[0] or case.ending == "crashed")
+    return not (is_new or is_lost_in_worker)
 
 
 # The cases of each release on which the jobs run. The stage `seeds` upgrades from the last one.
@@ -185,10 +186,6 @@ def test_the_rule(homes, release, event, case, tmp_path, monkeypatch, capfdbinar
         raise job_id
     job = home.cloud.job(job_id)
     assert (job["state"] == "succeeded") == (case.ending == "succeeded"), home.cloud.logs(job_id)
-    if case.is_exception:
-        (warning,) = (each for each in job["notices"] if each["code"] == "files_left_in_worker")
-        assert case.path in warning["text"]
-        return
     monkeypatch.setenv("JOBD_DATA", str(home.cloud.data))
     client = CLIENTS[(CASES.index(case) + EVENTS.index(event)) % len(CLIENTS)]
     jobctl = InProcess(capfdbinary)

@@ -70,14 +70,7 @@ class Case(NamedTuple):
         return "reuse" in KINDS[self.kind] and self.cost != "resumable"
 
     @property
-    def is_exception(self):
-        return self.has_worker and self.path != PATHS[0]
-
-    @property
     def is_accepted(self):
-        # The worker gives that warning, so it must survive, and it has a real minute.
-        if self.is_exception and (self.ending == "crashed" or self.cost == "a minute"):
-            return False
         type_, is_function = KINDS[self.kind]["type"], "function" in KINDS[self.kind]
         is_resumable = self.cost == "resumable"
         sendings = {

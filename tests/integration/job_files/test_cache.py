@@ -104,6 +104,7 @@ def test_deleting_a_job_deletes_its_cached_result(node):
 def test_jobctl_downloads_the_files_of_a_hit_and_says_where_its_log_is(node, tmp_path):
     jobctl = Jobctl(node.data, tmp_path)
     flags = ("--name=copy", "--cache=1h", "--send=in", "--get=out", "--get=absent")
+    flags += ("--set=ignore=[unmatched_artifacts]",)
     for text in "aba":
         (tmp_path / "in").write_text(text)
         jobctl("run", *flags, "--", "cp", "in", "out", code=0)

@@ -40,7 +40,7 @@ def run() -> Traced:
 """
 JOBS = {
     "broken_registration": script("jobd.register({name: 'broken', function: 'f', events: 'no'})"),
-    "discarded_changes": function("def run(): open('sent', 'w').write('new')", files=["sent"]),
+    "discarded_changes": function("def run(): __import__('os').remove('sent')", files=["sent"]),
     "doubtful_registration": script(
         "jobd.register({name: 'doubtful', function: 'f', events: 'jobd:no'}); function f() {}"
     ),
@@ -62,7 +62,6 @@ OWN_TESTS = {
     "dependencies_skipped": "integration/python/test_later_installations.py",
     "files_left_in_container": "integration/containers/test_like_docker_cp.py",
     "files_left_in_pool": "unit/pool_runner/test_runner.py",
-    "files_left_in_worker": "integration/containers/test_costly_files.py",
     "finished_registration": "integration/scripts/test_register.py",
     "hidden_sent_files": "integration/containers/test_directories.py",
     "ignored_shebang": "unit/spec/test_shebang.py",
@@ -124,7 +123,7 @@ def test_a_job_has_its_notice_and_jobctl_prints_it_once(node, run, code):
     assert printed.count("warning") == printed.count(f"[{code}]") == 1, printed
 
 
-@pytest.mark.parametrize("code", ["lossy_json", "discarded_changes"])
+@pytest.mark.parametrize("code", ["lossy_json"])
 def test_ignore_silences_the_log_too(run, code):
     printed, job = run(JOBS[code] | {"ignore": [code]})
     assert listed(job) == [(code, True)]

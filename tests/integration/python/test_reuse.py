@@ -5,7 +5,8 @@ from __future__ import annotations
 import copy
 import os
 import signal
-from contextlib import suppress
+import sqlite3
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,8 @@ import pytest
 import jobd
 from actors.backends.job_supervisor.commands.cgroup import Cgroups
 from jobd.client import Client
+from tests.integration.isolation.conftest import need_isolation
+from tests.integration.job_files.conftest import kept_files, upload
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.integration.python import workflows
 from tests.integration.python.jobs import log_of, submit_code
@@ -337,32 +340,68 @@ def test_durable_functions_their_children_and_maps_run_in_workers(client):
 
 
 @pytest.mark.parametrize("reuse", [False, True])
-def test_a_change_to_a_sent_file_gets_a_warning(client, tmp_path, caplog, reuse):
-    for name in "abc":
-        (tmp_path / name).write_text("old")
-    spec = {"name": "a", "type": "python", "function": "run", "code": _EVALUATES, "reuse": reuse}
-    spec["files"] = [{"source": str(tmp_path), "target": "data"}]
+def test_a_change_to_a_sent_file_fails_and_no_later_call_sees_it(calls, node, reuse):
+    calls.keys |= {"reuse": reuse, "retry": {"max_attempts": 3}}
+    calls.keys["files"] = [upload(node, dict.fromkeys(["data/a", "data/b", "data/c"], b"old"))]
 
-    def warning(text, **keys):
-        caplog.clear()
-        with suppress(jobd.JobFailed):
-            jobd.Call(client.submit(spec | keys | {"input": {"text": text}}), client).result(60)
-        return caplog.text
+    def failure(text, **keys):
+        job = calls.job(text, **keys)
+        assert (job["reason"], job["attempt"]) == ("discarded_changes", 1), job
+        assert "ignore: [discarded_changes]" in job["detail"]
+        assert calls.value("open('data/a').read() + open('data/b').read()") == "oldold"
+        return job
 
     append = "open('data/a', 'a').write('new')"
-    assert "copy of 'data/a';" in warning(f"{append}, os.chdir('/')")
-    assert "copy of 'data/b', 'data/c';" in warning("os.system('sed -i s/o/O/ data/b; rm data/c')")
-    warning(f"{append} / 0")
-    assert not warning("open('data/a', 'r+').read(), open('data/new', 'w').write('new')")
-    assert not warning(append, artifacts=["data"])
-    assert "copy of 'data/a', 'data/b'" in warning("os.rename('data', '.moved')")
+    changed = failure(f"{append}, os.chdir('/')")
+    assert "copy of 'data/a';" in changed["detail"]
+    assert kept_files(node, changed["id"], "path=data/a") == {"data/a": b"oldnew"}
+    assert "copy of 'data/b';" in failure("os.system('sed -i s/o/O/ data/b')")["detail"]
+    failure(append, artifacts=["data/b"])
+    assert calls.job(f"{append} / 0", retry={"max_attempts": 1})["reason"] == "exit"
+    assert calls.value("os.system('touch data/a; sed -i s/x/y/ data/b'), os.listdir()")[1] == [
+        "data"
+    ]
+    assert calls.value(append, artifacts=["data"]) == 3
+    assert calls.value(append, ignore=["discarded_changes"]) == 3
+    assert "copy of 'data/a', 'data/b'" in calls.log("os.rename('data', '.moved')")
+    assert calls.value("open('data/a').read()") == "old"
 
 
-def test_a_map_warns_once_of_changed_files(client, tmp_path, caplog):
+@pytest.mark.parametrize("mode", ["delete", "wal"])
+def test_a_call_may_read_a_sent_database_but_not_write_to_it(calls, node, tmp_path, mode):
+    with closing(sqlite3.connect(tmp_path / "shop.db")) as database:
+        database.executescript(f"pragma journal_mode={mode}; create table t (a)")
+    calls.keys["files"] = [upload(node, {"shop.db": (tmp_path / "shop.db").read_bytes()})]
+    connect = "__import__('sqlite3').connect('shop.db', isolation_level=None)"
+    execute = f"(KEPT or KEPT.append({connect}) or KEPT)[0].execute"
+    count = f"{execute}('select count(*) from t').fetchone()[0], os.getpid()"
+    insert = f"{execute}('insert into t values (1)') and 0"
+    rows, pid = calls.value(count)
+    assert calls.value(count) == [rows, pid]
+    assert calls.job(insert)["reason"] == "discarded_changes"
+    assert calls.value(count)[0] == rows == 0
+
+
+@pytest.mark.parametrize("isolated", [False, True])
+def test_the_files_that_a_call_leaves_in_its_worker_outlive_the_worker(calls, node, isolated):
+    if isolated:
+        need_isolation()
+    calls.keys |= {"files": [upload(node, {"out/sent": b"old"})], "isolated": isolated}
+    first = calls.job("os.system('mkdir out/new; echo 1 >out/new/1.pdf; echo 2 >_state')")
+    second = calls.job("os.system('cat out/new/1.pdf _state >out/new/2.pdf')")
+    idle = calls.job("0")
+    crash = calls.job("os.system('echo 3 >out/3.pdf'), os.abort()")
+    assert kept_files(node, first["id"]) == {"out/new/1.pdf": b"1\n", "_state": b"2\n"}
+    assert kept_files(node, second["id"]) == {"out/new/2.pdf": b"1\n2\n"}
+    assert kept_files(node, crash["id"], "path=out/3.pdf") == {"out/3.pdf": b"3\n"}
+    assert not node.call("GET", f"/jobs/{idle['id']}/folders")["items"]
+
+
+def test_a_map_that_changes_a_sent_file_fails(client, tmp_path):
     (notes := tmp_path / "notes").touch()
     files = [{"source": str(notes), "target": "notes"}]
-    list(workflows.append.options(client=client, files=files).map("abc"))
-    assert caplog.text.count("copy of 'notes'") == 1
+    with pytest.raises(jobd.JobFailed, match="copy of 'notes'"):
+        list(workflows.append.options(client=client, files=files).map("abc"))
 
 
 def test_a_worker_does_not_outlive_the_variables_of_its_node(tmp_path):

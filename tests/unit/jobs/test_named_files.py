@@ -16,7 +16,7 @@ from actors.core.job.files.lost_inputs import check_inputs
 from actors.core.job.files.output_records import may_record, record_output
 from actors.core.job.files.value_files import may_have_result_files, with_value_folders
 from actors.core.python.tags import FILE, VALUES_SCHEMA
-from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, DISCARDED, RESULTS, SMALL_OUTPUT
+from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULTS, SMALL_OUTPUT
 from actors.core.store.txn import Txn
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import ExitRecord
@@ -38,7 +38,6 @@ from tests.unit.retention.records import (
     OTHER,
     OTHER_SET,
     PC,
-    RESUMABLE,
     RUN,
     SENT,
     SET,
@@ -240,10 +239,7 @@ IN_POOL, WITH_ARGUMENTS = Placement(pool="ray"), (FileSource(set=SET, target=ARG
         "a cached result": (job(cache=Cache(1)) | level(VALUES_SCHEMA), {RESULTS, SMALL_OUTPUT}),
         "a checked result": (job(output_schema={}), {RESULTS, SMALL_OUTPUT}),
         "a replayed result": (job(parent=OTHER), {RESULTS, SMALL_OUTPUT}),
-        "large arguments": (job(files=WITH_ARGUMENTS), {RESULTS, ARGUMENTS, DISCARDED}),
-        "its written files are collected": (job(files=SENT, artifacts=MODEL), {RESULTS}),
-        "or stay in its cwd": (job(files=SENT, cwd="/srv"), {RESULTS}),
-        "or in its job folder": (job(files=SENT, checkpoint=RESUMABLE), {RESULTS}),
+        "large arguments": (job(files=WITH_ARGUMENTS), {RESULTS, ARGUMENTS}),
         "a pool's worker chooses the folders": (
             job(placement=IN_POOL, parent=OTHER),
             {SMALL_OUTPUT},

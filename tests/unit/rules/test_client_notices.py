@@ -124,7 +124,6 @@ ROWS = {
     "credentials_not_sent": Sent(
         {PYPROJECT: f"{ABOUT}[tool.uv]\nindex-url = 'https://me:hush@example.com'"}, PROJECT
     ),
-    "database_copied": Sent({"site.db": database}, FOLDER),
     "dependency_not_installed": Sent({PYPROJECT: ABOUT}, PROJECT | {"extras": ["gpu"]}),
     "edited_files": Scene(BOTH, has_spec=True),
     "extras_not_chosen": Sent(

@@ -319,6 +319,8 @@ class Process:
             return ""
         if launch.python is None:
             return left_directory(self.attempt.directory)
+        if launch.python.code is None:  # its module is among its worker's files
+            return left_directory(self.attempt.directory)
         written_by_runner = (launch.python.module.partition("/")[0], "__pycache__")
         return left_directory(self.attempt.directory, written_by_runner)
 

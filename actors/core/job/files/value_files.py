@@ -6,7 +6,6 @@ the files. Such a result therefore keeps all data in its output.
 
 from __future__ import annotations
 
-import msgspec
 from msgspec.structs import replace
 
 from actors.core.files.work_port import FILES
@@ -15,7 +14,6 @@ from actors.core.python.tags import FILE, VALUES_SCHEMA
 from actors.core.python.variables import (
     ARGUMENT_FILES,
     ARGUMENTS,
-    DISCARDED,
     RESULT_FILES,
     RESULTS,
     SMALL_OUTPUT,
@@ -45,8 +43,6 @@ def with_value_folders(launch: Launch, view: View, spec: JobSpec, job: Job, top:
         return replace(launch, environment=launch.environment | variables, pool=InPool(results=top))
     if any(each.target == ARGUMENT_FILES for each in spec.files):
         variables[ARGUMENTS] = f"{top}/{ARGUMENT_FILES}"
-    if spec.files and spec.artifacts is None and not (spec.cwd or spec.is_resumable):
-        variables[DISCARDED] = msgspec.json.encode([e.folder for e in spec.datasets]).decode()
     if has_files:
         variables[RESULTS] = f"{top}/{FILES}/{RESULT_FILES}"
     if launch.isolation is not None:

@@ -11,7 +11,7 @@ from typing import Final
 
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
 from actors.core.python.durable import REPLAY
-from actors.core.python.failures import FATAL
+from actors.core.python.failures import DISCARDED_CHANGES, FATAL
 from actors.model.spec import Retry
 
 # the word of `retry_on` that covers a reason; every other reason is covered by `failed`
@@ -37,6 +37,7 @@ _NEVER: Final = frozenset(
         "import",
         REPLAY,
         FATAL,
+        DISCARDED_CHANGES,
         CHECKPOINT_GONE,
     )
 )
