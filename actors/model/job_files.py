@@ -16,6 +16,7 @@ from actors.model.key_facts import Requires
 # Stands for the cluster's retention, unless `keeps_a_week` says that a spec asked for this age.
 # That mark needs no new schema: while a node could drop it, the cluster's retention is a week.
 KEEP_MS: Final = 7 * 24 * 3600 * 1000
+CHANGES_SCHEMA: Final = 13
 _COMMIT: Final = re.compile("[0-9a-f]{40}")
 _FIELDS_OF_6: Final = 11
 
@@ -89,6 +90,13 @@ class Upload(msgspec.Struct, frozen=True, array_like=True):
     has_variables: Annotated[bool, Requires(10)] = False  # earlier releases take `to` literally
 
 
+class Changes(msgspec.Struct, frozen=True, array_like=True):
+    """A path in a container whose new and changed files are artifacts, and where they arrive."""
+
+    path: str
+    to: str
+
+
 class Artifacts(msgspec.Struct, frozen=True, array_like=True):
     """The patterns of the files to collect after an attempt, and how long to keep them."""
 
@@ -96,6 +104,11 @@ class Artifacts(msgspec.Struct, frozen=True, array_like=True):
     keep_ms: int = KEEP_MS
     uploads: tuple[Upload, ...] = ()  # each of their paths is also in `paths`
     keeps_a_week: bool = False
+    changes: Annotated[tuple[Changes, ...], Requires(CHANGES_SCHEMA)] = ()  # there may be none
+
+    def cache_part(self) -> object:
+        """Return what can affect a result. An unused `changes` leaves older cache keys valid."""
+        return (self.paths, self.uploads, *self.changes)
 
     @property
     def has_absolute_paths(self) -> bool:

@@ -253,7 +253,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         Requires(5),
         Requires(5, "files", job_type="container"),
         Requires(10, when=attrgetter("has_absolute_paths")),
-        CachePart("artifacts", attrgetter("paths", "uploads")),
+        CachePart("artifacts", Artifacts.cache_part),
     ] = None
     # of a job that a request to a server has started
     server: Annotated[ServerJob | None, Requires(6), UNCACHED] = None

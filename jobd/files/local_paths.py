@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from actors.core.text.artifact_paths import as_collected
@@ -88,6 +88,13 @@ def artifact_paths(job: dict[str, Any]) -> list[str]:
     if not isinstance(paths, list | tuple):
         return []
     return [as_collected(path) for path in paths if isinstance(path, str)]
+
+
+def changes_of(job: Mapping[str, Any]) -> dict[str, str]:
+    """Return where the changes to a valid spec's relative volumes arrive, by their targets."""
+    given = job.get("artifacts")
+    changes = given.get("changes", ()) if isinstance(given, dict) else ()
+    return {each["path"]: each["to"] for each in changes}
 
 
 def entries_with(key: str, job: dict[str, Any]) -> list[dict[str, Any]]:

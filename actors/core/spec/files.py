@@ -34,7 +34,7 @@ from actors.core.text.script_files import WAYS_TO_A_FILE
 from actors.errors import InvalidInput
 from actors.limits import ARTIFACT_PATTERNS, FILE_SOURCES, TASKS
 from actors.model.ids import ID_RE, NAME_RE
-from actors.model.job_files import KEEP_MS, Artifacts, FileSource, Upload
+from actors.model.job_files import KEEP_MS, Artifacts, Changes, FileSource, Upload
 
 _PATH_CHARS: Final = 256
 _NO_PARENT: Final = r"(?!(.*/)?\.\.(/|$))"
@@ -170,18 +170,30 @@ _UPLOAD: Final = {
         "`$JOBD_DATE` and `$JOBD_JOB_ID`",
     ),
 }
-_PATTERNS: Final = list_of(
-    either(
-        "a path, or {path, to}", {str: _ANY_PATH, dict: record(_UPLOAD, upload_of, ("path", "to"))}
-    ),
-    1,
-    ARTIFACT_PATTERNS,
+_PATTERN: Final = either(
+    "a path, or {path, to}", {str: _ANY_PATH, dict: record(_UPLOAD, upload_of, ("path", "to"))}
 )
+_PATTERNS: Final = list_of(_PATTERN, 1, ARTIFACT_PATTERNS)
+_CHANGES: Final = {
+    "path": Field(
+        "path",
+        text(rf"{_NO_PARENT}/.*[^/.].*", "an absolute path without `..`", most=_PATH_CHARS),
+        "a file or folder in the container",
+    ),
+    "to": Field("to", _RELATIVE, "its path in a download"),
+}
 _ARTIFACTS: Final = {
     "paths": Field(
         "paths",
-        _PATTERNS,
+        list_of(_PATTERN, most=ARTIFACT_PATTERNS),
         "files, folders or glob patterns in the working directory; in a container, also absolute",
+    ),
+    "changes": Field(
+        "changes",
+        list_of(record(_CHANGES, Changes, ("path", "to")), most=FILE_SOURCES),
+        "the paths in a container whose new and changed files are artifacts too; `jobctl` adds "
+        "one for each writable relative volume",
+        "[]",
     ),
     **durations(
         "keep",
@@ -192,7 +204,11 @@ _ARTIFACTS: Final = {
 }
 
 
-def _artifacts(paths: tuple[str | Upload | None, ...], keep_ms: int | None = None) -> Artifacts:
+def _artifacts(
+    paths: tuple[str | Upload | None, ...],
+    keep_ms: int | None = None,
+    changes: tuple[Changes, ...] = (),
+) -> Artifacts:
     """Return the normal form, which has each pattern once, and the uploads in the same order."""
     patterns = dict.fromkeys(each.path if isinstance(each, Upload) else each for each in paths)
     uploads = [each for each in dict.fromkeys(paths) if isinstance(each, Upload)]
@@ -202,7 +218,17 @@ def _artifacts(paths: tuple[str | Upload | None, ...], keep_ms: int | None = Non
         KEEP_MS if keep_ms is None else keep_ms,
         tuple(ordered),
         keeps_a_week=keep_ms == KEEP_MS,
+        changes=changes,
     )
+
+
+_MAPPING: Final = record(_ARTIFACTS, _artifacts, ("paths",))
+
+
+def _read_mapping(value: Any, path: Path, problems: Problems) -> Any:
+    if value.get("paths") == [] and not value.get("changes"):
+        return _read_patterns([], (*path, "paths"), problems)  # which refuses that
+    return _MAPPING.read(value, path, problems)
 
 
 def _read_patterns(value: Any, path: Path, problems: Problems) -> Artifacts | None:
@@ -223,7 +249,7 @@ FILES: Final[dict[str, Field]] = {
             "a list of paths, or {paths, keep}",
             {
                 list: Kind(_PATTERNS.schema, _read_patterns),
-                dict: record(_ARTIFACTS, _artifacts, ("paths",)),
+                dict: Kind(_MAPPING.schema, _read_mapping),
             },
         ),
         "files to keep from the working directory when an attempt ends, even if it failed",
@@ -272,7 +298,7 @@ def check_files(values: dict[str, Any], job_type: JobType[Any, Any], problems: P
 
 def _absolute_artifact_problem(values: dict[str, Any], job_type: JobType[Any, Any]) -> str:
     artifacts: Artifacts = values["artifacts"]
-    if not artifacts.has_absolute_paths:
+    if not artifacts.has_absolute_paths and not artifacts.changes:
         return ""
     if job_type.files != "container":
         return (

@@ -164,6 +164,7 @@ class Work(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     first_folder: str  # where the container starts if it has no volume and no directory of its own
     artifacts: tuple[str, ...] = ()  # patterns
     has_relative_paths: bool = False  # among its files and artifacts
+    changes: tuple[tuple[str, str], ...] = ()  # the fields of each of the artifacts' `Changes`
 
 
 class Wasm(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

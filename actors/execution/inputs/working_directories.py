@@ -310,7 +310,8 @@ class WorkingDirectories:
         if spec.is_resumable and spec.placement.pool is not None:
             artifacts = ()  # they return with the job's folder
         copied = _copied(_of_each_attempt(spec) if spec.is_resumable else spec)
-        if not (_has_volume(spec) or spec.starts_in_work or copied or artifacts):
+        changes = spec.artifacts.changes if spec.artifacts is not None else ()
+        if not (_has_volume(spec) or spec.starts_in_work or copied or artifacts or changes):
             return None
         return Work(
             directory=str(directory),
@@ -319,6 +320,7 @@ class WorkingDirectories:
             first_folder=f"/{copied[0].target.strip('/')}" if copied else "",
             artifacts=artifacts,
             has_relative_paths=spec.starts_in_work,
+            changes=tuple((each.path, each.to) for each in changes),
         )
 
     def _in_job_folder(self, launch: Launch, attempt: str, spec: JobSpec) -> Launch:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import glob
 import posixpath
 import shlex
 from collections.abc import Sequence
@@ -32,12 +33,13 @@ if TYPE_CHECKING:
 
 
 def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) -> Arrival | None:
-    """Download the paths of `--get` from a finished job, if it can have any."""
+    """Download the paths of `--get` and the changes to relative volumes from a finished job."""
     if before is None or not _may_have_artifacts(job):
         return None
+    changes = {f"{glob.escape(volume)}/**": volume for volume in before.volumes}
     try:
         with staying_for_artifacts(job["id"]), collecting_facts() as facts:
-            done, step = fetch(client, job["id"], before.paths, Path(), before=before)
+            done, step = fetch(client, job["id"], [*before.paths, *changes], Path(), before=before)
     except JobdError as error:
         if job["state"] != "succeeded" and of_error(error) == NOT_FOUND:
             return Arrival(unmatched=before.paths)
@@ -50,8 +52,12 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
         for sentence in sentences:
             remark(sentence)
         sentences = []
-    arrived = _arrived(done, before.paths, has_succeeded=job["state"] == "succeeded")
-    return Arrival(joined(arrived, *sentences, by=" "), done.unmatched, step)
+    names = [path for path in before.paths if path not in done.unmatched]
+    if changed := [volume for pattern, volume in changes.items() if pattern not in done.unmatched]:
+        names.append(f"the changes to {'this folder' if '.' in changed else some_of(changed)}")
+    arrived = _arrived(done, names, has_succeeded=job["state"] == "succeeded")
+    unmatched = [path for path in done.unmatched if path not in changes]  # there needn't be any
+    return Arrival(joined(arrived, *sentences, by=" "), unmatched, step)
 
 
 def _may_have_artifacts(job: dict[str, Any]) -> bool:
@@ -64,11 +70,10 @@ def _may_have_artifacts(job: dict[str, Any]) -> bool:
     return bool(job.get("started_at"))
 
 
-def _arrived(done: Downloaded, paths: Sequence[str], *, has_succeeded: bool) -> str:
+def _arrived(done: Downloaded, names: Sequence[str], *, has_succeeded: bool) -> str:
     if not done.files:
         return ""
-    matched = some_of([path for path in paths if path not in done.unmatched])
-    files = f"{matched} ({size_text(done.size_bytes)})"
+    files = f"{some_of(names)} ({size_text(done.size_bytes)})"
     if done.size_bytes and not done.received_bytes:
         # After a failure, your earlier files could pass for the job's results.
         return f"You already have {files}." if has_succeeded else ""
@@ -82,6 +87,19 @@ def before_get(paths: Sequence[str]) -> Before | None:
     from jobd.files.downloads.merge import Before
 
     return Before(Path(), all_as_collected(paths))
+
+
+def with_volumes(before: Before | None, spec: dict[str, Any]) -> Before | None:
+    """Also note the local files that the changes to a spec's relative volumes may replace."""
+    if spec.get("type") != "container":  # most jobs needn't load the code for files
+        return before
+    from jobd.files.downloads.merge import Before
+    from jobd.files.local_paths import changes_of
+
+    if volumes := list(dict.fromkeys(changes_of(spec).values())):
+        before = before or Before(Path(), ())
+        before.add_volumes(volumes)
+    return before
 
 
 def fetch(

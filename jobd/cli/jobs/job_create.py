@@ -23,7 +23,7 @@ from jobd.cli.base.session import Session, without_short_id
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.advice.mistaken_verb import mistaken_verb_notice
 from jobd.cli.jobs.advice.typed_line import TypedLine
-from jobd.cli.jobs.fetching import before_get, get_artifacts
+from jobd.cli.jobs.fetching import before_get, get_artifacts, with_volumes
 from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.job_forward import forwarding_to, listening
 from jobd.cli.jobs.leaving import cancelling_on_interrupt, staying_with
@@ -201,6 +201,7 @@ def _start(
             _report_made(session.client, request, made, typed)
             return
         client, job_id = session.client, made["id"]
+        before = with_volumes(before, _values(spec))
         stack.enter_context(staying_with(job_id, has_artifacts=before is not None))
         if is_run or request.interactive:
             stack.enter_context(cancelling_on_interrupt(client, job_id))

@@ -1,7 +1,7 @@
 """Send copies of a container's relative volumes, for a job that won't run on this machine.
 
-A download writes an absolute path under its last name, in your current folder. The advice here
-names only paths for which that is what you would expect.
+The files that the job writes in a writable copy are artifacts. Each is named by the path that it
+would have had on this machine, so that a download into your current folder puts it there.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.supervisor.volume import volumes_of
+from actors.model.job_files import CHANGES_SCHEMA
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.output import note
 
@@ -21,7 +22,7 @@ _WORK: Final = PurePosixPath("/", CONTAINER_WORK)
 
 
 def with_volumes_as_files(
-    spec: dict[str, Any], relative: Collection[str], start: Path, *, is_resume: bool
+    spec: dict[str, Any], relative: Collection[str], start: Path, *, is_resume: bool, level: int
 ) -> dict[str, Any]:
     """Return a spec in which the volumes at these JSON paths are `files`. Raises Failure."""
     volumes: list[dict[str, Any]] = []
@@ -32,28 +33,46 @@ def with_volumes_as_files(
     others = [each for each in spec.get("files") or () if not _is_earlier_copy(each, files)]
     if not (others or is_resume):  # or else its folder has files, and the node only warns
         _check_resumable(spec, copied)
-    for volume in copied:
-        source, target = volume["source"], volume.get("target")
-        text = f"the job won't run on this machine, so it gets a copy of {source} at {target}"
-        if isinstance(target, str) and not (volume.get("read_only") or spec.get("artifacts")):
-            text += f"; {download_advice(start / source, target, Path.cwd())}"
-        note(f"jobctl: {text}")
-    return spec | {"volumes": volumes, "files": [*files, *others]}
+    spec = spec | {"volumes": volumes, "files": [*files, *others]}
+    writable = [each for each in copied if not each.get("read_only") and each.get("target")]
+    if not writable:
+        return spec
+    if obstacle := _obstacle(spec, level):
+        sources = ", ".join(each["source"] for each in writable)
+        note(f"jobctl: changes to {sources} won't come back {obstacle}; name results with --get")
+        return spec
+    homes: dict[str, str] = {}
+    for volume in writable:
+        homes |= homes_of(start / volume["source"], _WORK / _target(volume), Path.cwd())
+    return spec | {"artifacts": _with_changes(spec.get("artifacts"), homes)}
 
 
-def download_advice(source: Path, target: str, here: Path) -> str:
-    """Say how to get a job's changes to its copy of `source`, if you download them `here`."""
-    source, copy = Path(os.path.normpath(source)), PurePosixPath(target)
-    if here.is_relative_to(source):  # the whole copy would arrive inside its own source
-        example = copy.joinpath(*here.relative_to(source).parts, "model")
-        return f"name the results that you want, as in {_get(example)} for ./model"
-    if here / copy.name == source:
-        return f"{_get(copy)} brings its changes back"
-    return f"yours won't change, but {_get(copy)} downloads the copy to ./{copy.name}"
+def _obstacle(spec: dict[str, Any], level: int) -> str:
+    if (spec.get("placement") or {}).get("pool"):
+        return "from a pool"
+    return "until all nodes are upgraded" if level < CHANGES_SCHEMA else ""
 
 
-def _get(path: PurePosixPath) -> str:
-    return f"`--get {shlex.quote(str(path))}`"
+def homes_of(source: Path, target: PurePosixPath, here: Path) -> dict[str, str]:
+    """Return where a download into `here` puts the changes to a copy, by paths in the container."""
+    source = Path(os.path.normpath(source))
+    if source.is_relative_to(here):
+        return {str(target): source.relative_to(here).as_posix()}
+    homes = {str(target): f"{source.name}.from-job"}  # a download never leaves its folder
+    if here.is_relative_to(source):
+        homes[str(target.joinpath(*here.relative_to(source).parts))] = "."
+    return homes
+
+
+def _with_changes(artifacts: Any, homes: dict[str, str]) -> Any:
+    """Return `artifacts` with these changes, which replace those that a resume has inherited."""
+    if not isinstance(artifacts, dict):
+        artifacts = {"paths": artifacts or []}
+    earlier = artifacts.get("changes") or []
+    if not isinstance(earlier, list):
+        return artifacts  # for the node to refuse
+    kept = [each for each in earlier if not (isinstance(each, dict) and each.get("path") in homes)]
+    return artifacts | {"changes": kept + [{"path": path, "to": to} for path, to in homes.items()]}
 
 
 def _check_resumable(spec: dict[str, Any], copied: list[dict[str, Any]]) -> None:

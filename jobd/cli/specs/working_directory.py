@@ -5,7 +5,7 @@ own directory. Nodes know neither directory, so they reject relative paths:
 
 - The paths in `files` are uploaded.
 - A `cwd` that is relative or begins with `~` pins the job or step to the node on this machine.
-- So does a relative volume. Without such a node, it is uploaded too.
+- So does a relative volume. Without such a node, it is uploaded too, and its changes return.
 - A `./program` is uploaded. Only a step without `files` is pinned instead, if that is possible.
 """
 
@@ -23,6 +23,7 @@ from actors.core.supervisor.volume import is_name, volumes_of
 from actors.core.text.placement_advice import Syntax
 from actors.errors import InvalidSpec, JobdError, TooLarge
 from actors.limits import SPEC_BYTES
+from actors.model.job_files import CHANGES_SCHEMA
 from actors.model.notice import Notice
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.output import note_warnings, warn
@@ -161,7 +162,8 @@ def _placed(session: Session, spec: dict[str, Any], start: Path) -> dict[str, An
             raise _cwd_is_elsewhere(spec)
         from jobd.cli.specs.copied_volumes import with_volumes_as_files
 
-        return with_volumes_as_files(spec, relative, start, is_resume=bool(session.resumed))
+        is_resume, level = bool(session.resumed), _level(session)
+        return with_volumes_as_files(spec, relative, start, is_resume=is_resume, level=level)
     if "$.cwd" in relative:
         cwd = os.path.expanduser(spec["cwd"])  # noqa: PTH111 - Path's raises for an unknown user
         return pinned | {"cwd": str(start / cwd)}
@@ -172,6 +174,13 @@ def _placed(session: Session, spec: dict[str, Any], start: Path) -> dict[str, An
         for i, volume in enumerate(volumes_of(spec))
     ]
     return pinned | {"volumes": volumes}
+
+
+def _level(session: Session) -> int:
+    """Return the cluster's schema."""
+    with suppress(JobdError):  # a token may submit jobs without seeing the cluster
+        return int(session.client.call(Ops.get_cluster())["level"])
+    return CHANGES_SCHEMA
 
 
 def _pinned_here(session: Session, spec: dict[str, Any]) -> dict[str, Any] | None:

@@ -20,6 +20,7 @@ The client's caches only ever allow it to replace a file, so losing them can't l
 
 from __future__ import annotations
 
+import glob
 import itertools
 import os
 import posixpath
@@ -57,11 +58,20 @@ class Before:
         self._taken_ns = time.time_ns()
         self.versions: dict[str, Version] = {}
         self.private: dict[str, list[str]] = {}  # files, by their `private_part`
+        self.volumes: Sequence[str] = ()  # the paths to which the job's changes return
+        self._look(paths)
+
+    def add_volumes(self, volumes: Sequence[str]) -> None:
+        """Also note the files of relative volumes. It is no harm if they have been sent by now."""
+        self.volumes = volumes
+        self._look(list(map(glob.escape, volumes)))
+
+    def _look(self, paths: Sequence[str]) -> None:
         patterns = Patterns([*paths, *(f"[0-9]*/{path}" for path in paths)])  # a folder per task
-        found = matching_files(folder, patterns, [])
+        found = matching_files(self._folder, patterns, [])
         with suppress(InvalidInput):  # every file then counts as changed
             for each in itertools.islice(found, limits.FILE_SET_ENTRIES):
-                self.versions[each.path] = version_of(each.stat)
+                self.versions.setdefault(each.path, version_of(each.stat))
                 if not is_folder(each.stat) and (part := private_part(each.path)):
                     self.private.setdefault(part, []).append(each.path)
 

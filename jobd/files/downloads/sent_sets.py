@@ -24,6 +24,7 @@ from actors.folders.packing import Packed
 from actors.model.build import BuildKeys
 from actors.model.job_files import FileSource, start_files
 from jobd.files.cache_files import cache_of, name_for, save
+from jobd.files.local_paths import changes_of
 
 AskCluster = Callable[[str, str], bytes]  # returns a chunk of a set's listing; raises JobdError
 
@@ -83,11 +84,12 @@ class Sent:
         self._has_spec = spec is not None
         self._folder = folder
         self._ask = ask
+        homes = changes_of(spec or {})
+        places = [(source, homes.get(source.target, source.target)) for source in sources]
         self._sets = [
-            (source.set, "/".join(names_of(source.target)))
-            for source in sources
-            if is_digest(source.set)
-            and not (source.dataset or source.job or source.target.startswith("/"))
+            (source.set, "/".join(names_of(place)))
+            for source, place in places
+            if is_digest(source.set) and not (source.dataset or source.job or place.startswith("/"))
         ]
 
     def may_have_got(self, path: str, job_id: str) -> bool:

@@ -21,7 +21,6 @@ from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.engines import IMAGE
 from tests.integration.containers.jobs import lines
 from tests.integration.containers.variants import RUNS_ALL
-from tests.integration.job_files.conftest import artifacts
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Laptop
 
@@ -186,8 +185,9 @@ def test_the_same_files(name, ending, engine, costly_node, tmp_path):
     job = run(pc, jobctl, shape, ending)
     jobctl("job", "download", job["id"], "--folder", "--to", tmp_path / "kept", code=0)
     kept = files_in(tmp_path / "kept")
-    if ending == "success" and "model/" in shape.flags:  # a success keeps no second copy
-        kept |= {f"jobd-container/app/{p}": data for p, data in artifacts(pc, job["id"]).items()}
+    if ending == "success" and "-v" in shape.flags:  # a success keeps no second copy
+        jobctl("job", "download", job["id"], "--to", home := tmp_path / "home", code=0)
+        kept |= {f"jobd-container{shape.directory}/{p}": data for p, data in files_in(home).items()}
     if name in ("sent", "resumable"):  # the working directory stays as it is
         is_other = re.compile(r"(hf|\.venv)/|train\.sh|Dockerfile|CACHEDIR").match
         kept = {path: data for path, data in kept.items() if not is_other(path)}

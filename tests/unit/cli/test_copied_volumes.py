@@ -1,26 +1,85 @@
-"""What jobctl says about the copies of relative volumes, and which of them it refuses."""
+"""Where the changes to the copies of relative volumes arrive, and which copies are refused."""
 
 from pathlib import Path
 
+from actors.core.files.listing import FileEntry
 from jobd.cli.base.failure import Failure
-from jobd.cli.specs.copied_volumes import download_advice, with_volumes_as_files
+from jobd.cli.jobs.fetching import with_volumes
+from jobd.cli.specs.copied_volumes import with_volumes_as_files
 from jobd.cli.specs.documents import relative_paths
-from tests.unit.tables import Says, cases
+from jobd.files.downloads.sent_sets import Sent
+from jobd.files.local_paths import changes_of
+from tests.unit.tables import cases
 
 HERE = Path("/srv/project")
 
 
+def copied(level=13, start=".", **keys):
+    spec = {"type": "container"} | keys
+    folder = Path.cwd() / start
+    return with_volumes_as_files(spec, relative_paths(spec), folder, is_resume=False, level=level)
+
+
 @cases(
     {
-        "the current folder": (".", "/app", "`--get /app/model` for ./model"),
-        "a folder around it": ("..", "/src/", "`--get /src/project/model` for ./model"),
-        "the same name": ("./out", "/data/out", "`--get /data/out` brings its changes back"),
-        "another name": ("./out", "/my out", "`--get '/my out'` downloads the copy to ./my out"),
-        "the same name, but deeper": ("./a/out", "/out", "yours won't change"),
+        "the current folder": (".", [".:/app"], {"/app": "."}),
+        "another name": (".", ["./a/out:/my out/"], {"/my out": "a/out"}),
+        "a spec in another folder": ("jobs", ["./a:/a", "../b:/b"], {"/a": "jobs/a", "/b": "b"}),
+        "a folder beside yours": (".", ["../out:/o"], {"/o": "out.from-job"}),
+        "a folder around yours": (".", ["..:/o"], {"/o": "home.from-job", "/o/project": "."}),
+        "other kinds of volumes": (".", ["./a:/a:ro", "b:/b", "/c:/c", "./d:/d"], {"/d": "d"}),
     }
 )
-def test_the_advice_for_a_download(source, target, words):
-    assert download_advice(HERE / source, target, HERE) == Says(words)
+def test_where_the_changes_arrive(start, volumes, homes, monkeypatch, capsys):
+    monkeypatch.setattr(Path, "cwd", lambda: Path("/home/project"))
+    assert changes_of(copied(start=start, volumes=volumes)) == homes
+    assert capsys.readouterr().err == ""
+
+
+OUT, OTHER = {"path": "/out", "to": "out"}, {"path": "/other", "to": "other"}
+
+
+@cases(
+    {
+        "none": (None, {"paths": [], "changes": [OUT]}),
+        "a list": (["a"], {"paths": ["a"], "changes": [OUT]}),
+        "those of a resume": (
+            {"paths": [], "keep": "1d", "changes": [OUT | {"to": "old"}, OTHER]},
+            {"paths": [], "keep": "1d", "changes": [OTHER, OUT]},
+        ),
+        "malformed ones": ({"changes": 1}, {"changes": 1}),
+    }
+)
+def test_the_changes_join_other_artifacts(given, joined):
+    assert copied(volumes=["./out:/out"], artifacts=given)["artifacts"] == joined
+
+
+@cases(
+    {
+        "a read-only volume": ({"volumes": ["./a:/a:ro"], "placement": {"pool": "p"}}, ""),
+        "a pool": ({"volumes": ["./a:/a"], "placement": {"pool": "p"}}, "from a pool"),
+        "an upgrade": ({"volumes": ["./a:/a"], "level": 12}, "until all nodes are upgraded"),
+    }
+)
+def test_where_nothing_comes_back(keys, words, capsys):
+    assert "artifacts" not in copied(**keys)
+    said = capsys.readouterr().err
+    assert f"./a won't come back {words}" in said if words else not said
+
+
+def test_a_download_knows_what_was_sent_to_a_volume(tmp_path):
+    entries = [{"set": "a" * 64, "target": "/out"}, {"set": "b" * 64, "target": "/"}]
+    spec = {"files": entries, "artifacts": {"changes": [OUT]}}
+    sent = Sent(spec, tmp_path).everything
+    assert [sent.may_have(FileEntry(path, "file")) for path in ("out/a", "a")] == [True, False]
+
+
+def test_a_run_notes_the_files_of_its_volumes(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "o[1]").touch()
+    assert with_volumes(None, copied(volumes=["./a:/a:ro"])) is None
+    before = with_volumes(None, copied(volumes=["./o[1]:/a"]))
+    assert (before.paths, before.volumes, list(before.versions)) == ((), ["o[1]"], ["o[1]"])
 
 
 @cases(
@@ -42,7 +101,9 @@ def test_a_resumable_job_is_refused_only_if_its_node_would_refuse_it(keys, is_re
     spec = {"type": "container", "volumes": [".:/app"], "cwd": "/app"}
     spec |= {"checkpoint": {"folder": True}} | keys
     try:
-        sent = with_volumes_as_files(spec, relative_paths(spec), HERE, is_resume=is_resume)
+        sent = with_volumes_as_files(
+            spec, relative_paths(spec), HERE, is_resume=is_resume, level=13
+        )
     except Failure as failure:
         assert is_refused and "`-v .:/jobd/work -w /jobd/work`" in failure.remedy
     else:

@@ -8,15 +8,17 @@ only if it is relative and leads directly to a file. Any other such link gets a 
 
 from __future__ import annotations
 
+import glob
 import posixpath
 import tarfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import filterfalse
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, Final
 
 from actors.backends.job_files.sent_files import Stamp, note_unwritten, read_sent, stamp_of
+from actors.backends.job_supervisor.containers.changed_files import append_changes
 from actors.backends.job_supervisor.containers.engine import (
     COPY_ERRORS,
     CopyError,
@@ -27,18 +29,23 @@ from actors.backends.job_supervisor.containers.engine import (
 from actors.backends.job_supervisor.containers.keeping import keep_container
 from actors.backends.job_supervisor.containers.places import (
     code_directory,
+    folder_stamps,
     read_places,
     sent_stamps,
 )
-from actors.backends.job_supervisor.containers.work import WORK, is_within
-from actors.backends.job_supervisor.incoming import incoming_artifacts
+from actors.backends.job_supervisor.containers.work import WORK, is_within, moved_to, normal_path
+from actors.backends.job_supervisor.incoming import incoming, incoming_artifacts
 from actors.core.files.container_files import SYSTEM_FOLDERS, is_from_container
 from actors.core.files.patterns import Patterns
+from actors.core.files.work_port import REPLACEABLE
 from actors.core.supervisor.launch import Work
 from actors.core.text.artifact_paths import as_collected, base_of, relative_only
 from actors.folders.archives import TAR_END
 from actors.folders.collecting import matching_files
 from actors.folders.packing import is_folder
+from actors.model.job_files import Changes
+
+_CHANGES: Final = "changes.tar"  # in the attempt's directory, until it has been sorted
 
 
 class ContainerFiles:
@@ -66,9 +73,10 @@ class ContainerFiles:
         """Write the artifacts to the attempt's directory. Return why that is impossible, or ""."""
         try:
             patterns = list(filterfalse(self._is_in_folder, self._work.artifacts))
-            if not patterns:
+            if not (patterns or self._work.changes):
                 return ""
             with incoming_artifacts(self._work) as archive:
+                self._copy_changes(archive)
                 self._copy_relative(archive, relative_only(patterns))
                 self._copy_absolute(archive)
                 archive.write(TAR_END)
@@ -84,6 +92,38 @@ class ContainerFiles:
         if self._needs_container and self._handle.reads_any_path and keep_container(self.directory):
             return "; until JobD can copy them, the container stays, and `docker cp` can read it"
         return ""
+
+    def _copy_changes(self, archive: BinaryIO) -> None:
+        """Append what the job has written in the copies of relative volumes."""
+        copies = [
+            Changes(moved_to(self._places.work, normal_path(path)), to)
+            for path, to in self._work.changes
+        ]
+        sent = self._sent
+        if copies and self._works_in_folder:
+            sent = sent | folder_stamps(self._folder)
+        mounts = (*self._places.chosen_volumes, *(copy.path for copy in copies))
+        for copy in copies:
+            inner = (e for e in mounts if e != copy.path and is_within(e, [copy.path]))
+            search = self._search_for(copy.path, (*self._places.hidden, *inner), sent)
+            # Only the whole list of the written files tells which of them are caches.
+            with incoming(self.directory / _CHANGES, keeps_reserve=True) as found:
+                self._handle.copy_artifacts(search, found)
+                found.seek(0)
+                self.collected |= append_changes(found, search.base, copy, sent, archive)
+            (self.directory / _CHANGES).unlink()
+
+    def _search_for(
+        self, path: str, hidden: tuple[str, ...], sent: Mapping[str, tuple[int, int]]
+    ) -> Search:
+        """Return the search for the written files at a path, which may be a file itself."""
+        base, name = (WORK, ".") if path == WORK else posixpath.split(path)
+        if is_within(path, [WORK]):
+            written = Written(sent, (WORK,), Patterns(REPLACEABLE), began_empty=True)
+        else:
+            self._needs_container = True
+            written = self._written(REPLACEABLE)
+        return Search(base, Patterns([glob.escape(name)]), hidden, written)
 
     def _copy_relative(self, archive: BinaryIO, patterns: Sequence[str]) -> None:
         places, unwritten = self._places, patterns

@@ -93,6 +93,7 @@ class Written(NamedTuple):
     ignored: Patterns = Patterns(())
     changed: frozenset[str] = frozenset()  # the written paths outside of those volumes
     avoided: Collection[str] = ()  # folders that may be large, and are read only if need be
+    began_empty: bool = False  # those volumes had only sent files, so that any other is written
 
 
 class Search(NamedTuple):

@@ -64,9 +64,16 @@ def sent_stamps(directory: Path, places: Places) -> dict[str, tuple[int, int]]:
         f"/{e.path}": (e.size_bytes, time_in_archive(e)) for e in _listed(directory / ENTRIES)
     }
     if places.job_folder and places.work != WORK:  # the folder can't be mounted at /
-        for path, stamp in read_sent(Path(places.job_folder).parent).files.items():
-            stamps[f"{WORK}/{path}"] = stamp.size_bytes, stamp.modified_ns // 10**9
+        stamps |= folder_stamps(places.job_folder)
     return {moved_to(places.work, path): stamp for path, stamp in stamps.items()}
+
+
+def folder_stamps(job_folder: str) -> dict[str, tuple[int, int]]:
+    """Like `sent_stamps`, for the files that were sent to the folder of a resumable job."""
+    return {
+        f"{WORK}/{path}": (stamp.size_bytes, stamp.modified_ns // 10**9)
+        for path, stamp in read_sent(Path(job_folder).parent).files.items()
+    }
 
 
 def built_paths(directory: Path, places: Places) -> Iterator[str]:
@@ -89,6 +96,12 @@ def artifact_notices(launch: Launch, places: Places, *, reads_any_path: bool) ->
         return
     in_memory = (*_IN_MEMORY, *map(normal_path, container.tmpfs))
     lasting = [normal_path(volume.target) for volume in container.volumes]
+    for path, _ in work.changes:
+        if not reads_any_path and not is_within(normal_path(path), [WORK]):
+            yield _uncollectable(
+                f"JobD can't bring back the changes to {path} with this node's containerd",
+                f"mount that volume below {WORK}, or add `:ro` to it if the job only reads there",
+            )
     for pattern in work.artifacts:
         (root,) = Patterns([posixpath.join(launch.cwd or WORK, pattern)]).roots()
         path = f"/{root}"

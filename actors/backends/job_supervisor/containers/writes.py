@@ -84,7 +84,8 @@ class Writes:
         if self._code:
             artifacts = [e for e in self._places.artifacts if base_of(e) in ("", self._code)]
             saved = all_as_collected(artifacts) if self._drops_artifacts else ()
-            yield self._search(self._code, (".",), self._uncached, (*REPLACEABLE, *saved))
+            paths = self._uncached.difference(self._collected)
+            yield self._search(self._code, (".",), paths, (*REPLACEABLE, *saved))
 
     def _of_artifacts(self) -> Iterator[Search]:
         places, relative = self._places, relative_only(self._places.artifacts)
@@ -100,6 +101,11 @@ class Writes:
         """The artifacts of a failure stay, because those of the next attempt take their place."""
         return self._is_collected and self._outcome.has_succeeded
 
+    @property
+    def _collected(self) -> Collection[str]:
+        """The paths of the artifacts that need no second copy."""
+        return self._outcome.collected if self._drops_artifacts else ()
+
     def _search(
         self, base: str, patterns: Sequence[str], paths: frozenset[str], ignored: Sequence[str] = ()
     ) -> Search:
@@ -111,12 +117,11 @@ class Writes:
         return Search(base, Patterns(patterns), (*places.hidden, *places.chosen_volumes), written)
 
     def _rest(self, others: Sequence[Search]) -> Search:
-        saved = self._outcome.collected if self._drops_artifacts else ()
         wanted, avoided = set(), {*self._contents.mounts, *self._cached}
         for path in self._uncached:
             if system_folder := self._system_folder_of(path):
                 avoided.add(system_folder)
-            elif path not in saved and not any(_takes(other, path) for other in others):
+            elif path not in self._collected and not any(_takes(other, path) for other in others):
                 wanted.add(path)
         written = Written(self._sent, (), changed=frozenset(wanted), avoided=avoided)
         return Search("/", Patterns(["."]), self._node_mounts, written, into=FROM_CONTAINER)

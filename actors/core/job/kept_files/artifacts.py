@@ -17,6 +17,7 @@ Rules:
 
 from __future__ import annotations
 
+import glob
 from collections.abc import Callable, Collection, Iterable, Sequence
 from pathlib import PurePosixPath
 from typing import Final
@@ -219,8 +220,9 @@ def secret_places(spec: JobSpec) -> tuple[str, ...]:
 def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:
     """Return the test for written files that exist nowhere else, unlike saved artifacts."""
     saved = spec.artifacts.paths if spec.artifacts is not None and is_saved else ()
+    returned = _returned_from_work(spec) if is_saved else ()
     elsewhere = Patterns(
-        (*all_as_collected(saved), *secret_places(spec), RESULT_FILES, *REPLACEABLE)
+        (*all_as_collected(saved), *returned, *secret_places(spec), RESULT_FILES, *REPLACEABLE)
     )
     in_container = Patterns(FROM_CONTAINER + path for path in saved if path.startswith("/"))
 
@@ -229,6 +231,13 @@ def own_files(spec: JobSpec, *, is_saved: bool) -> Callable[[str], bool]:
         return not (patterns.covers(path) or is_bytecode_or_metadata(path))
 
     return is_own
+
+
+def _returned_from_work(spec: JobSpec) -> list[str]:
+    """Return the patterns for the copies of relative volumes in a container's own folder."""
+    work = PurePosixPath("/", CONTAINER_WORK)
+    paths = [PurePosixPath(each.path) for each in spec.artifacts.changes] if spec.artifacts else []
+    return [glob.escape(str(path.relative_to(work))) for path in paths if path.is_relative_to(work)]
 
 
 def is_uncollected(view: View, attempt: str, spec: JobSpec, exit_: ExitRecord | None) -> bool:

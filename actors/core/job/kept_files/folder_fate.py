@@ -108,6 +108,8 @@ def _needs_a_look(spec: JobSpec, ending: Ending) -> bool:
     if ending.outcome == "succeeded":
         if ending.artifacts is None:
             return False
+        if spec.artifacts is not None and not spec.artifacts.paths:  # a volume needn't change
+            return False
         # An output folder that was sent matches its pattern, even if the job wrote elsewhere.
         has_only_folders = bool(spec.start_files) and not ending.artifacts.files
         return has_only_folders or bool(ending.artifacts.unmatched)

@@ -15,7 +15,7 @@ BEGIN, END = "<!-- keys -->\n", "<!-- /keys -->\n"
 
 def title_of(record: dict[str, Any], key: str) -> str:
     """Return the title of a mapping's table. An upload can stand under two keys."""
-    return "upload" if record["properties"].keys() == {"path", "to"} else key
+    return "upload" if key in ("artifacts", "paths") and "to" in record["properties"] else key
 
 
 def value(schema: dict[str, Any], key: str) -> str:

@@ -172,7 +172,7 @@ class Matches:
         if as_sent == (member.size, int(member.mtime)):
             return False
         if is_within(self._absolute(member.name), written.volumes):
-            return member.mtime >= self._started_s
+            return written.began_empty or member.mtime >= self._started_s
         return member.name in self._changed or _as_listed(member.name) in self._changed
 
     def _note_if_unwritten(self, member: tarfile.TarInfo) -> None:

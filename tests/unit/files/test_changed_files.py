@@ -1,0 +1,129 @@
+"""The new and changed files in the copy of a relative volume become artifacts, and come home."""
+
+from __future__ import annotations
+
+import io
+import posixpath
+import tarfile
+
+import pytest
+from msgspec.structs import replace
+
+from actors.backends.job_supervisor.containers.artifacts import ContainerFiles
+from actors.backends.job_supervisor.containers.changed_files import append_changes
+from actors.backends.job_supervisor.containers.places import Places, save_places
+from actors.core.files.work_port import ARCHIVE
+from actors.core.job.finish import Ending
+from actors.core.job.kept_files.artifacts import own_files
+from actors.core.job.kept_files.folder_fate import folder_fate
+from actors.core.spec import job_from_mapping
+from actors.core.supervisor.launch import Work
+from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.errors import InvalidSpec
+from actors.folders.archives import TAR_END
+from actors.model.job_files import ArtifactRecord, Artifacts, Changes, FileSource
+from actors.model.spec import JobSpec
+
+LONG = "é" * 120
+
+
+def tar_of(*paths, link=()):
+    with tarfile.open(fileobj=(file := io.BytesIO()), mode="w") as tar:
+        for path in paths:
+            member = tarfile.TarInfo(path)
+            member.size, member.mtime = 2, 7
+            member.type = tarfile.DIRTYPE if path.endswith("/") else tarfile.REGTYPE
+            member.size *= member.isreg()
+            tar.addfile(member, io.BytesIO(b"42"))
+        if link:
+            member = tarfile.TarInfo(link[0])
+            member.type, member.linkname = tarfile.LNKTYPE, link[1]
+            tar.addfile(member)
+    return io.BytesIO(file.getvalue())
+
+
+def appended(found, base, changes, sent):
+    paths = append_changes(found, base, changes, sent, archive := io.BytesIO())
+    with tarfile.open(fileobj=io.BytesIO(archive.getvalue() + TAR_END)) as tar:
+        return paths, {each.name: tar.extractfile(each).read() for each in tar}
+
+
+def test_only_results_arrive_and_they_have_their_names_at_home():
+    results = ["new", "edited", LONG, "models/tuned"]
+    others = ["sent", "empty/", ".venv/a", "a.pyc", "jobd-container/a", ".uv/CACHEDIR.TAG", ".uv/a"]
+    others += ["models/CACHEDIR.TAG", "models/models--a/refs/main"]
+    sent = {"/jobd/work/sent": (2, 7), "/jobd/work/edited": (2, 6)}
+    found = tar_of(*results, *others, link=("best", ".venv/a"))
+    paths, files = appended(found, "/jobd/work", Changes("/jobd/work", "out"), sent)
+    assert files == {f"out/{path}": b"42" for path in (*results, "best")}
+    assert paths == {f"/jobd/work/{path}" for path in (*results, "best")}
+
+
+def test_a_volume_may_be_one_file():
+    assert appended(tar_of("db"), "/", Changes("/db", "a.db"), {}) == ({"/db"}, {"a.db": b"42"})
+
+
+def test_a_hidden_target_makes_no_cache_of_its_folders():
+    found = tar_of(".out/m/CACHEDIR.TAG", ".out/m/tuned")
+    assert appended(found, "/", Changes("/.out", "."), {})[1] == {"m/tuned": b"42"}
+
+
+@pytest.mark.parametrize(
+    ("path", "is_saved", "is_own"),
+    [("o[1]/a", True, False), ("o[1]/a", False, True), ("a", True, True)],
+)
+def test_a_job_keeps_no_folder_for_changes_that_have_been_saved(path, is_saved, is_own):
+    changes = Changes("/jobd/work/o[1]", "out"), Changes("/a", "a")
+    spec = JobSpec(name="a", type="container", artifacts=Artifacts((), changes=changes))
+    assert own_files(spec, is_saved=is_saved)(path) is is_own
+
+
+def test_changes_need_a_container_on_a_node():
+    changes = {"paths": [], "changes": [{"path": "/out", "to": "out"}]}
+    spec = {"name": "a", "type": "container", "image": "a", "artifacts": changes}
+    artifacts = job_from_mapping(spec, now_ms=0).artifacts
+    assert artifacts == Artifacts((), changes=(Changes("/out", "out"),))
+    assert artifacts.cache_part() != Artifacts(()).cache_part() == ((), ())
+    for keys, words in (
+        ({"placement": {"pool": "k8s"}}, "a pool can collect only"),
+        ({"artifacts": {"paths": []}}, "expected 1 to"),
+    ):
+        with pytest.raises(InvalidSpec, match=words):
+            job_from_mapping(spec | keys, now_ms=0)
+
+
+@pytest.mark.parametrize(("paths", "stays"), [((), False), (("out",), True)])
+def test_a_volume_without_changes_is_no_reason_to_keep_a_folder(paths, stays):
+    artifacts = Artifacts(paths, changes=(Changes("/out", "out"),))
+    spec = JobSpec(name="a", type="container", files=(FileSource(set="a"),), artifacts=artifacts)
+    exit_ = ExitRecord(reason="exit", code=0, started_ms=1, ended_ms=2)
+    ending = Ending("succeeded", "exit", artifacts=ArtifactRecord(set="b", files=0, size_bytes=0))
+    assert bool(folder_fate(spec, exit_, ending, has_own_files=False)) is stays
+
+
+class Exited:
+    """A container with some changed paths, of which the engine copies those that are asked for."""
+
+    def __init__(self, *paths):
+        self.changes, self.searches = lambda: frozenset(paths), []
+
+    def copy_artifacts(self, search, archive):
+        self.searches.append(search)
+        names = (posixpath.relpath(path, search.base) for path in self.changes())
+        archive.write(tar_of(*filter(search.patterns.covers, names)).getvalue())
+        return {}
+
+
+def test_each_volume_is_searched_without_the_volumes_inside_it(tmp_path):
+    save_places(tmp_path, Places(chosen_volumes=("/app/hf", "/other")))
+    changes = ("/app", "."), ("/app/in", "b"), ("/jobd/work/o", "out")
+    work = Work(directory=str(tmp_path), chunks="", has_volume=True, first_folder="")
+    container = Exited("/app/a", "/jobd/work/o/r")
+    files = ContainerFiles(container, replace(work, changes=changes), "")
+    assert (files.copy_out(), files.collected) == ("", container.changes())
+    searches = [(each.base, each.hidden, each.written.began_empty) for each in container.searches]
+    assert searches[0] == ("/", ("/app/hf", "/app/in"), False)
+    assert searches[1:] == [("/app", (), False), ("/jobd/work", (), True)]
+    with tarfile.open(tmp_path / ARCHIVE) as tar:
+        assert tar.getnames() == ["a", "out/r"]
+    assert {path.name for path in tmp_path.iterdir()} == {"places", ARCHIVE}
