@@ -130,7 +130,9 @@ RECORD_TYPES: Final[dict[str, Any]] = {
     "webhook": str,
     "workspace": Workspace,
 }
-_NEEDS: Final = NEEDS  # CPython calls the methods of an imported name more slowly
+# A node writes these at any level, because the level can't rise without them.
+GATE_RECORDS: Final = (Leader, Level, NodeRecord, Session)
+_NEEDS: Final = NEEDS | dict.fromkeys(GATE_RECORDS, lambda _: 1)
 _DECODERS: Final = {kind: msgspec.msgpack.Decoder(record) for kind, record in RECORD_TYPES.items()}
 _ENCODER: Final = msgspec.msgpack.Encoder()
 _SCHEMA_BYTE: Final = tuple(bytes([schema]) for schema in range(SCHEMA + 1))

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 import msgspec
+
+FLOOR: Final = 12  # the previous release's level; below it, a node waits (`core/upgrade/gate.py`)
 
 
 class Level(msgspec.Struct, frozen=True, array_like=True, tag="level"):
