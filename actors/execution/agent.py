@@ -27,7 +27,7 @@ from actors.core.cluster import node_state, session
 from actors.core.cluster.peers import Peers
 from actors.core.cluster.pool_lease import node_of
 from actors.core.job.attempt.launch import late_ending
-from actors.core.store.level import check_level, level_of, raise_level
+from actors.core.store.level import level_of, raise_level
 from actors.core.store.txn import Committed, Conflict, Txn
 from actors.core.store.view import Change, View
 from actors.core.supervisor.pools.settings import PoolSettings
@@ -154,7 +154,8 @@ class NodeAgent(StoreActor):
 
     `describe` returns the node's record; its name is the session's name, too. `profile` returns
     what the node offers with the job types that it has been able to run since it started.
-    `keep_folder` sees to the files of an attempt that has ended without a slot.
+    `keep_folder` sees to the files of an attempt that has ended without a slot. `on_level` is
+    called whenever the level may have changed.
     """
 
     follows: ClassVar = ("session", "node", "cluster")
@@ -171,6 +172,7 @@ class NodeAgent(StoreActor):
         pools: Mapping[str, PoolSettings] = {},
         profile: Callable[[Collection[str]], NodeProfile | None] = lambda _: None,
         keep_folder: Callable[[str, ExitRecord], Awaitable[None]] | None = None,
+        on_level: Callable[[], None] = lambda: None,
     ) -> None:
         super().__init__(view)
         self._peers = peers
@@ -178,6 +180,7 @@ class NodeAgent(StoreActor):
         self._describe = describe
         self._profile = profile
         self._keep_folder = keep_folder
+        self._on_level = on_level
         self._next_incarnation = next_incarnation
         self._incarnation = next_incarnation()
         self._key = keys.session(node)
@@ -219,7 +222,6 @@ class NodeAgent(StoreActor):
         """Put the session and the node's record, at the revisions that this view knows."""
         if not self._peers.in_contact or self._leaving:
             return None  # the failure detector's next tick calls again
-        check_level(self.view)
         number, now_ms = self._incarnation, self.clock.now_ms()
         if session.is_superseded(self.view, self._node, number):
             raise JobdError(
@@ -395,6 +397,7 @@ class NodeAgent(StoreActor):
 
     def rescan(self) -> Iterator[Effect]:
         """Renew the session if it has ended, and carry out a drain."""
+        self._on_level()
         yield from self._renew()
         yield from self._drain()
 
@@ -402,12 +405,14 @@ class NodeAgent(StoreActor):
         """Renew the session if it has ended, raise the level, and carry out a drain."""
         if change.key == self._key:
             return self._renew()
-        if change.key.startswith(keys.SESSIONS):  # this node may be alone now, and get no ticks
-            return self._raise_level()
+        if change.key == keys.node(self._node):
+            return self._drain()
+        if change.key.startswith((keys.SESSIONS, keys.NODES)):
+            return self._raise_level()  # this node may be alone now, and get no ticks
         if change.key == keys.LEVEL:
-            check_level(self.view)
+            self._on_level()
             return [Tell(self.address, RecordChanged())]  # the record may have more fields now
-        return self._drain() if change.key == keys.node(self._node) else None
+        return None
 
     def _renew(self) -> Iterator[Effect]:
         """Replace a session that has ended; its attempts go on, as their fences still hold."""

@@ -24,10 +24,9 @@ from functools import partial
 from typing import Any, Final, NamedTuple, TypeVar
 
 from actors import limits
-from actors.core.store.level import level_of
-from actors.errors import InvalidInput, JobdError, TooLarge, Unauthenticated, Unavailable
+from actors.core.upgrade import gate
+from actors.errors import InvalidInput, JobdError, TooLarge, Unauthenticated
 from jobd.api.base.catch_up import CatchUp
-from jobd.config_sections.kafka import KAFKA_SCHEMA
 from jobd.kafka.budget import Budget
 from jobd.kafka.commits import Committing
 from jobd.kafka.login import Login
@@ -167,11 +166,8 @@ class Connection:
                 "the client has not logged in",
                 remedy="set its SASL mechanism to PLAIN, with a JobD token as the password",
             )
-        if api.needs_login and level_of(session.view) < KAFKA_SCHEMA:
-            raise Unavailable(
-                "some nodes may run a version that can't serve Kafka clients",
-                remedy="upgrade every node",
-            )
+        if api.needs_login and not gate.is_open(session.view):
+            raise gate.refusal([])
         if api.request not in (HeartbeatRequest, OffsetCommitRequest):
             await self._commits.finish()
         request = await _coded(partial(_request, frame, api.request))

@@ -305,7 +305,7 @@ async def _serve(
         machine.start()
         if await _before(stopping, _announce(config, directory, node, http, metrics)):
             await stopping.wait()
-        if not (node.fatal.done() or node.arrived.done()):
+        if node.gate.opened.is_set() and not (node.fatal.done() or node.arrived.done()):
             stopping.clear()  # the next signal, or the disk's end, is not waited behind a job
             await _before(stopping, _wind_down(node, machine, options))
         if not (node.fatal.done() or node.arrived.done()):
@@ -532,6 +532,7 @@ async def _announce(
     write_atomically(directory.run / "node.json", json.dumps(found).encode())
     _point_to(directory.path)
     _log.info("node %s serves %s (data in %s)", directory.node_id, url, directory.path)
+    await node.gate.opened.wait()
     await adopt_token(node, token_file)
     if config.log.format != "json":
         welcome(directory.path)

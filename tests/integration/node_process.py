@@ -106,6 +106,14 @@ class NodeProcess:
             process = subprocess.Popen([*self.prefix, *command], stderr=stderr, env=environment)
         self._process, self._pid = process, process.pid if command == real else pid_of_fork(process)
 
+    def is_serving(self) -> bool:
+        """Whether its API responds, even if it takes no work yet. Fails if it has exited."""
+        return self._found()
+
+    def is_ready(self) -> bool:
+        """Whether it takes work. Fails if it has exited."""
+        return self._found() and self._ready()
+
     def _found(self) -> bool:
         assert self._process is not None
         assert self._process.poll() is None, self.log()

@@ -1,29 +1,26 @@
 """The cluster schema version (`level`): the newest value schema that nodes may write.
 
 Rules:
-- The level is the highest version that every voter, and every other node whose session is up, can
-  read according to its node record. It doesn't rise while any of them has no record.
+- The level is the highest version that every member can read according to its record. It waits for
+  a member that is away, until that member is upgraded or removed.
+- The members are the voters, the nodes that have a record, and the workers that a restored cluster
+  expects back. A founding voter that has yet to describe itself is new, so it reads `FLOOR`.
 - A transaction that writes a value above the level is rejected: some node couldn't read it.
 - The level never falls. A node that can't read that version neither joins nor keeps running,
   because it would mistake unreadable values for missing ones.
-- A node that accepts remote upgrades counts for the level even while it is away, until it is
-  removed. It has to be able to start, or nobody could upgrade it without logging in to its machine.
-
-A node's record has the flag `remote_upgrades` at every level. Older nodes ignore the flag. If one
-of them rewrites the record without it, the node sets it again.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
-from actors.core.store.txn import Txn, absent, at
+from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.errors import Conflict, DataDirectory
 from actors.model import keys
 from actors.model.added_keys import DEFAULTS_SCHEMA, with_added_keys
 from actors.model.codec import SCHEMA, encode
-from actors.model.level import Level
+from actors.model.level import FLOOR, Level
 from actors.model.node import NodeRecord
 from actors.model.spec import JobSpec
 
@@ -48,33 +45,35 @@ def as_storable(view: View, spec: JobSpec) -> JobSpec:
 
 def raise_level(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:
     """Return the transaction that raises the level, or None if it can't be raised yet."""
-    records = {key: view.get(key) for key in map(keys.node, sorted(_counted(view, voters)))}
-    level = min(entry.record.level if entry is not None else _FIRST for entry in records.values())
+    members = _members(view, voters)
+    level = min(record.level for record in members.values())
     if level <= level_of(view):
         return None
-    key = keys.LEVEL
-    known = view.get(key)
     # Not over a node that has come back as an older version meanwhile.
-    as_read = [at(node, entry.revision) for node, entry in records.items() if entry is not None]
-    return Txn(
-        checks=(absent(key) if known is None else at(key, known.revision), *as_read),
-        ops=((key, encode(Level(level))),),
-        now_ms=now_ms,
-    )
+    read = (keys.LEVEL, *map(keys.node, sorted(members)))
+    checks = tuple(as_read(view, key) for key in read)
+    return Txn(checks, ((keys.LEVEL, encode(Level(level))),), now_ms=now_ms)
 
 
-def holding_back(view: View, voters: Iterable[str]) -> set[str]:
+def holding_back(view: View) -> set[str]:
     """Return the nodes that the level waits for, because another node reads a newer version."""
-    entries = {node: view.get(keys.node(node)) for node in _counted(view, voters)}
-    reads = {node: entry.record.level for node, entry in entries.items() if entry is not None}
-    newest = max(reads.values(), default=_FIRST)
-    return {node for node, level in reads.items() if level < newest}
+    newest = max((entry.record.level for _, entry in view.scan(keys.NODES)), default=_FIRST)
+    return set(older_members(view, newest))
 
 
-def _counted(view: View, voters: Iterable[str]) -> set[str]:
-    up = (key for key, entry in view.scan(keys.SESSIONS) if entry.record.state == "up")
-    awaited = (key for key, entry in view.scan(keys.NODES) if entry.record.remote_upgrades)
-    return {*voters, *map(keys.last, up), *map(keys.last, awaited)}
+def older_members(view: View, level: int) -> dict[str, NodeRecord]:
+    """Return the records of the members that are known not to read a level, by id."""
+    return {node: record for node, record in _records(view).items() if record.level < level}
+
+
+def _members(view: View, voters: Iterable[str]) -> dict[str, NodeRecord]:
+    return dict.fromkeys(voters, NodeRecord("", level=FLOOR)) | _records(view)
+
+
+def _records(view: View) -> dict[str, NodeRecord]:
+    formers = ((key, entry.record.former) for key, entry in view.scan(keys.SESSIONS))
+    awaited = {keys.last(key): each.record for key, each in formers if each and each.is_awaited}
+    return awaited | {keys.last(key): entry.record for key, entry in view.scan(keys.NODES)}
 
 
 def not_yet(view: View, txn: Txn) -> Conflict | None:
@@ -82,17 +81,23 @@ def not_yet(view: View, txn: Txn) -> Conflict | None:
     level = level_of(view)
     if level >= SCHEMA or _needed(txn) <= level:
         return None
-    older = _older(view, txn)
     too_old = "run an older version that doesn't support this feature"
-    upgrade = "upgrade every node"
-    if older:
-        away = [node.name for node, is_up in older if node.remote_upgrades and not is_up]
-        names = ", ".join(node.name for node, _ in older)
-        remedy = f"{wake_or_remove(away[0])}; {upgrade}" if away else upgrade
-        return Conflict(f"some nodes in the cluster {too_old}: {names}", remedy=remedy)
+    if names := sorted(record.name for record in older_members(view, _needed(txn)).values()):
+        return Conflict(
+            f"some nodes in the cluster {too_old}: {', '.join(names)}", remedy=upgrade_remedy(names)
+        )
     return Conflict(
         f"the cluster has not yet confirmed that none of its nodes {too_old}",
-        remedy=f"try again in a moment, or {upgrade}",
+        remedy="try again in a moment, or upgrade every node",
+    )
+
+
+def upgrade_remedy(names: list[str]) -> str:
+    """Return the remedy for the members that hold the level back."""
+    name = names[0] if len(names) == 1 else "NODE"
+    return (
+        f"upgrade every node, on its machine or with `jobctl node upgrade {name}`, or give up one "
+        f"that is gone with `jobctl cluster remove {name}`"
     )
 
 
@@ -110,7 +115,7 @@ def is_about_to_rise(view: View, txn: Txn) -> bool:
     A cluster that has just formed is ready a moment before its leader raises the level.
     """
     level = level_of(view)
-    return level < SCHEMA and level < _needed(txn) and not _older(view, txn)
+    return level < SCHEMA and level < _needed(txn) and not older_members(view, _needed(txn))
 
 
 def too_new(view: View, txn: Txn) -> Conflict | None:
@@ -120,17 +125,6 @@ def too_new(view: View, txn: Txn) -> Conflict | None:
 
 def _needed(txn: Txn) -> int:
     return max((value[0] for _, value in txn.ops if value is not None), default=_FIRST)
-
-
-def _older(view: View, txn: Txn) -> list[tuple[NodeRecord, bool]]:
-    """Return the nodes that keep a transaction from being written, and whether each is up."""
-    needed, older = _needed(txn), []
-    for key, entry in view.scan(keys.NODES):
-        node, session = entry.record, view.get(keys.session(keys.last(key)))
-        is_up = session is not None and session.record.state == "up"
-        if node.level < needed and (is_up or node.remote_upgrades or not node.worker):
-            older.append((node, is_up))
-    return sorted(older, key=lambda each: each[0].name)
 
 
 def check_level(view: View, reads: int = SCHEMA) -> None:

@@ -20,7 +20,7 @@ from __future__ import annotations
 import logging
 import traceback
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -48,6 +48,30 @@ class Supervision:
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
         self.root = Cell("", _no_actor, "permanent", None)
+        self._holds: dict[str, Container[str]] = {}  # by prefix, with the exceptions after it
+
+    # -- holding
+
+    def hold(self, prefix: str, *, but: Container[str]) -> None:
+        """Keep the actors that are spawned under an address prefix from starting.
+
+        A held actor is constructed, so that its initial properties can be read, but it runs no
+        handler. Its messages wait in its mailbox.
+        """
+        self._holds[prefix] = but
+
+    def release(self, prefix: str) -> None:
+        """Start the actors that are held under a prefix, in order, each as a new instance."""
+        if self._holds.pop(prefix, None) is not None:
+            for cell in list(self._engine.cells.values()):
+                if cell.state == "starting" and cell.actor is None:
+                    self.start(cell)
+
+    def _is_held(self, address: str) -> bool:
+        return any(
+            address.startswith(prefix) and address.removeprefix(prefix) not in exceptions
+            for prefix, exceptions in self._holds.items()
+        )
 
     # -- starting
 
@@ -68,7 +92,8 @@ class Supervision:
         """
         engine = self._engine
         cell.state = "starting"
-        cell.incarnation += 1
+        is_held = bool(self._holds) and self._is_held(cell.address)
+        cell.incarnation += not is_held
         cell.asking = 0
         try:
             actor = cell.factory()
@@ -78,6 +103,8 @@ class Supervision:
             actor.clock, actor.rng = engine.clock, engine.rng
             actor.incarnation = cell.incarnation
             cell.mailbox.limit = actor.mailbox_limit
+            if is_held:
+                return
             cell.actor = actor
             if isinstance(actor, ThreadActor):
                 cell.busy = True

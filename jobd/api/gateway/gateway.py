@@ -158,6 +158,7 @@ class Gateway:
         self.health = own.health
         self.node = own.view
         self.diagnostics = own.diagnostics
+        self.gate = own.gate
 
     def _add_definition_services(self, repeats: Repeats) -> None:
         self.schedules = Schedules(repeats)

@@ -80,6 +80,17 @@ class Diagnostics(Protocol):
         """Return the first messages of the node's log after a `seq`, or else the last ones."""
 
 
+class StartGate(Protocol):
+    """The gate that keeps work out until the level has risen (`actors/core/upgrade/gate.py`)."""
+
+    @property
+    def waits_for(self) -> str:
+        """What keeps the gate closed, or an empty string."""
+
+    async def let_through(self) -> None:
+        """Return once the gate is open. Raises Unavailable."""
+
+
 class OwnNode(NamedTuple):
     """The wiring gives it to the gateway.
 
@@ -121,3 +132,4 @@ class OwnNode(NamedTuple):
     has_ended_unrecorded: Callable[[str], bool] = lambda _: False
     release: Release | None = None  # pip installs none
     resolve_refs: ResolveRefs | None = None
+    gate: StartGate | None = None

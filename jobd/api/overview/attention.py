@@ -64,6 +64,11 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     gateway, now_ms = call.gateway, call.clock()
     from_ms = now_ms - limits.ATTENTION_S * 1000
     view = gateway.view
+    if gateway.gate and gateway.gate.waits_for:  # nothing watches the work yet
+        own = gateway.node()
+        closed = Item(keys.node(own.id), own.name, "not ready", gateway.health()[1])
+        items = [closed, *live.of_nodes(gateway), *live.of_level(gateway)]
+        return Reply(AttentionList(list(map(_view, items)), len(items)))
     failures = PastFailures(view, from_ms)
     items = [each async for each in _read_health(gateway, failures, now_ms)]
     is_whole = await _read_jobs(gateway, failures, now_ms, from_ms)
@@ -75,6 +80,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     known = {key for each in (*items, *past) for key in (each.subject, each.work)}
     lost = {each.subject for each in items if each.problem == "lost"}
     items += (each for each in live.of_nodes(gateway) if each.subject not in lost)
+    items += live.of_level(gateway)
     items += [each async for each in _of_hooks(gateway, from_ms) if each.subject not in known]
     has_disk_item = any(each.problem.replace(" ", "_") in DISK_PROBLEMS for each in items)
     stuck = [each for each in items if each.problem == "stuck"]

@@ -26,6 +26,7 @@ from actors.model.job import Job
 from actors.model.run import Run
 from jobd.api.base.pacing import paced
 from jobd.api.gateway.gateway import Gateway
+from jobd.api.gateway.node_view import OUTDATED
 from jobd.api.jobs.job_details import explanation_of
 from jobd.api.jobs.job_filter import JobList, matching_jobs
 from jobd.api.jobs.maps import find_map
@@ -58,6 +59,14 @@ def of_nodes(gateway: Gateway) -> Iterator[Item]:
             )
         elif member.state == "up" and not member.alive:
             yield Item(key, member.name, "silent", level="warning")
+
+
+def of_level(gateway: Gateway) -> Iterator[Item]:
+    """Yield the members for whose upgrade the cluster schema version waits."""
+    for node in gateway.cluster.nodes():
+        for each in node.conditions:
+            if each.type == OUTDATED:
+                yield Item(keys.node(node.id), node.name, OUTDATED, each.message, level="warning")
 
 
 def of_pools(gateway: Gateway) -> Iterator[Item]:

@@ -38,6 +38,7 @@ from actors.errors import (
 from jobd.api.base.audit import SUBJECT_CHARS, Origin, recorded
 from jobd.api.base.catch_up import Barrier, CatchUp, catch_up_of_request
 from jobd.api.base.exchange import PATH_PARAMETER
+from jobd.api.routing.before_gate import BEFORE_GATE
 from jobd.api.routing.call import (
     Answer,
     Call,
@@ -209,6 +210,8 @@ async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request
 
     The token is checked again after each long wait: for the body, for news, or for a transfer.
     """
+    if gateway.gate and route.operation not in BEFORE_GATE:
+        await gateway.gate.let_through()
     by_anybody = route.scope == "public"
     validity = Validity(gateway.view, LOCAL if by_anybody else request.principal, clock)
     with (

@@ -151,13 +151,20 @@ class DiskSpace:
         outputs: KeptOutputs,
         engine: str,
         on_gone: Callable[[], None],
+        may_clean: asyncio.Event,
     ) -> None:
         """Start to watch the disks. `engine` is the configured address, if there is one."""
+
+        async def later(work: Callable[[], Awaitable[None]]) -> None:
+            await may_clean.wait()
+            await work()
+
         watch = partial(DiskWatch, self._measure_with_workspaces, self._measured, on_gone)
-        self._tasks["engine"] = self._host.beside(self._start(engine_sockets(engine, os.environ)))
+        sockets = engine_sockets(engine, os.environ)
+        self._tasks["engine"] = self._host.beside(later(partial(self._start, sockets)))
         self.owners.append(logs)
-        self._tasks["trim"] = self._host.beside(self._trim(logs))
-        self._tasks["outputs"] = self._host.beside(_trim_outputs(outputs))
+        self._tasks["trim"] = self._host.beside(later(partial(self._trim, logs)))
+        self._tasks["outputs"] = self._host.beside(later(partial(_trim_outputs, outputs)))
         actors.spawn(addresses.DISK_WATCH, watch)
 
     async def _trim(self, logs: KeptLogs) -> None:

@@ -138,6 +138,7 @@ def start_agent(
     cards: Callable[[], Iterable[Card]],
     executors: Iterable[str],
     folders: AttemptFolders,
+    on_level: Callable[[], None],
 ) -> None:
     """Spawn the actors that offer the node to jobs, after those that run attempts."""
     job_types = _configured(settings, directory.path)
@@ -161,6 +162,7 @@ def start_agent(
                 capacity, offers, cards(), types, wait_ms, devices, is_on_windows_drive, machine
             ),
             keep_folder=folders.leave_without_slot,
+            on_level=on_level,
         ),
         addresses.EXECUTION,
     )

@@ -85,6 +85,7 @@ def _own_node(parts: NodeParts, tunnels: Tunnels) -> OwnNode:
         release=own_release(),
         resolve_refs=ref_resolver(parts.config.execution),
         diagnostics=_diagnostics(parts),
+        gate=parts.gate,
     )
 
 

@@ -30,6 +30,7 @@ from jobd.api.views.node_views import NodeStatus, NodeView
 from jobd.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.wiring.actors import PinnedActors
+from jobd.node.wiring.gate import Gate
 
 
 class NodeInspector:
@@ -46,6 +47,7 @@ class NodeInspector:
         config: Config,
         clock: Clock,
         peers: Peers,
+        gate: Gate,
     ) -> None:
         self._actors = actors
         self._state = state
@@ -55,6 +57,7 @@ class NodeInspector:
         self._engine = config.storage.engine
         self._clock = clock
         self._peers = peers
+        self._gate = gate
         self._behind_ms = limits.BEHIND_S * 1000 + config.cluster.heartbeat_interval_ms
         self._began = time.monotonic()
         self.addresses: dict[str, str] = {}
@@ -72,7 +75,8 @@ class NodeInspector:
 
     @property
     def _waits_for(self) -> str:
-        return self._actors.get(addresses.AGENT, NodeAgent).waits_for
+        own = self._actors.get(addresses.AGENT, NodeAgent).waits_for
+        return own if own == "a majority" else self._gate.waits_for or own
 
     def status(self) -> NodeStatus:
         """Return what `jobctl status` shows."""

@@ -174,6 +174,7 @@ class Node(NodeParts):
             cards=execution.cards,
             executors=self.ports,
             folders=folders,
+            on_level=self.gate.follow_level,
         )
 
     def _open_folders(self) -> AttemptFolders:
@@ -228,7 +229,7 @@ class Node(NodeParts):
         )
         actors.spawn(addresses.PEER_DOOR, lambda: PeerDoor(self.gateway.past.forget))
         engine = self.config.execution.container.address
-        self.space.start(actors, logs, outputs, engine, self.directory_gone)
+        self.space.start(actors, logs, outputs, engine, self.directory_gone, self.gate.opened)
 
     def _start_controllers(self, homes: Homes) -> None:
         actors, state, own = self.actors, self.state, self.inspector
@@ -303,10 +304,8 @@ class Node(NodeParts):
 
     async def leave(self) -> None:
         """Hand over partitions, and have the others know unless jobs go on without this node."""
-        for address, message in (
-            (addresses.PARTITIONS, ReleasePartitions()),
-            (addresses.AGENT, Leave()),
-        ):
+        steps = [(addresses.PARTITIONS, ReleasePartitions()), (addresses.AGENT, Leave())]
+        for address, message in steps if self.gate.opened.is_set() else steps[1:]:
             try:
                 await self.host.ask(address, message, timeout_s=_LEAVE_S)
             except JobdError as error:
@@ -327,8 +326,9 @@ class Node(NodeParts):
         await self.readying
         await self.tls.close()
         await self.audit.close(_SETTLE_S)
-        with suppress(JobdError):  # the next start records the rest
-            await self.host.ask(addresses.HISTORY, CatchUp(if_used=True), timeout_s=_RECORD_S)
+        if self.gate.opened.is_set():
+            with suppress(JobdError):  # the next start records the rest
+                await self.host.ask(addresses.HISTORY, CatchUp(if_used=True), timeout_s=_RECORD_S)
         try:
             await self.host.ask(addresses.REPLICA, Settle(), timeout_s=_SETTLE_S)
         except JobdError as error:

@@ -44,6 +44,7 @@ from jobd.node.wiring.disk import open_disk
 from jobd.node.wiring.disk_space import DiskSpace, set_floor
 from jobd.node.wiring.execution import supervisor_ports
 from jobd.node.wiring.files import open_chunks
+from jobd.node.wiring.gate import Gate
 from jobd.node.wiring.gpus import gpu_probe
 from jobd.node.wiring.hooks import open_fetch
 from jobd.node.wiring.inspector import NodeInspector
@@ -112,6 +113,7 @@ class NodeParts:
         directory.belong(self.group.epoch.cluster)  # a crash may have been between the two
         voters = self.group.epoch.nodes if config.cluster.enabled else ()
         self.peers = Peers(directory.node_id, voters)
+        self.gate = Gate(self.host, self.state, directory.node_id, self.fail)
         self.keys = open_keys(
             directory.path, config.cluster, self.clock, self.state, lambda: self.group.epoch
         )
@@ -152,6 +154,7 @@ class NodeParts:
             config=self.config,
             clock=self.host.clock,
             peers=self.peers,
+            gate=self.gate,
         )
 
     def _warn_of_settings(self, name: str) -> None:

@@ -31,12 +31,13 @@ COMMITS = {
     "0.8.0": "07ac6a4d",
     "0.9.0": "7ab6a8a3",
 }
+_PREVIEW = "01b6321"
 _PACKAGES = Path(sysconfig.get_path("purelib", "venv", {"base": "."}))
 
 
 def checkout_of(version):
     """Return a checkout of a release, which is installed in its `.venv` from its own lock file."""
-    commit = COMMITS[version]
+    commit = _PREVIEW if version == "preview" else COMMITS[version]
     build = zlib.crc32(sys.version.encode())  # two builds of Python can differ by a fifth in speed
     place = cache_folder({}) / "releases" / f"{commit}-{build:08x}"
     place.mkdir(parents=True, exist_ok=True)

@@ -55,6 +55,7 @@ from actors.store.event_bus import EventBus
 from actors.store.wakeups import Wakeups
 from jobd.config import Config
 from jobd.node.wiring.actors import PinnedActors
+from jobd.node.wiring.gate import Gate
 from jobd.node.wiring.inspector import NodeInspector
 from tests.sim.cluster.door import Door
 from tests.sim.cluster.host import ClusterHost, at
@@ -73,10 +74,15 @@ TIMEOUT_MS = 5_000
 _IDLE_S = 60.0
 
 
+def _give_up(error: Exception) -> None:
+    raise error
+
+
 class Machine:
     """What outlives the processes of a node. `process` is the present one."""
 
     level = 1  # the value schema that its node says it reads
+    has_gate = False
     is_worker = False  # only by its record, since the shared order has no learners
 
     def __init__(self, host: ClusterHost, order: SharedOrder, name: str, seed: int) -> None:
@@ -151,6 +157,9 @@ class Process:
         self._spawn = self._actors.spawn
         self.state, self._bus, self._start_order = self._order()
         self.peers = Peers(name, machine.order.voters)
+        self.gate: Any = SimpleNamespace(waits_for="", follow_level=lambda: None)
+        if machine.has_gate:
+            self.gate = Gate(host, self.state, name, _give_up, at(name, "/").removesuffix("/"))
         self._clock = ClusterClock(machine.clock, name, wait_ms=TIMEOUT_MS)
         self.served: dict[str, Served] = {}
         host.set_clock(name, self._clock)
@@ -266,6 +275,7 @@ class Process:
             config=Config(),
             clock=self._clock,
             peers=self.peers,
+            gate=self.gate,
         )
         return Door(
             self.host,
@@ -358,6 +368,7 @@ class Process:
                     self.machine.wait_when_away_ms,
                     machine=self.name,
                 ),
+                on_level=self.gate.follow_level,
             ),
             parent,
         )

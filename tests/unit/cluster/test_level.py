@@ -17,6 +17,7 @@ from actors.errors import DataDirectory
 from actors.execution.agent import NodeAgent
 from actors.model import codec
 from actors.model.codec import encode
+from actors.model.level import FLOOR
 from actors.model.node import NodeRecord
 from actors.model.session import Session
 from actors.runtime import SimHost
@@ -39,7 +40,7 @@ def cluster(**reads: int) -> State:
         ({"a": 2, "b": 1, "w": 2}, None),
         ({"a": 2, "b": 2, "w": 1}, None),  # a worker reads too
         ({"a": 2, "b": 3, "w": 2}, 2),
-        ({"a": 2}, None),  # b votes and has never been there
+        ({"a": FLOOR + 1}, FLOOR),  # b has founded the cluster too, but hasn't been there since
     ],
 )
 def test_it_rises_with_the_last_node(reads: dict[str, int], level: int | None) -> None:
@@ -51,9 +52,8 @@ def test_it_rises_with_the_last_node(reads: dict[str, int], level: int | None) -
     assert level_of(state) == (level or 1)
 
 
-def test_a_worker_that_is_gone_holds_nothing_up_and_it_never_falls() -> None:
-    state = cluster(a=2, b=2, w=1)
-    commit(state, end_session(state, "w", "lost", NOW))
+def test_it_never_falls() -> None:
+    state = cluster(a=2, b=2)
     commit(state, raise_level(state, ("a", "b"), NOW))
     assert level_of(state) == 2
     come(state, "w", 2, 1)
@@ -61,38 +61,31 @@ def test_a_worker_that_is_gone_holds_nothing_up_and_it_never_falls() -> None:
     assert level_of(state) == 2
 
 
-def asleep() -> State:
-    """Return an upgraded voter and two sleeping workers, of which `pc` accepts remote upgrades."""
+def asleep(end="lost") -> State:
+    """Return an upgraded voter and a sleeping worker, which accepts no remote upgrades."""
     state = cluster(a=2)
-    for node in ("pc", "old"):
-        come(state, node, 1, 1, worker=True, remote_upgrades=node == "pc")
-        commit(state, end_session(state, node, "lost", NOW))
+    come(state, "pc", 1, 1, worker=True)
+    commit(state, end_session(state, "pc", end, NOW))
     return state
 
 
-def test_it_waits_for_a_sleeping_node_that_accepts_remote_upgrades() -> None:
-    state = asleep()
-    assert (raise_level(state, ("a",), NOW), holding_back(state, ("a",))) == (None, {"pc"})
-    come(state, "pc", 2, 1, worker=True, remote_upgrades=True)  # awake, or in a trial
+@pytest.mark.parametrize("end", ["lost", "left"])
+def test_it_waits_for_a_member_that_is_away(end) -> None:
+    state = asleep(end)
+    assert (raise_level(state, ("a",), NOW), holding_back(state)) == (None, {"pc"})
+    come(state, "pc", 2, 1, worker=True)  # awake, or in a trial
     assert raise_level(state, ("a",), NOW) is None
-    come(state, "pc", 3, 2, worker=True, remote_upgrades=True)
-    assert holding_back(state, ("a",)) == set()
+    come(state, "pc", 3, 2, worker=True)
+    assert holding_back(state) == set()
     commit(state, raise_level(state, ("a",), NOW))
     assert level_of(state) == 2
 
 
-def test_it_stops_waiting_for_a_node_that_is_removed() -> None:
-    state = asleep()
-    commit(state, Txn((), (("node/pc", None), ("session/pc", None))))
-    commit(state, raise_level(state, ("a",), NOW))
-    assert level_of(state) == 2
-
-
-@pytest.mark.parametrize("is_removed", [True, False])
-def test_it_rises_when_a_voter_is_left_alone(is_removed: bool) -> None:
+@pytest.mark.parametrize("removed", [("node/pc", "session/pc"), ("node/pc",)])
+def test_it_rises_when_a_voter_is_left_alone(removed) -> None:
     """A node that is alone gets no ticks from its failure detector."""
     state, host = State(), SimHost(1)
-    come(state, "pc", 1, 1, worker=True, remote_upgrades=is_removed)
+    come(state, "pc", 1, 1, worker=True)
     agent = NodeAgent(
         state,
         peers=Peers("a"),
@@ -104,8 +97,7 @@ def test_it_rises_when_a_voter_is_left_alone(is_removed: bool) -> None:
     host.spawn(lambda: agent, addresses.AGENT)
     host.run_for(0.1)
     assert level_of(state) == 1
-    removal = Txn((), (("node/pc", None), ("session/pc", None)))
-    commit(state, removal if is_removed else end_session(state, "pc", "left", NOW))
+    commit(state, Txn((), tuple((key, None) for key in removed)))
     host.tell(addresses.REPLICA, Nudge())
     host.run_for(0.1)
     assert level_of(state) == 2

@@ -5,7 +5,7 @@ import pytest
 from actors.core import job
 from actors.core.cluster import node_state, restore, session
 from actors.model import keys
-from actors.model.codec import decode, encode
+from actors.model.codec import decode
 from actors.model.gpu import Card, GpuRequest
 from actors.model.node import NodeRecord
 from actors.model.spec import Concurrency, NodeLost, Placement
@@ -119,7 +119,5 @@ def test_measurements_and_a_new_session_leave_the_profile_as_it_is():
     assert node_state.describe(home.state, NODE, NodeRecord("first"), now_ms=1) is None
 
 
-def test_only_a_record_with_a_profile_needs_the_new_schema():
-    assert encode(NodeRecord("pc"))[0] == 1
-    assert encode(NodeRecord("pc", profile=profile()))[0] == 5
+def test_a_record_without_a_profile_opens():
     assert decode("node", b"\x01\x91\xa2pc") == NodeRecord("pc")

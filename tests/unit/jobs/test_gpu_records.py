@@ -28,9 +28,7 @@ def test_records_from_before_are_read() -> None:
         assert decode(kind, b"\1" + msgspec.msgpack.encode(fields[:-new])) == record
 
 
-def test_only_a_paused_node_needs_the_schema_that_has_the_pause() -> None:
+def test_a_node_without_a_pause_opens() -> None:
     released = b"\1" + msgspec.msgpack.encode(["pc", "", "", b"", b"", True, "", 0, 4, False])
     node = decode("node", released)
     assert node == NodeRecord("pc", cordoned=True, level=4)
-    paused = msgspec.structs.replace(node, gpus_paused_until_ms=1)
-    assert (encode(node)[0], encode(paused)[0]) == (1, 5)

@@ -191,14 +191,7 @@ OLD_WORKER = NodeRecord("old", level=2, worker=True)
             "this feature: old",
             False,
         ),
-        "an older worker is away": (2, OLD_WORKER, None, "not yet confirmed", True),
-        "the level waits for it": (
-            2,
-            replace(OLD_WORKER, remote_upgrades=True),
-            None,
-            "old is away",
-            False,
-        ),
+        "an older worker is away": (2, OLD_WORKER, None, "jobctl cluster remove old", False),
         "all nodes are new": (2, replace(OLD_WORKER, level=SCHEMA), UP, "not yet confirmed", True),
     }
 )
@@ -207,5 +200,4 @@ def test_why_a_newer_value_is_refused(at_level, node, session, words, is_about_t
     txn = Txn((), (("kv/t/a", b"\3"),))
     error = level.not_yet(state, txn)
     assert (error and f"{error.message} {error.remedy}") == (words and Says(words))
-    assert (error is not None and "is away" in error.remedy) == node.remote_upgrades
     assert level.is_about_to_rise(state, txn) is is_about_to_rise

@@ -1,0 +1,85 @@
+"""The gate: below the level `FLOOR`, a node decides nothing. It only helps the level to rise.
+
+Rules:
+- The gate is closed while the level in the node's own view is below the floor. That holds for a new
+  cluster, for the data of an old release, and for a worker that has yet to catch up.
+- While it is closed, only `ACTORS` run. Job supervisors keep their jobs running meanwhile.
+- The level rises by the rules of `store/level.py`, never by force. Until then, the node writes only
+  `codec.GATE_RECORDS`, which older nodes can read, so the old release can still take over again.
+- The level never falls, so the gate never closes again, and no other code meets a lower level.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from actors import addresses
+from actors.core.store.level import level_of, older_members, upgrade_remedy
+from actors.core.store.txn import Txn
+from actors.core.store.view import View
+from actors.errors import Unavailable
+from actors.model.level import FLOOR
+
+ACTORS: Final = frozenset(
+    {
+        # The store, and the node's disks.
+        addresses.LOG,
+        addresses.IMAGE,
+        addresses.EVENT_BUS,
+        addresses.REPLICA,
+        addresses.DISK_WATCH,
+        addresses.TOPIC_JOURNAL,
+        addresses.TOPIC_WRITER,
+        # The node's place in its cluster.
+        addresses.DETECTOR,
+        addresses.DIALLER,
+        addresses.FORMATION,
+        addresses.JOIN,
+        addresses.SNAPSHOTS,
+        addresses.INCOMING,
+        addresses.EXECUTION,
+        addresses.AGENT,
+        addresses.RUN_LOG,  # a worker takes its logs to a restored cluster
+        # The API, and the transfer of a release to a member.
+        addresses.API,
+        addresses.DIRECTORY,
+        addresses.WAKEUPS,
+        addresses.AUDIT,
+        addresses.FILES,
+        addresses.KEEP_AWAKE,
+    }
+)
+
+
+def is_open(view: View) -> bool:
+    """Return whether the node may decide and serve everything."""
+    return level_of(view) >= FLOOR
+
+
+def awaited(view: View, node: str) -> list[str]:
+    """Return the names of the other members that keep the gate closed."""
+    older = older_members(view, FLOOR)
+    return sorted(record.name for member, record in older.items() if member != node)
+
+
+def waits_for(names: list[str]) -> str:
+    """Return what a node waits for while these members, if any, keep its gate closed."""
+    return f"the upgrade of {', '.join(names)}" if names else "the cluster schema version to rise"
+
+
+def refusal(names: list[str]) -> Unavailable:
+    """Return the error for a request that a closed gate keeps out."""
+    return Unavailable(
+        f"the cluster takes no work yet, because it waits for {waits_for(names)}",
+        remedy=upgrade_remedy(names) if names else "`jobctl node list` shows which nodes are up",
+    )
+
+
+def admitted(view: View, txn: Txn) -> Txn:
+    """Return a node's removal without the records that can't be written at a closed gate."""
+    if is_open(view):
+        return txn
+    level = level_of(view)
+    return replace(txn, ops=tuple(op for op in txn.ops if op[1] is None or op[1][0] <= level))

@@ -1,0 +1,63 @@
+"""Hold a node's actors and requests until its gate opens (`actors/core/upgrade/gate.py`)."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+
+from actors import limits
+from actors.core.store.level import check_level
+from actors.core.store.view import View
+from actors.core.upgrade import gate
+from actors.errors import DataDirectory, JobdError
+from actors.runtime.engine.engine import Engine
+
+
+class Gate:
+    """Make it before any actor is spawned. `fail` ends the node, whose actors are under `root`."""
+
+    def __init__(
+        self,
+        host: Engine,
+        view: View,
+        node: str,
+        fail: Callable[[JobdError], None],
+        root: str = "",
+    ) -> None:
+        self._host = host
+        self._view = view
+        self._node = node
+        self._fail = fail
+        self._root = root
+        self.opened = asyncio.Event()
+        host.supervision.hold(root, but=gate.ACTORS)
+        self.follow_level()
+
+    def follow_level(self) -> None:
+        """Open at the floor, and end the node at a level that it can't read."""
+        try:
+            check_level(self._view)
+        except DataDirectory as error:
+            self._fail(error)
+            return
+        if gate.is_open(self._view):
+            self.opened.set()
+            self._host.supervision.release(self._root)
+
+    @property
+    def waits_for(self) -> str:
+        """What keeps the gate closed, or an empty string."""
+        return "" if self.opened.is_set() else gate.waits_for(self._awaited)
+
+    @property
+    def _awaited(self) -> list[str]:
+        return gate.awaited(self._view, self._node)
+
+    async def let_through(self) -> None:
+        """Let a request pass. It waits for a gate that is about to open. Raises Unavailable."""
+        if not self.opened.is_set() and not self._awaited:
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self.opened.wait(), limits.LEVEL_WAIT_S)
+        if not self.opened.is_set():
+            raise gate.refusal(self._awaited)
