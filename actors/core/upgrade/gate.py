@@ -3,7 +3,8 @@
 Rules:
 - The gate is closed while the level in the node's own view is below the floor. That holds for a new
   cluster, for the data of an old release, and for a worker that has yet to catch up.
-- While it is closed, only `ACTORS` run. Job supervisors keep their jobs running meanwhile.
+- While it is closed, no scheduler, controller or slot starts (`jobd/node/wiring/gate.py`). Job
+  supervisors keep their jobs running meanwhile.
 - The level rises by the rules of `store/level.py`, never by force. Until then, the node writes only
   `codec.GATE_RECORDS`, which older nodes can read, so the old release can still take over again.
 - The level never falls, so the gate never closes again, and no other code meets a lower level.
@@ -11,46 +12,13 @@ Rules:
 
 from __future__ import annotations
 
-from typing import Final
-
 from msgspec.structs import replace
 
-from actors import addresses
 from actors.core.store.level import level_of, older_members, upgrade_remedy
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import Unavailable
 from actors.model.level import FLOOR
-
-ACTORS: Final = frozenset(
-    {
-        # The store, and the node's disks.
-        addresses.LOG,
-        addresses.IMAGE,
-        addresses.EVENT_BUS,
-        addresses.REPLICA,
-        addresses.DISK_WATCH,
-        addresses.TOPIC_JOURNAL,
-        addresses.TOPIC_WRITER,
-        # The node's place in its cluster.
-        addresses.DETECTOR,
-        addresses.DIALLER,
-        addresses.FORMATION,
-        addresses.JOIN,
-        addresses.SNAPSHOTS,
-        addresses.INCOMING,
-        addresses.EXECUTION,
-        addresses.AGENT,
-        addresses.RUN_LOG,  # a worker takes its logs to a restored cluster
-        # The API, and the transfer of a release to a member.
-        addresses.API,
-        addresses.DIRECTORY,
-        addresses.WAKEUPS,
-        addresses.AUDIT,
-        addresses.FILES,
-        addresses.KEEP_AWAKE,
-    }
-)
 
 
 def is_open(view: View) -> bool:

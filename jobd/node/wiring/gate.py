@@ -5,13 +5,44 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
+from typing import Final
 
-from actors import limits
+from actors import addresses, limits
 from actors.core.store.level import check_level
 from actors.core.store.view import View
 from actors.core.upgrade import gate
 from actors.errors import DataDirectory, JobdError
 from actors.runtime.engine.engine import Engine
+
+_UNHELD: Final = frozenset(
+    {
+        # The store, and the node's disks.
+        addresses.LOG,
+        addresses.IMAGE,
+        addresses.EVENT_BUS,
+        addresses.REPLICA,
+        addresses.DISK_WATCH,
+        addresses.TOPIC_JOURNAL,
+        addresses.TOPIC_WRITER,
+        # The node's place in its cluster.
+        addresses.DETECTOR,
+        addresses.DIALLER,
+        addresses.FORMATION,
+        addresses.JOIN,
+        addresses.SNAPSHOTS,
+        addresses.INCOMING,
+        addresses.EXECUTION,
+        addresses.AGENT,
+        addresses.RUN_LOG,  # a worker takes its logs to a restored cluster
+        # The API, and the transfer of a release to a member.
+        addresses.API,
+        addresses.DIRECTORY,
+        addresses.WAKEUPS,
+        addresses.AUDIT,
+        addresses.FILES,
+        addresses.KEEP_AWAKE,
+    }
+)
 
 
 class Gate:
@@ -31,7 +62,7 @@ class Gate:
         self._fail = fail
         self._root = root
         self.opened = asyncio.Event()
-        host.supervision.hold(root, but=gate.ACTORS)
+        host.supervision.hold(root, but=_UNHELD)
         self.follow_level()
 
     def follow_level(self) -> None:

@@ -110,7 +110,6 @@ class NodeParts:
         self.state = self.disk.recovered.state
         self.group = self._recovered_group()
         self._warn_of_settings(name)
-        directory.belong(self.group.epoch.cluster)  # a crash may have been between the two
         voters = self.group.epoch.nodes if config.cluster.enabled else ()
         self.peers = Peers(directory.node_id, voters)
         self.gate = Gate(self.host, self.state, directory.node_id, self.fail)
@@ -164,11 +163,13 @@ class NodeParts:
 
     def _recovered_group(self) -> Chain:
         recovered = self.disk.recovered
-        return recovered.group.finish(
+        group = recovered.group.finish(
             recovered.last_index,
             self.directory.start(recovered.last_index),
             durable_decisions=self.config.cluster.durable_decisions,
         )
+        self.directory.belong(group.epoch.cluster)  # a crash may have been between the two
+        return group
 
     def _make_links(self) -> NodeLinks:
         return NodeLinks(
