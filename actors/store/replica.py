@@ -177,6 +177,10 @@ class ConsensusReplica(LoopActor):
     def on_start(self) -> Iterator[Effect]:
         """Save the changes from the log's replay, and announce this replica to the others."""
         yield from self._image_soon()
+        if self._group.epoch.nodes == (self._node,):  # nobody else has commands for the workers
+            for key, _ in self._state.scan(keys.NODES):
+                if (node := keys.last(key)) != self._node:
+                    yield from self._step(Sending(node, 0))
         yield from self._step(Tick())
 
     def _now_ms(self) -> int:

@@ -77,7 +77,7 @@ class CatchUp:
         return True
 
     def sending(self, snapshot: Sending, now_ms: int) -> None:
-        """Note what a node will lack behind its snapshot; one that runs speaks for itself."""
+        """Note what a node may lack; one that has been heard speaks for itself."""
         place = self.places[snapshot.node]
         if not place.incarnation:
             place.imaged, place.heard_ms = max(place.imaged, snapshot.index), now_ms

@@ -108,7 +108,7 @@ class Imaged(msgspec.Struct, frozen=True):
 
 
 class Sending(msgspec.Struct, frozen=True):
-    """A node is being sent a snapshot that ends with this command."""
+    """A node may ask for the commands after this one, such as the last one of its snapshot."""
 
     node: str
     index: int

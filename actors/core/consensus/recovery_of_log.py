@@ -175,9 +175,8 @@ class Recovery:
                 f"expected command {self._executed.index + 1}",
                 remedy=_REMEDY,
             )
-        is_alone = self.epoch.nodes == (self._node,)  # then nobody has the log kept for them
         command = ExecutedCommand(record.epoch, record.ts, record.id, payload)
-        return (self._apply(command, None if is_alone else first),)
+        return (self._apply(command, first),)
 
     def _remember(self, place: int, record: Executed) -> None:
         """Retain consecutive commands that the on-disk state already has, for lagging nodes."""

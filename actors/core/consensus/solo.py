@@ -35,7 +35,7 @@ class Solo:
         self._executed = executed
         self._intake = Intake()
         self._flight: Batch | None = None
-        self._durable: deque[Batch] = deque()
+        self._durable: deque[tuple[Batch, int]] = deque()  # each with its log record
         self._reads: list[int] = []
 
     # -- inputs
@@ -70,17 +70,17 @@ class Solo:
         """Apply the durable batch, and write all that arrived meanwhile as the next batch."""
         applies: list[Apply] = []
         while self._durable:
-            batch = self._durable.popleft()
+            batch, record = self._durable.popleft()
             index = self._executed.index + 1
             command = ExecutedCommand(self._epoch.number, index, (1, 0, index), batch.command)
-            self._executed.add(command, None)
+            self._executed.add(command, record)
             applies.append(Apply(index, batch.txns, batch.tickets, batch.epoch))
             if batch.epoch is not None:
                 return applies
         if self._flight is None and self._intake.queue and self._journal.is_free:
             self._flight = batch = self._intake.take()
-            self._journal.append(EXECUTE, self._record(batch.command))
-            self._journal.behind(partial(self._is_durable, batch))
+            record = self._journal.append(EXECUTE, self._record(batch.command))
+            self._journal.behind(partial(self._is_durable, batch, record))
         return applies
 
     def _record(self, command: bytes) -> bytes:
@@ -88,9 +88,9 @@ class Solo:
         index = self._executed.index + 1
         return encode_record(Executed(self._epoch.number, index, index, (1, 0, index), command))
 
-    def _is_durable(self, batch: Batch) -> None:
+    def _is_durable(self, batch: Batch, record: int) -> None:
         self._flight = None
-        self._durable.append(batch)
+        self._durable.append((batch, record))
 
     def ready(self) -> list[int]:
         """Return the reads that may be served: all."""

@@ -151,6 +151,27 @@ def test_a_node_that_joins_has_what_was_before_it_and_gets_a_vote(tmp_path: Path
         cluster.end()
 
 
+def test_a_worker_needs_no_snapshot_when_the_only_voter_restarts(tmp_path: Path) -> None:
+    cluster = Three(tmp_path)
+    voter = cluster.make(1, forms=False)
+    try:
+        cluster.launch(1)
+        worker = cluster.join(2, role="worker")
+        for end in (voter.stop, voter.kill):
+            end()
+            cluster.launch(1)
+            put(voter, end.__name__, b'"1"')
+            everywhere(cluster, (2,), end.__name__, "1")
+        worker.kill()
+        put(voter, "missed", b'"1"')
+        voter.stop()
+        cluster.launch(1, 2)
+        everywhere(cluster, (2,), "missed", "1")
+        assert worker.log().count("continuing from a snapshot") == 1, "only to join"
+    finally:
+        cluster.end()
+
+
 def test_a_node_that_lost_its_disk_is_replaced_by_a_new_one(tmp_path: Path) -> None:
     with three(tmp_path) as cluster:
         nodes, lost = cluster.nodes, cluster.id_of(3)

@@ -1,6 +1,8 @@
 """Chains of three: order, restart, members that change, learners, laggards."""
 
-from actors.core.consensus.group import Read, Submit, Tick
+import pytest
+
+from actors.core.consensus.group import Read, Sending, Submit, Tick
 from actors.errors import Conflict
 from tests.unit.consensus.group import Cluster, epoch_of, put
 
@@ -223,3 +225,25 @@ def test_who_is_killed_has_again_what_a_laggard_needs() -> None:
     assert cluster["c"].behind is None, "no snapshot for what the others had executed"
     assert cluster["c"].state.revision == 3
     assert len(cluster.digests()) == 1
+
+
+@pytest.mark.parametrize("is_imaged", [True, False])
+def test_the_only_voter_has_what_a_worker_needs_after_restarts(is_imaged: bool) -> None:
+    cluster = Cluster(epoch_of("a", quorum_size=1), "w")
+    cluster.settle(100)
+    cluster.cut = {("a", "w"), ("w", "a")}
+    for k in range(3):
+        cluster.submit("a", put(str(k)))
+        cluster.settle()
+        if is_imaged:
+            cluster.image("a")
+        cluster.restart("a")
+        cluster.step("a", Sending("w", 0))
+        cluster.image("a")
+    cluster.cut = set()
+    cluster.settle(2_000)
+    assert (cluster["w"].behind, cluster.digests()) == (None, {(3, 3)})
+    cluster.image("w")
+    cluster.settle(2_000)
+    cluster.image("a")
+    assert cluster["a"].chain.log_floor == len(cluster["a"].log), "the worker needs none of it now"

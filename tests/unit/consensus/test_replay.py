@@ -142,7 +142,7 @@ def test_the_commands_that_a_restarted_voter_can_pass_on(log, imaged, oldest, lo
 @cases(
     {
         "one of three": (THREE, "voter", 0),
-        "alone, it keeps no records for others": (epoch_of("a", quorum_size=1), "solo", 1),
+        "the only voter": (epoch_of("a", quorum_size=1), "solo", 0),
         "not a member": (epoch_of("b", "c", quorum_size=1), "learner", 0),
     }
 )
