@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from actors.core.text.decoding import spec_in_utf8
+from actors.core.text.decoding import in_utf8
 from actors.core.text.placement_advice import Syntax
 from actors.errors import Conflict, Forbidden, InvalidSpec, TooLarge
 from actors.limits import SPEC_BYTES
@@ -137,7 +137,7 @@ def sent_release(archive: Path) -> Flow[dict[str, str]]:
 def _document(spec: Spec) -> bytes:
     """Return a spec as the node reads it. A path is read here; a text is YAML or JSON itself."""
     if isinstance(spec, os.PathLike):
-        return spec_in_utf8(Path(spec).read_bytes())
+        return in_utf8(Path(spec).read_bytes())
     if isinstance(spec, Mapping):
         return json_of(with_durations(spec))
     if not isinstance(spec, bytes | str):

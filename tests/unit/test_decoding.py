@@ -6,7 +6,7 @@ import io
 
 import pytest
 
-from actors.core.text.decoding import decoded, spec_in_utf8
+from actors.core.text.decoding import decoded, in_utf8
 from actors.core.webhook.payload import payload_of
 from actors.errors import ConfigError, InvalidInput
 from jobd.__main__ import _join_token
@@ -29,7 +29,7 @@ def test_the_caller_decides_about_invalid_bytes():
     with pytest.raises(UnicodeDecodeError):
         decoded(b"caf\xe9")
     assert decoded(b"caf\xe9", "replace") == "caf\ufffd"
-    assert spec_in_utf8(b"caf\xe9") == b"caf\xe9"
+    assert in_utf8(b"caf\xe9") == b"caf\xe9"
 
 
 def test_the_library_reads_a_spec_of_powershell(tmp_path):

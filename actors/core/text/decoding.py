@@ -14,8 +14,8 @@ def decoded(data: bytes, errors: str = "strict") -> str:
     return data.decode(json.detect_encoding(data), errors)
 
 
-def spec_in_utf8(data: bytes) -> bytes:
-    """Return a spec's file as a node reads it. The spec's parser locates any invalid byte."""
+def in_utf8(data: bytes) -> bytes:
+    """Convert a file for a reader that takes only UTF-8, and leave any invalid bytes to it."""
     with suppress(UnicodeDecodeError):
         return decoded(data).encode()
     return data

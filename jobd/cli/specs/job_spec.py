@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from actors.core.supervisor.volume import is_name, volume_of
-from actors.core.text.decoding import spec_in_utf8
+from actors.core.text.decoding import in_utf8
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key, read_argument
 from jobd.cli.specs.spec_command import missing_image_remedy
@@ -188,7 +188,7 @@ def what_runs(
 
 def read_spec(file: str) -> bytes:
     """Return the text of a spec's file; `-` is stdin. Raises Failure."""
-    return spec_in_utf8(read_argument(f"@{file}"))
+    return in_utf8(read_argument(f"@{file}"))
 
 
 def _command(words: Sequence[str], argv: Sequence[str] | None) -> dict[str, Any]:

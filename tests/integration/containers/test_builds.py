@@ -60,6 +60,12 @@ def test_the_keys_of_compose_work_and_any_user_can_read_the_files(node, tmp_path
     check_keys_and_modes(node, tmp_path)
 
 
+def test_an_ignore_file_from_powershell_excludes_what_it_names(node, tmp_path) -> None:
+    project(tmp_path, "WORKDIR /app\nCOPY . .\nCMD echo *", {"a.log": "", "keep.log": ""})
+    (tmp_path / ".dockerignore").write_bytes("*.log\r\n!keep.log\r\n".encode("utf-16"))
+    assert printed(node, submit(node, tmp_path)) == "Dockerfile keep.log"
+
+
 def test_a_terminal_shows_the_output_of_a_build_only_if_it_fails(node, tmp_path) -> None:
     def left_lines(step: str, code: int) -> list[str]:
         project(tmp_path / "told", f"RUN {step}\n{SHOW}", {"code": "ran\n"})

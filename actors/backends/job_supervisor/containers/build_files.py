@@ -19,6 +19,7 @@ from actors.backends.job_supervisor.work_files import write_files
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import BUILD_ENTRIES, Check
 from actors.core.supervisor.launch import Build, Container
+from actors.core.text.decoding import in_utf8
 from actors.core.text.dockerfile import Dockerfile
 from actors.core.text.image_names import DOCKER_HUB, registry_of, short_name
 from actors.folders.removing import remove_tree
@@ -60,6 +61,17 @@ def _write_context(build: Build, entries: list[FileEntry], context: Path, check:
             (context / entry.path).chmod(0o755)
         elif entry.kind == "file":
             (context / entry.path).chmod(0o644)
+    for name in (DOCKERIGNORE, build.dockerfile + DOCKERIGNORE):
+        if any(entry.path == name and entry.kind == "file" for entry in entries):
+            _convert_ignore_file(context / name)
+
+
+def _convert_ignore_file(file: Path) -> None:
+    """Rewrite a file from PowerShell, because Docker's builder fails on patterns in UTF-16."""
+    if file.stat().st_size <= limits.DOCKERFILE_BYTES:
+        data = file.read_bytes()
+        if (converted := in_utf8(data)) != data:
+            file.write_bytes(converted)
 
 
 def _hide_outer_dockerfile(context: Path) -> None:
