@@ -124,14 +124,17 @@ class Download:
         for folder in success.whole_folders(self._patterns):
             local_folder = f"{self._inside}/{folder}".strip("/")
             rest.update(rest_of_replaced_runs(received, job.job_id, local_folder, listed))
-        # A link of yours may have taken the place of a folder.
-        reachable = [path for path in sorted(rest) if not self._present.obstacle(FileEntry(path))]
-        if moving := list(without_deleted(reachable, received, job, success)):
-            move_aside(received, moving, place, listed)
-            if self._workspace is not None:
-                self._workspace.forget(moving)
+        in_reach = sorted(filter(self._is_in_reach, rest))
+        going = list(without_deleted(in_reach, received, job, success))
+        move_aside(received, going, place)
+        if going and self._workspace is not None:
+            self._workspace.forget_missing(going)
         for path in (*self.paths, *self._known):
             received.settle(path)
+
+    def _is_in_reach(self, path: str) -> bool:
+        """Return False if a link of yours has taken the place of a folder around a path."""
+        return not self._present.obstacle(FileEntry(path.rpartition("/")[0], "directory"))
 
     def write(self, progress: Progress | None = None) -> Downloaded:
         """Write the files, which may add to `notices`. Raises as `unpack` does."""

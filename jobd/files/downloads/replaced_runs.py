@@ -4,7 +4,7 @@ Rules:
 - Only the complete download of a successful job takes anything away.
 - It does so only in a folder that is named without a pattern, both among the job's artifacts and
   for the download. Each such folder is judged by itself.
-- The rest of a run are its unedited downloads that the newer job lacks.
+- The rest of a run are the files and folders of its download that the newer job lacks.
 - A failed or running job's download, or an interrupted one, leaves that to the next complete
   download to the same paths.
 - A download from a workspace stays if a user has deleted it there, because it may be the only
@@ -46,7 +46,7 @@ def jobs_replaced_at(received: Received, paths: Collection[str]) -> dict[str, tu
 def rest_of_replaced_runs(
     received: Received, job_id: str, folder: str, listed: Collection[str]
 ) -> Iterator[str]:
-    """Yield the downloads in a folder whose runs a job has replaced. The job has `listed`."""
+    """Yield the paths in a folder that are not `listed`, and whose runs a job has replaced."""
     prefix = f"{folder}/".lstrip("/")
     inside = [path for path in listed if path.startswith(prefix)]
     replaced = {run for path in inside for run in received.replaced_jobs(path)}
@@ -55,8 +55,7 @@ def rest_of_replaced_runs(
     for path in received:
         if received.run_of(path) not in earlier or not path.startswith(prefix):
             continue
-        is_left_over = path.casefold() not in names and not path.startswith(f"{REPLACED}/")
-        if is_left_over and received.job_of(path):
+        if path.casefold() not in names and not path.startswith(f"{REPLACED}/"):
             yield path
 
 

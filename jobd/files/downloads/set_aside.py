@@ -9,7 +9,7 @@ import os
 import shutil
 import tempfile
 import time
-from collections.abc import Collection, Container, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path, PurePosixPath
 from typing import Final
@@ -52,13 +52,20 @@ def setting_aside(received: Received, versions: Mapping[str, Version]) -> Iterat
             _rotate(received, place, earlier)
 
 
-def move_aside(
-    received: Received, paths: Collection[str], place: str, listed: Container[str]
-) -> None:
-    """Move the rest of a replaced run to a place, or to a new one, for good. Raises Conflict.
+def move_aside(received: Received, rest: Collection[str], place: str) -> None:
+    """Move a replaced run's unedited files to a place, or a new one. Raises Conflict.
 
-    The folders that this empties go too, unless they are yours or the new job has `listed` them.
+    The run's folders go too if they are then empty, because they could pass for checkpoints.
     """
+    if files := [path for path in rest if received.job_of(path)]:
+        _move(received, files, place)
+    for path in sorted(rest, reverse=True):
+        with suppress(OSError):  # it is no folder, or has other files
+            (received.folder / path).rmdir()
+            received.forget(path)
+
+
+def _move(received: Received, paths: Collection[str], place: str) -> None:
     folder = received.folder
     try:
         place = place or _new_place(folder)
@@ -72,12 +79,6 @@ def move_aside(
             f"to {folder / REPLACED}: {error.strerror}",
             remedy="Move those files elsewhere.",
         ) from error
-    parents = {str(parent) for path in paths for parent in PurePosixPath(path).parents}
-    for parent in sorted(parents, reverse=True):
-        if parent in received and parent not in listed:
-            with suppress(OSError):  # it has other files
-                (folder / parent).rmdir()
-                received.forget(parent)
     mention(f"the rest of the earlier run, {some_of(paths)}, is now in {place}")
 
 

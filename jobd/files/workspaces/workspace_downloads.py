@@ -67,10 +67,11 @@ class WorkspaceDownload:
                 )
         local.save_receipts()
 
-    def forget(self, paths: Iterable[str]) -> None:
-        """Stop counting these paths as downloads, because their files have been set aside."""
+    def forget_missing(self, paths: Iterable[str]) -> None:
+        """Stop counting these paths as downloads, unless they still have their files."""
         for path in paths:
-            self._local.receipts.pop(path, None)
+            if self._local.version_of(path) is None:
+                self._local.receipts.pop(path, None)
         self._local.save_receipts()
 
     def _whole_folder(self, path: str, wanted: Patterns) -> str:

@@ -404,6 +404,11 @@ def test_a_replaced_file_gets_a_later_second_and_the_run_waits_for_it(pair, monk
             "out/d/a=m out/w=2",
             "out/w=1",
         ),
+        "a folder that you have emptied goes with its run": (
+            f"{DOWNLOADED}; run; job out/d= out/w=2; you out/d/a=; get r2",
+            "out/w=2",
+            "out/w=1",
+        ),
         "a folder that the job still has stays": (
             f"{DOWNLOADED}; run; job out/d/a= out/w=2; get r2",
             "out/d/ out/w=2",
@@ -446,6 +451,11 @@ def test_a_run_says_once_that_the_workspace_keeps_a_deleted_download(pair):
 def test_a_download_that_is_left_only_here_is_not_sent_back(pair):
     pair.play(f"{DOWNLOADED}; delete out/d; run; job out/w=2; get r2; run")
     assert files_of(pair.theirs) == "out/w=2"
+
+
+def test_an_edited_file_of_a_replaced_run_is_still_known_as_a_download(pair):
+    pair.play(f"{IGNORED_OUT}; {DOWNLOADED}; run; job out/d= out/w=2; you out/d/a=m; get r2; run")
+    assert "--send out/d/a" in pair.said
 
 
 def test_a_file_that_you_restore_from_the_rest_of_a_run_is_yours(pair):
