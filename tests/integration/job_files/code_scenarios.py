@@ -134,6 +134,12 @@ class CodeScenarios:
         ran = way.run(*flags, "--get", "results/", "echo job >scores")
         assert "[unwritten_artifacts]" in ran.err
 
+    @pytest.mark.parametrize("flags", [(), ("--resumable",)], ids=["plain", "resumable"])
+    def test_an_empty_output_folder_does_not_pass_for_a_result(self, way, flags):
+        (way.folder / "model").mkdir()
+        ran = way.run(*flags, "--get", "model/", "test -d model && echo job >modle", code=1)
+        assert "no artifact matches model/; the job wrote modle" in ran.err
+
     def test_a_result_replaces_the_file_that_the_job_started_with(self, way):
         way.write({"results/scores": "laptop"})
         ran = way.run("--get", "results/", "echo job >results/scores")
