@@ -18,7 +18,7 @@ _NAMED: Final = 3
 
 
 class SentFiles:
-    """The files that `core/python/guarded_files.py` lists. Create it before the job's code runs."""
+    """The files that `core/files/guarded_files.py` lists. Create it before the job's code runs."""
 
     def __init__(self) -> None:
         self._top = os.getcwd()  # noqa: PTH109 - pathlib is slow to import

@@ -18,7 +18,7 @@ from __future__ import annotations
 import msgspec
 
 from actors import limits
-from actors.core.job.kept_files.missing_results import why_fan_out_fails
+from actors.core.job.files.missing_results import why_fan_out_fails
 from actors.core.job.states import first, move
 from actors.core.job.stopping.stop_reasons import EXPIRED, TOTAL_TIMEOUT, cancel_text
 from actors.core.job.work import Work, brief, load_job, put

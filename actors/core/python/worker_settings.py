@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 
-from actors.core.python.guarded_files import guards_files
+from actors.core.python.failures import DISCARDED_CHANGES
 from actors.core.python.variables import (
     APP_SETTINGS,
     ARGUMENT_FILES,
@@ -58,6 +58,14 @@ def differing_settings(spec: JobSpec, other: JobSpec) -> list[str]:
     """Name the settings that keep two calls from sharing a worker."""
     others = _settings(other)
     return [name for name, value in _settings(spec).items() if value != others[name]]
+
+
+def guards_files(spec: JobSpec) -> bool:
+    """Return whether a job is a call that fails if it changes a file which is then thrown away."""
+    if spec.type != "python" or "function" not in spec.backend:
+        return False
+    keeps_changes = spec.cwd or spec.is_resumable
+    return not keeps_changes and DISCARDED_CHANGES not in spec.ignore
 
 
 def _settings(spec: JobSpec) -> dict[str, object]:

@@ -29,6 +29,7 @@ from actors.core.job.files.leftovers import (
     own_folder,
     stranded_notice,
 )
+from actors.core.job.files.missing_results import most_similar
 from actors.core.job.files.moves import awaited_by
 from actors.core.job.files.saves import may_have_earlier_saves, unsaved_after
 from actors.core.job.finish import LOST, Ending
@@ -52,7 +53,6 @@ from actors.core.job.kept_files.folder_fate import (
     was_given_up,
     with_recorded_times,
 )
-from actors.core.job.kept_files.missing_results import most_similar
 from actors.core.job.kept_files.skipped_caches import (
     FolderCaches,
     as_recorded,

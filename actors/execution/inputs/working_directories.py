@@ -18,6 +18,7 @@ from weakref import WeakValueDictionary
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.files.guarded_files import with_guard_list
 from actors.core.files.layout import CONTAINER_WORK, Part, inside_work, lay_out, leaving_room
 from actors.core.files.listing import FileEntry
 from actors.core.files.objects import OpenObjects
@@ -30,7 +31,6 @@ from actors.core.job.kept_files.artifacts import (
     runs_apart,
     works_in_job_folder,
 )
-from actors.core.python.guarded_files import with_guard_list
 from actors.core.supervisor.launch import Launch, Volume, Work
 from actors.core.supervisor.supervisor_protocol import WorkerFiles
 from actors.errors import Corrupt, JobdError, NotFound, ReadOnly, Unavailable

@@ -13,6 +13,11 @@ from actors.core.files.kept import Selection, workspace_folder
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import Stage
 from actors.core.job.files.copies import copy_every_ms
+from actors.core.job.files.missing_results import (
+    lacks_result,
+    needs_results,
+    unmatched_patterns,
+)
 from actors.core.job.files.workspace_notices import lost_artifacts_notice
 from actors.core.job.kept_files.artifacts import (
     SKIPPED_TOLD,
@@ -23,11 +28,6 @@ from actors.core.job.kept_files.artifacts import (
     runs_apart,
     secret_places,
     works_in_job_folder,
-)
-from actors.core.job.kept_files.missing_results import (
-    lacks_result,
-    needs_results,
-    unmatched_patterns,
 )
 from actors.core.job.work import Work, brief
 from actors.core.python.variables import RESULT_FILES
@@ -100,6 +100,13 @@ class ArtifactCollector:
                 problem=f"its artifacts{size} could not be kept ({final_cause(error)}); {stay}",
                 is_cancelled=isinstance(error, Busy) and is_stopping(),
             )
+        return await self._conclude(attempt, spec, packed, has_succeeded, files)
+
+    async def _conclude(
+        self, attempt: str, spec: JobSpec, packed: Packed, has_succeeded: bool, files: NodeFiles
+    ) -> Collected:
+        """Record stored artifacts, and upload those of a success that has all of its results."""
+        assert spec.artifacts is not None, "only a job with artifacts has them collected"
         folder = self._folders.job_folder_of(attempt) if works_in_job_folder(spec) else attempt
         record = await files.threads.run(self._record_of, packed, spec.artifacts, folder)
         if not has_succeeded:

@@ -26,12 +26,12 @@ def copied(level=13, start=".", **keys):
         "another name": (".", ["./a/out:/my out/"], {"/my out": "a/out"}),
         "a spec in another folder": ("jobs", ["./a:/a", "../b:/b"], {"/a": "jobs/a", "/b": "b"}),
         "a folder beside yours": (".", ["../out:/o"], {"/o": "out.from-job"}),
-        "a folder around yours": (".", ["..:/o"], {"/o": "home.from-job", "/o/project": "."}),
+        "a folder around yours": (".", ["..:/o"], {"/o": "code.from-job", "/o/project": "."}),
         "other kinds of volumes": (".", ["./a:/a:ro", "b:/b", "/c:/c", "./d:/d"], {"/d": "d"}),
     }
 )
 def test_where_the_changes_arrive(start, volumes, homes, monkeypatch, capsys):
-    monkeypatch.setattr(Path, "cwd", lambda: Path("/home/project"))
+    monkeypatch.setattr(Path, "cwd", lambda: Path("/code/project"))
     assert changes_of(copied(start=start, volumes=volumes)) == homes
     assert capsys.readouterr().err == ""
 

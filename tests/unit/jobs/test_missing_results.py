@@ -7,13 +7,13 @@ from actors.core.files.listing import FileEntry
 from actors.core.job import Ending, task_set
 from actors.core.job.files.artifact_records import delete_artifacts
 from actors.core.job.files.file_sets import check_sent
-from actors.core.job.kept_files.artifacts import Collected, with_artifacts
-from actors.core.job.kept_files.missing_results import (
+from actors.core.job.files.missing_results import (
     lacks_result,
     most_similar,
     unmatched_notice,
     unmatched_patterns,
 )
+from actors.core.job.kept_files.artifacts import Collected, with_artifacts
 from actors.core.job.work import load_job
 from actors.core.retention import sole_copies
 from actors.core.store.txn import Txn

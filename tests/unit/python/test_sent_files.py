@@ -15,9 +15,9 @@ from actors.backends.python.calls import call_function
 from actors.backends.python.event_loop import EventLoop
 from actors.backends.python.sent_files import SentFiles
 from actors.backends.python.watched_files import WatchedFiles
+from actors.core.files.guarded_files import guarded_files, with_guard_list
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.job.waiting.retry import may_retry
-from actors.core.python.guarded_files import guarded_files, with_guard_list
 from actors.core.python.worker_settings import differing_settings
 from actors.model.job_files import Artifacts, FileSource
 from actors.model.spec import Checkpoint, JobSpec, Retry

@@ -20,7 +20,7 @@ from actors.core.job.caching.cache_key import differences, key_of, parts_of, sec
 from actors.core.job.children.inheritance import kept_datasets
 from actors.core.job.files.artifact_records import keep_artifacts
 from actors.core.job.files.file_sets import is_up
-from actors.core.job.kept_files.missing_results import lacks_result
+from actors.core.job.files.missing_results import lacks_result
 from actors.core.job.origin.commits import with_commits
 from actors.core.job.output import keep_output
 from actors.core.job.work import Work, put

@@ -10,9 +10,9 @@ from actors.core.job.display.started_over import started_over_notice
 from actors.core.job.display.unused_gpu import unused_gpu_notice
 from actors.core.job.files.checkpoint_wait import checkpoint_notices
 from actors.core.job.files.copies import copy_notice
+from actors.core.job.files.missing_results import unmatched_by_all
 from actors.core.job.files.moves import where_earlier
 from actors.core.job.files.workspace_turns import failure_notice
-from actors.core.job.kept_files.missing_results import unmatched_by_all
 from actors.core.job.notice_groups import by_code, ignoring, listed, within
 from actors.core.job.output import output_notice, truncation_notice
 from actors.core.store.view import View

@@ -31,8 +31,8 @@ from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import REPLACEABLE, is_bytecode_or_metadata
 from actors.core.job.attempt import launch
+from actors.core.job.files.missing_results import unmatched_notice
 from actors.core.job.finish import LOST, Ending
-from actors.core.job.kept_files.missing_results import unmatched_notice
 from actors.core.job.waiting.poll import is_unmet_check
 from actors.core.job.work import brief, is_costly_run, load, put
 from actors.core.python.variables import RESULT_FILES

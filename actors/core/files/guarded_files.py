@@ -14,21 +14,13 @@ import msgspec
 from actors.core.files.listing import FileEntry, Read, digest_of
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import is_bytecode_or_metadata
-from actors.core.python.failures import DISCARDED_CHANGES
 from actors.core.python.variables import ARGUMENT_FILES, GUARDED_FILES
+from actors.core.python.worker_settings import guards_files
 from actors.limits import FILE_CHUNK_BYTES
 from actors.model.spec import JobSpec
 
 _SQLITE_LOGS: Final = ("-wal", "-journal")
 _SQLITE_HELPERS: Final = (*_SQLITE_LOGS, "-shm")
-
-
-def guards_files(spec: JobSpec) -> bool:
-    """Return whether a job is a call that fails if it changes a file which is then thrown away."""
-    if spec.type != "python" or "function" not in spec.backend:
-        return False
-    keeps_changes = spec.cwd or spec.is_resumable
-    return not keeps_changes and DISCARDED_CHANGES not in spec.ignore
 
 
 def guarded_files(spec: JobSpec, entries: Sequence[FileEntry]) -> list[FileEntry]:
