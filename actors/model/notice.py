@@ -25,7 +25,7 @@ class Notice(NamedTuple):
 
     @property
     def line(self) -> str:
-        """The message and the code, as every client shows them. Older nodes send no code."""
+        """The message and the code, as every client shows them."""
         return f"{self.message} [{self.code}]" if self.code else self.message
 
 

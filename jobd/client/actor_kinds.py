@@ -51,8 +51,7 @@ def _report(actor: NodeActor[Any]) -> Flow[Any]:
     view = yield from actor._view()
     if view.report is not None:
         return view.report
-    why = view.summary or "the connected node runs an older version of JobD, which has no reports"
-    message = f"{actor._title(view.node_name)}: {why}"
+    message = f"{actor._title(view.node_name)}: {view.summary}"
     raise AskTimeout(message) if view.stuck else ActorUnavailable(message, maybe_executed=False)
 
 

@@ -109,7 +109,7 @@ def _previous(app: AppView) -> int:
     for each in app.versions[1:]:
         if not each.rolled_back and each.digest != app.versions[0].digest:
             return each.version
-    remedy = "Deploy the earlier code. The cluster keeps versions once no node runs JobD 0.5.0."
+    remedy = "Deploy the earlier code."
     if undone := ", ".join(str(each.version) for each in app.versions if each.rolled_back):
         remedy = f"Deploy the earlier code, or name a version that was rolled back: {undone}."
     raise NotFound(f"the app {app.name} has no earlier version", remedy=remedy)

@@ -6,7 +6,6 @@ import os
 from pathlib import Path
 from typing import TypeVar
 
-from actors.errors import InvalidInput
 from actors.model.notice import Notice
 from jobd.api.views.file_views import DatasetPage, DatasetView
 from jobd.client.endpoints import Ops
@@ -93,12 +92,7 @@ class Datasets(Section[C]):
 def create_dataset(name: str, job_id: str, task: int | None) -> Flow[DatasetView]:
     """Make a dataset from artifacts, for both the library and `jobctl`."""
     body = json_of({"job": job_id, "task": task})
-    try:
-        made: DatasetView = yield Ops.put_dataset(name, body=body).into(DatasetView)
-    except InvalidInput:  # nodes up to 0.4.0 need a task
-        if task is not None or (yield Ops.list_results(job_id, limit=2))["items"][1:]:
-            raise
-        return (yield from create_dataset(name, job_id, 0))
+    made: DatasetView = yield Ops.put_dataset(name, body=body).into(DatasetView)
     if made.missing_tasks:
         text = f"the dataset lacks {made.missing_tasks:,} of the tasks, which have no artifacts"
         remedy = "if you need them, retry the job and create the dataset again"

@@ -70,7 +70,7 @@ def definitions_named(name: str, *, is_current: bool = False) -> Flow[list[Defin
     consistency = "linearizable" if is_current else None
     try:
         page = yield Ops.list_definitions(name=name, consistency=consistency)
-    except (NotFound, Forbidden):  # a node before 0.7.0, or a token for a single definition
+    except Forbidden:  # a token for a single definition
         return (yield from _from_each_kind(name))
     return [_from_list(item) for item in page["items"]]
 

@@ -100,7 +100,7 @@ def uncollected_listing(
         found = yield from open_folder(job_id, attempt=folders["items"][-1]["attempt"], **query)
         listed = Ops.list_folder_files(job_id, attempt=found["attempt"], **query)
         yield listed.with_query(limit=1)
-    except (Forbidden, InvalidInput, NotFound):  # a narrow token, an older node, or no such path
+    except (Forbidden, InvalidInput, NotFound):  # a narrow token, or no such path
         return None
     return listed
 
@@ -308,7 +308,7 @@ class JobDownload:
     def _folders(self, **query: Any) -> list[dict[str, Any]]:
         try:
             page = self.call(Ops.list_job_folders(self.job_id, **query))
-        except (Forbidden, InvalidInput, NotFound):  # a narrow token, an older node, or no record
+        except (Forbidden, InvalidInput, NotFound):  # a narrow token, or no such task or record
             return []
         for node in page["unreachable"]:
             text = f"node {node} is unreachable, and may keep files of the job"

@@ -41,5 +41,5 @@ def _not_finite(value: Any) -> str:
 
 
 def json_fields(**fields: Any) -> bytes:
-    """Return a JSON object without the fields that are None, which an older node may not know."""
+    """Return a JSON object without the fields that are None."""
     return json_of({key: value for key, value in fields.items() if value is not None})

@@ -29,9 +29,7 @@ class _Listed(Protocol[T]):
 
 
 class PieceWriter(Protocol):
-    """The destination of a download. Unless it `resumes`, each try starts over."""
-
-    resumes: bool
+    """The destination of a download."""
 
     def rest(self, asked: Operation[Any]) -> Operation[Any]:
         """Return the operation for the next try."""

@@ -8,7 +8,7 @@ import os
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, TypeAlias
 
-from actors.errors import Corrupt, InvalidInput, NotFound
+from actors.errors import Corrupt, NotFound
 from jobd.client.flow import Flow
 from jobd.client.operation import Operation
 
@@ -34,9 +34,7 @@ class Writer:
         self._file = file
         self._digest = digest
         self._path = path
-        self._start = file.tell()
         self._size = 0
-        self.resumes = True
         self._hash = hashlib.sha256()
 
     @classmethod
@@ -55,21 +53,10 @@ class Writer:
 
     def fetch(self, output: Operation[Any]) -> Flow[None]:
         """Write an output. A small output comes with the response, and others come before it."""
-        asked = output.reading(lambda reply: self.write(reply.body))._replace(writer=self)
-        try:
-            yield asked
-        except InvalidInput:
-            if not self._size:
-                raise
-            self.resumes = False  # nodes of 0.3.0 reject an offset
-            yield asked
+        yield output.reading(lambda reply: self.write(reply.body))._replace(writer=self)
 
     def rest(self, asked: Operation[Any]) -> Operation[Any]:
-        """Prepare for a try, and return the operation that reads the missing bytes."""
-        if self._size and not self.resumes:
-            self._file.seek(self._start)
-            self._file.truncate()
-            self._size, self._hash = 0, hashlib.sha256()
+        """Return the operation that reads the missing bytes."""
         return asked.with_query(offset=self._size or None)
 
     def write(self, piece: bytes) -> None:

@@ -84,7 +84,7 @@ class Pipelines(Section[C]):
         """Start a run. With `no_cache`, cached steps run too. Raises NotFound, InvalidInput."""
         from jobd.client.started_files import compare_started
 
-        body = json_of({"inputs": dict(inputs or {})} | _chosen(no_cache=no_cache))
+        body = json_of({"inputs": dict(inputs or {}), "no_cache": no_cache})
         start = Ops.trigger_pipeline(name, body=body).with_key(idempotency_key)
         begun: RunBegun = yield start.into(RunBegun)
         yield from compare_started("run", begun.run_id, "start")
@@ -145,7 +145,7 @@ class Runs(Section[C]):
         """
         from jobd.client.rerun_notices import warn_of_rerun
 
-        body = json_of({"from": since} | _chosen(no_cache=no_cache, resume=resume, latest=latest))
+        body = json_of({"from": since, "no_cache": no_cache, "resume": resume, "latest": latest})
         again = Ops.rerun(_id(run), body=body).with_key(idempotency_key)
         begun: RunBegun = yield again.into(RunBegun)
         yield from warn_of_rerun(_id(run), begun.run_id, begun.outdated, begun.unused_checkpoints)
@@ -188,11 +188,6 @@ class Runs(Section[C]):
 
 def _id(run: JobLike | RunBegun) -> str:
     return run.run_id if isinstance(run, RunBegun) else id_of(run)
-
-
-def _chosen(**options: bool) -> dict[str, Any]:
-    """Return only the options that are set, because older nodes reject the fields."""
-    return {name: True for name, is_set in options.items() if is_set}
 
 
 def _with_pipeline(operation: Operation[W], spec: Spec, *, uploads: bool = True) -> Flow[W]:

@@ -13,7 +13,7 @@ _NAMED: Final = 10
 
 
 def still_needed(key: str) -> Flow[Notice | None]:
-    """Return the warning for a deleted object such as `secret/api-key`. An older node has none."""
+    """Return the warning for a deleted object such as `secret/api-key`."""
     try:
         found = yield Ops.list_referrers(to=key)
     except JobdError:

@@ -35,7 +35,7 @@ class RepeatedSpec:
         request, (known, base) = Ops.submit_job().with_key(key), self._known
         request = request.with_headers(headers) if headers else request
         if shared == known:
-            with suppress(NotFound, InvalidInput):  # another node, which may be older
+            with suppress(NotFound, InvalidInput):  # this node may not know the base
                 short = request.with_query(base=base).with_body(json_of(own))
                 accepted: Accepted = yield short.into(Accepted)
                 return accepted

@@ -17,7 +17,6 @@ from actors.core.python.variables import (
     PROJECT_CHOICES,
     PROJECT_PYTHON,
 )
-from actors.errors import InvalidInput
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow
 from jobd.client.operation import body_of
@@ -35,13 +34,7 @@ from jobd.files.spec_values import read_spec_values
 
 def inherited_spec(job_id: str, keys: Mapping[str, Any]) -> Flow[dict[str, Any]]:
     """Return the spec from which a resume of a job starts, for `with_changes` with these keys."""
-    try:
-        reply = yield Ops.get_job_source(job_id, resume=True)
-    except InvalidInput:
-        raise InvalidInput(
-            "the node is too old to resume a job with changes",
-            remedy="Upgrade it, or give the whole spec.",
-        ) from None
+    reply = yield Ops.get_job_source(job_id, resume=True)
     spec = dict(read_spec_values(reply["source"].encode()))
     if isinstance(build := spec.get("build"), dict):
         build.pop("no_cache", None)  # or the packages could change under the checkpoint

@@ -158,11 +158,10 @@ class Retry:
         return await connections.run(self.route, asked)
 
     def receive(self, writer: PieceWriter, piece: bytes) -> None:
-        """Write a piece of a download, which is progress unless the next try would repeat it."""
+        """Write a piece of a download, which is progress."""
         writer.write(piece)
         self._nodes.reached = True
-        if writer.resumes:
-            self.reset()
+        self.reset()
 
     @contextmanager
     def paused(self) -> Iterator[None]:

@@ -89,7 +89,7 @@ class Schedules(Section[C]):
     ) -> Operation[Backfilled]:
         """Run a schedule for past dates or RFC 3339 times. Raises NotFound, InvalidInput, Busy."""
         body = {"from": first, "to": last, "at_once": at_once}
-        body |= {} if given is None else {"input": given}  # an older node would refuse the key
+        body |= {} if given is None else {"input": given}
         return Ops.backfill_schedule(name, body=json_of(body)).into(Backfilled)
 
     @verb

@@ -155,8 +155,7 @@ class Tokens(Section[C]):
 
         The scopes are read, run, write and admin. `only` lists grants such as `pipeline/embed`.
         """
-        grants = {"only": list(only)} if only else {}  # older nodes reject the key
-        body = json_of({"name": name, "scopes": list(scopes), "ttl": ttl, **grants})
+        body = json_of({"name": name, "scopes": list(scopes), "ttl": ttl, "only": list(only)})
         minted: Minted = yield Ops.create_token(body=body).into(Minted)
         log_notices(minted, f"token {name}")
         return minted

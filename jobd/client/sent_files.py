@@ -11,12 +11,11 @@ from typing import Any, Final, TypeVar
 
 from actors.core.text.decoding import in_utf8
 from actors.core.text.placement_advice import Syntax
-from actors.errors import Conflict, Forbidden, InvalidSpec, TooLarge
+from actors.errors import InvalidSpec, TooLarge
 from actors.limits import SPEC_BYTES
 from actors.model.spec_warning import SpecWarning
 from jobd.api.views.schedule_views import Fired
 from jobd.client.durations import with_durations
-from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Work
 from jobd.client.json_value import json_fields, json_of
 from jobd.client.operation import Operation, Spec
@@ -26,7 +25,6 @@ from jobd.files.spec_values import default_warnings, read_spec_values, with_whol
 
 T = TypeVar("T")
 _HERE: Final = Path()
-_BEFORE_RUN_FILES: Final = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.", "0.6.")
 
 
 def with_spec(
@@ -66,19 +64,6 @@ def _log_warnings(result: Any, spec: Spec) -> None:
     mention_place(runs_on, syntax)
 
 
-def check_takes_run_files() -> Flow[None]:
-    """Raise Conflict before an upload, if the node can't give a single run other files."""
-    try:
-        status = yield Ops.get_status()
-    except Forbidden:
-        return  # a token may be allowed to start a job, but not to read
-    if status["version"].startswith(_BEFORE_RUN_FILES):
-        raise Conflict(
-            f"the node has JobD {status['version']}, which can't give a single run other files",
-            remedy="Upgrade the node, or save the job again with these files.",
-        )
-
-
 def with_run_changes(
     operation: Operation[Fired], files: Sequence[Any], **changes: Any
 ) -> Flow[Fired]:
@@ -86,7 +71,6 @@ def with_run_changes(
     from jobd.client.started_files import compare_started
 
     if files:
-        yield from check_takes_run_files()
         sent = yield from sent_values({"type": "command", "files": files})
         changes["files"] = sent["files"]
     fired: Fired = yield operation.with_body(json_fields(**changes))

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Generator
-from contextlib import suppress
 from typing import Any, Final, TypeAlias, TypeVar
 
-from actors.errors import Forbidden, InvalidInput, NotFound
+from actors.errors import Forbidden, InvalidInput
 from actors.model.ids import is_short_id, short_id
 from jobd.client.endpoints import endpoint_named
 from jobd.client.operation import Operation
@@ -39,11 +38,7 @@ def id_with_end(noun: str, text: str) -> _Search[str | None]:
         return (yield from _node_with_end(listed, text))
     if noun in _FILTERS:
         listed = listed.with_query(limit=_PAGE, **{_FILTERS[noun]: text})
-    found: list[str] = []
-    # Nodes of 0.3.0 can't search their runs.
-    with suppress(InvalidInput, NotFound):
-        found = yield from _ending(listed, text)
-    return _only(noun, text, found)
+    return _only(noun, text, (yield from _ending(listed, text)))
 
 
 def full_subject(subject: str | None) -> _Search[str | None]:

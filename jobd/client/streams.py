@@ -9,7 +9,7 @@ from actors import limits
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
 from actors.core.topic.json_form import RecordView
-from actors.errors import Forbidden, InvalidInput, NotFound
+from actors.errors import Forbidden, NotFound
 from jobd.api.base.message import ApiReply
 from jobd.api.views.topic_views import (
     END,
@@ -60,7 +60,7 @@ def topic_for_producer(topic: str) -> Flow[TopicSettings]:
     except NotFound as missing:
         try:
             found = yield Ops.put_topic(topic, body=b"{}", if_awaited=True).into(TopicSettings)
-        except (Forbidden, InvalidInput):  # an older node doesn't know the parameter
+        except Forbidden:
             raise missing from None
     return found
 

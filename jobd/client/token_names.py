@@ -6,7 +6,6 @@ A revocation can't be undone, and names need not be unique, so any doubt about a
 from __future__ import annotations
 
 from collections.abc import Generator, Sequence
-from contextlib import suppress
 from typing import Any, Final
 
 from actors.errors import Conflict, NotFound
@@ -24,10 +23,8 @@ def token_id_of(text: str) -> Generator[Operation[Any], Any, str]:
     """
     if is_id(text):
         return text
-    invites = []
-    with suppress(NotFound):  # older nodes have no invites
-        page = yield Ops.list_invites(consistency="linearizable")
-        invites = [each | {"replaced_namesakes": ()} for each in page["items"]]
+    page = yield Ops.list_invites(consistency="linearizable")
+    invites = [each | {"replaced_namesakes": ()} for each in page["items"]]
     # An invite becomes a token with the same id, so in this order no list can miss it.
     tokens = (yield Ops.list_tokens(consistency="linearizable"))["items"]
     if found := chosen(text, list({each["id"]: each for each in (*invites, *tokens)}.values())):
@@ -49,13 +46,7 @@ def chosen(text: str, listed: Sequence[dict[str, Any]]) -> str | None:
         raise Conflict(
             f"{text} matches several tokens or invites: {', '.join(ids)}", remedy=_USE_ID
         )
-    namesakes = () if by_id else found[0].get("replaced_namesakes")
-    if namesakes is None:
-        raise Conflict(
-            f"this node is too old to tell whether {text} means only the token {ids[0]}",
-            remedy=_USE_ID,
-        )
-    if namesakes:
+    if not by_id and (namesakes := found[0]["replaced_namesakes"]):
         raise Conflict(
             f"{text} may mean the token {ids[0]}, or the revoked {', '.join(namesakes)}, "
             "whose work it has taken over",

@@ -14,7 +14,6 @@ from actors.errors import Conflict, Forbidden, InvalidInput, NotFound
 from actors.model.notice import Notice
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import Call
-from jobd.client.ignored_lock import warn_of_ignored_lock
 from jobd.client.operation import body_of
 from jobd.client.sent_scripts import warn_of_scripts
 from jobd.client.workspace_runs import Sender, with_all_sets
@@ -40,7 +39,6 @@ def with_uploaded_sets(
         sent = with_all_sets(values, start, earlier_jobs(call, resumed), sender)
         if uploads:
             warn_of_scripts(values, start, "mapping", call)
-            warn_of_ignored_lock(sent, call)
     return sent
 
 

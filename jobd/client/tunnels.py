@@ -8,9 +8,9 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
 from typing import Any
 
-from actors.errors import Conflict, JobdError
+from actors.errors import JobdError
 from jobd.api.base.exchange import ClientRequest
-from jobd.api.base.failure import NO_ROUTE, error_of
+from jobd.api.base.failure import error_of
 from jobd.client.failover import Nodes
 from jobd.client.operation import Operation
 from jobd.client.retry import HURRY_S, Patience, Retry, without_waiting
@@ -69,9 +69,4 @@ async def _dial(stack: AsyncExitStack, nodes: Nodes, url: str, request: ClientRe
     except OSError as error:
         raise not_connected(url, error, ca) from None
     except RejectedError as rejected:
-        refusal = error_of(rejected.status, rejected.body)
-    if refusal.message == NO_ROUTE:
-        cause = "the node runs an earlier release of JobD, which has no tunnels"
-        remedy = "Upgrade the node; `jobctl node list` shows the version of each node."
-        raise Conflict(cause, remedy=remedy)
-    raise refusal
+        raise error_of(rejected.status, rejected.body) from None

@@ -31,7 +31,7 @@ def ask_workspace(call: Call, workspace_id: str, files: Sequence[AskedFile]) -> 
     """Return the answers that the node can give within a few seconds."""
     held: dict[str, HeldFile] = {}
     until_s = time.monotonic() + _ASKING_S
-    with suppress(JobdError):  # an older node, or a token that may not ask
+    with suppress(JobdError):  # a node that is away, or a token that may not ask
         for page in _pages(files):
             asked = Ops.compare_workspace(workspace_id, body=msgspec.json.encode({"files": page}))
             held |= msgspec.convert(call(asked)["files"], dict[str, HeldFile])

@@ -214,13 +214,7 @@ def _kept_files_notice(local: LocalWorkspace, gone: Sequence[str]) -> Notice:
 
 
 def _create(call: Call, local: LocalWorkspace, workspace_id: str) -> None:
-    try:
-        call(Ops.put_workspace(workspace_id, body={"folder": local.name}))
-    except NotFound:
-        raise Conflict(
-            "the node is too old for workspaces",
-            remedy="Upgrade every node to 0.8.0, or use --resumable --project.",
-        ) from None
+    call(Ops.put_workspace(workspace_id, body={"folder": local.name}))
     local.adopt(workspace_id)
     mention("the workspace is new")
 

@@ -11,7 +11,6 @@ from actors.errors import InvalidInput, TooLarge
 from actors.limits import CONTENT_BYTES, SCRIPT_FILES_BYTES, SPEC_BYTES
 from actors.model.ids import MODULE_RE
 
-# Code stays in its spec for as long as it fits, because nodes of 0.1.0 know no files.
 _INLINE_BYTES: Final = SPEC_BYTES - 512  # a stored spec also has the defaults of its other keys
 _UNNAMED: Final = "main.js"  # the file for code without a `module`
 

@@ -63,8 +63,8 @@ def _send_times(port: UploadPort, prepared: Prepared, stored: str | None) -> Non
             port.put_times(prepared.packed.summary.digest, prepared.times)
     elif any(each.path.lower().endswith("makefile") for each in prepared.packed.entries):
         text = (
-            "the files lose their times, so `make` may miss a change; the cluster has older nodes "
-            "or has reached FILE_TIMES, or your token has no scopes"
+            "the files lose their times, so `make` may miss a change; the cluster has "
+            "reached FILE_TIMES, or your token has no scopes"
         )
         remedy = "build with `make -B`, and add this warning's code to `ignore`"
         prepared.notices.append(Notice("file_times_lost", text, remedy))

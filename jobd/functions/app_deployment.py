@@ -70,7 +70,6 @@ def deploy_app(app: AppKeys, parts: Declared, options: DeployOptions) -> list[Ch
         uploaded = partial(_uploaded, client, app)
         schedules = {name: version.add_schedule(each, uploaded) for name, each in schedules.items()}
     specs = [_checked(client, app, spec) for spec in schedules.values()]
-    is_whole = version is not None and version.takes_definitions
     changes: list[Change] = []
 
     def note(kind: Kind, name: str) -> None:
@@ -98,17 +97,17 @@ def deploy_app(app: AppKeys, parts: Declared, options: DeployOptions) -> list[Ch
             return []
         changes += stored
     for name, server in servers.items():
-        if not is_whole:
-            server.deploy(check=options.check and version is None)
+        if version is None:
+            server.deploy(check=options.check)
         note("server", name)
     for spec in specs:
-        if not is_whole and (runs_on := client.schedules.put(spec).runs_on):
+        if version is None and (runs_on := client.schedules.put(spec).runs_on):
             say(app.name, runs_on.message)
         note("schedule", spec["name"])
     for kind, name in undeclared:
         if not options.prune:
             say(app.name, _UNDECLARED.format(kind, name, _PRUNING))
-        elif not is_whole:
+        elif version is None:
             delete_server(client, name) if kind == "server" else client.schedules.delete(name)
         note(kind, name)
     if not changes and version is None:

@@ -13,7 +13,6 @@ from jobd.client import Client, DeployView
 from jobd.client.retry import REFUSALS, outlasting
 from jobd.client.work_notices import notices_of
 from jobd.files.sizes import some_of
-from jobd.functions.app_check import explained
 from jobd.functions.call import failure_of
 from jobd.notices import report_about
 
@@ -56,7 +55,12 @@ def follow(client: Client, app: str, begun: DeployView, say: Callable[[str], Non
             "passed. To skip it, deploy with --now or now=True."
         )
     elif deploy.job:
-        raise explained(app, failure_of(client, client.get_job(deploy.job)))
+        failed = failure_of(client, client.get_job(deploy.job))
+        failed.add_note(
+            f"The app {app} was left as it is. See `jobctl job logs {failed.job_id}`. A check "
+            "gets no GPU; to deploy without a check, add --now."
+        )
+        raise failed
     if deploy.problem:
         outcome = "is current, but" if deploy.state == "done" else "can't be checked:"
         raise Conflict(f"version {deploy.version.version} of {app} {outcome} {deploy.problem}")

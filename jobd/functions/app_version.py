@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Callable, Mapping
 from functools import cache
 from pathlib import Path
@@ -13,12 +14,11 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.python.variables import DEPLOYED, MARK_UNSET
-from actors.model.app import VERSIONS_SCHEMA, Function
+from actors.model.app import Function
 from actors.model.notice import Notice
 from jobd.client import Client
 from jobd.client.json_value import json_of
 from jobd.files.origin import origin_of
-from jobd.functions.app_check import OWN_PYTHON, check_app
 from jobd.functions.app_keys import APP_VARIABLE
 from jobd.functions.app_progress import follow
 from jobd.functions.app_settings import DEFAULTS, Settings, packed, portable, with_settings
@@ -27,6 +27,7 @@ from jobd.functions.left_out import left_out_of
 from jobd.functions.spec_keys import with_stored_retries
 from jobd.notices import ignoring, report
 
+OWN_PYTHON: Final = f"{sys.version_info.major}.{sys.version_info.minor}"
 _CODE_KEYS: Final = ("type", "module", "code", "dependencies", "python", "files")
 _CHOSEN_BY_SCHEDULE: Final[tuple[str, ...]] = ("name", "labels", "trigger", "input")
 _ALL_SETTINGS_BYTES: Final = limits.CONTENT_BYTES // 2  # each function has its own copy
@@ -63,7 +64,6 @@ class Version:
         self._definitions: list[dict[str, Any]] = []
         self._classes: list[Definition] = []
         self._settings: Settings = {}
-        self.takes_definitions = client.cluster().level >= VERSIONS_SCHEMA
 
     def add_function(self, definition: Definition) -> None:
         """Record a function under its own name."""
@@ -169,11 +169,6 @@ class Version:
             return with_settings(keys, settings) if is_own else keys
 
         functions = {name: replace(f, keys=carrying(f.keys)) for name, f in self._functions.items()}
-        if not self.takes_definitions:
-            specs = self._specs.values()
-            checked = not options.now and check_app(client, app, specs, trial, self._say)
-            client.apps.put(app, bases, functions, checked=checked)
-            return True
         origin = origin_of(self.root)
         body: dict[str, Any] = {"bases": bases, "functions": functions}
         body |= {"definitions": list(map(carrying, self._definitions))}

@@ -136,7 +136,7 @@ class Definition:
     def _send(self, spec: dict[str, Any], key: str | None) -> Accepted:
         client, headers = self.client, claim(self.detached)
         if self._tries_large_code:
-            with suppress(TooLarge):  # as in a cluster with older nodes
+            with suppress(TooLarge):  # the code then travels as a file
                 whole = self.prepared(with_large_code(spec, self.code), client)
                 return client.run(self._repeated.submit(whole, key, headers))
         accepted = client.run(self._repeated.submit(self.prepared(spec, client), key, headers))

@@ -160,8 +160,6 @@ class JobFunction(Generic[P, R, Returned]):
             from jobd.functions.by_name import deployed_as
 
             chosen: dict[str, Any] = functools.reduce(app.merged, self._options, {})
-            if "expires" in chosen and not app.deployed:
-                return None  # with its code, such a call also works in a cluster with older nodes
             try:
                 named = deployed_as(app.name, self._function, self._keys, chosen)
             except TypeError:

@@ -301,7 +301,7 @@ def _say_next_steps(
     say("\nKeep a spare login in case you lose the laptop. Run this command there, and save its")
     say("output in your password manager: `jobctl context export --name spare --scope admin`")
     key = RecoveryKey.generate()
-    with suppress(Conflict):  # the cluster has a key, or older nodes: the doctor then asks for one
+    with suppress(Conflict):  # the cluster has a key already
         client.call(Ops.put_recovery_key(body=key.public_keys()))
         say("\nSave this recovery key there too. It is shown only once. If you lose this machine,")
         say(f"the key lets you restore the cluster from any other node:\n  {key.text}")

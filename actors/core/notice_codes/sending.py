@@ -75,9 +75,6 @@ CODES: Final[dict[str, str]] = {
         "The job gets its files from Git, but its module comes from your machine."
     ),
     "module_not_sent": ("A function's jobs lack a module or a package that your process has."),
-    "node_ignores_project_files": (
-        "The node is too old to follow your lock file or your settings for uv."
-    ),
     "only_src_sent": (
         "A Python job of a project with a `src` folder gets none of the files outside that folder."
     ),

@@ -19,14 +19,6 @@ _CHECK_URL: Final = "Check that the URL leads to JobD, and includes any path tha
 _RAISE_LIMIT: Final = "Raise the proxy's limit for request bodies (nginx: client_max_body_size)."
 _CHECK_NODE: Final = "Check that the node behind the proxy is running."
 _RAISE_TIMEOUT: Final = "If it is, raise the proxy's timeout (nginx: proxy_read_timeout)."
-# The keys that the Python library sends, and that older nodes don't know, with their release.
-_NEWER_KEYS: Final = {
-    "$.reuse": ("0.4.0", "jobd.App and reused workers"),
-    "$.setup": ("0.4.0", "Python jobs with `setup`"),
-    "$.retry_for": ("0.4.0", "Python functions with `retry_for`"),
-    "$.tagged_input": ("0.4.0", "arguments such as bytes, arrays, tables and files"),
-    "$.around": ("0.5.0", "Python functions with `around`"),
-}
 
 
 def error_of(status: int, body: bytes) -> JobdError:
@@ -56,7 +48,7 @@ def no_valid_token() -> errors.Unauthenticated:
 
 
 def is_for_http(error: errors.Unauthenticated) -> bool:
-    """Return whether an error has the remedy of `no_valid_token`, in any release's wording."""
+    """Return whether an error has the remedy of `no_valid_token`."""
     return "Authorization" in error.remedy
 
 
@@ -81,7 +73,7 @@ def _error_in(problem: dict[str, Any]) -> JobdError:
         remedy = "The node may be too old (see `jobctl node list`), or its URL has a wrong path."
     if kind is errors.InvalidSpec:
         places = (map(each.get, errors.Problem._fields) for each in problem.get("errors", ()))
-        return _invalid_spec(list(map(errors.Problem._make, places)), remedy)
+        return errors.InvalidSpec(list(map(errors.Problem._make, places)), remedy=remedy)
     if kind is errors.OutcomeUnknown:
         key, job_id = problem.get("idempotency_key", ""), problem.get("job_id", "")
         return errors.OutcomeUnknown(message, idempotency_key=key, job_id=job_id, remedy=remedy)
@@ -91,18 +83,3 @@ def _error_in(problem: dict[str, Any]) -> JobdError:
     if kind is errors.ActorUnavailable:
         return errors.ActorUnavailable(message, maybe_executed=True, remedy=remedy)
     return kind(message, remedy=remedy)
-
-
-def _invalid_spec(problems: list[errors.Problem], remedy: str) -> JobdError:
-    features = []
-    for i, each in enumerate(problems):
-        if each.path in _NEWER_KEYS and each.message.startswith("unknown key"):
-            problems[i] = each._replace(message=each.message.partition("; did you mean")[0])
-            features.append(_NEWER_KEYS[each.path])
-    if features:
-        releases, names = zip(*features, strict=True)
-        remedy = (
-            f"You need JobD {max(releases)} or later for {', and for '.join(names)}. "
-            "If `jobctl node list` shows older nodes, upgrade them."
-        )
-    return errors.InvalidSpec(problems, remedy=remedy)

@@ -59,7 +59,7 @@ class Place(msgspec.Struct, frozen=True, omit_defaults=True):
     placement has `unpinned`, so that a client can give the advice in its own syntax.
 
     A warning has a stable `code`, and its `message` joins its `text` and its `remedy`. It is
-    `ignored` if the spec lists that code in `ignore`. Nodes before 0.8.0 send only the message.
+    `ignored` if the spec lists that code in `ignore`.
     """
 
     path: str
@@ -75,7 +75,7 @@ class Place(msgspec.Struct, frozen=True, omit_defaults=True):
     @property
     def notice(self) -> Notice:
         """The warning without its place."""
-        return Notice(self.code, self.text or self.message, self.remedy)
+        return Notice(self.code, self.text, self.remedy)
 
 
 def places_of(warnings: Iterable[SpecWarning], ignore: Container[str] = ()) -> list[Place]:

@@ -9,7 +9,6 @@ import msgspec
 from actors.model.broadcast import BroadcastState, MemberState, NodeCounts, Strategy
 from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
-from jobd.api.views.absent import Absent, NewerList
 from jobd.api.views.notice_views import NoticeView
 from jobd.api.views.page import Page
 
@@ -67,7 +66,7 @@ class BroadcastDetail(BroadcastProgress, frozen=True):
     missing: list[NodeResult]
     pending: list[NodeResult]
     warnings: list[str] = []
-    notices: NewerList[NoticeView] = msgspec.field(default_factory=Absent)
+    notices: list[NoticeView] = []
     spec_warnings: list[Place] = []  # only in the response that starts it
 
 

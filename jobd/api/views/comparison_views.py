@@ -7,7 +7,6 @@ from typing import Literal
 import msgspec
 
 from actors.model.job import JobState
-from jobd.api.views.absent import Absent, NewerList
 from jobd.api.views.notice_views import NoticeView
 
 
@@ -53,4 +52,4 @@ class Comparison(msgspec.Struct, frozen=True):
     main_metrics: list[str] = []
     best: str | None = None
     marked_by: str | None = None
-    notices: NewerList[NoticeView] = msgspec.field(default_factory=Absent)
+    notices: list[NoticeView] = []

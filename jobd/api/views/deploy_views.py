@@ -8,7 +8,6 @@ import msgspec
 
 from actors.model.unpinned import RunsOn
 from jobd.api.base.stamp import Stamp
-from jobd.api.views.absent import Absent, NewerList
 from jobd.api.views.notice_views import NoticeView
 
 
@@ -49,5 +48,5 @@ class DeployView(msgspec.Struct, frozen=True, kw_only=True):
     problem: str | None = None
     warnings: list[str] = []
     discarded: int | None = None
-    notices: NewerList[NoticeView] = msgspec.field(default_factory=Absent)
+    notices: list[NoticeView] = []
     runs_on: list[RunsOn] = []

@@ -10,7 +10,6 @@ from actors.model.run import RunState, StepKind
 from actors.model.unpinned import RunsOn
 from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
-from jobd.api.views.absent import Absent, NewerList
 from jobd.api.views.fire_views import CronPreview
 from jobd.api.views.health_views import WorkHealth
 from jobd.api.views.notice_views import NoticeView
@@ -145,7 +144,7 @@ class RunDetail(RunView, frozen=True, kw_only=True):
     outdated: bool = False
     commits: dict[str, str] = {}
     warnings: list[str] = []
-    notices: NewerList[NoticeView] = msgspec.field(default_factory=Absent)
+    notices: list[NoticeView] = []
 
 
 class PipelinePut(msgspec.Struct, frozen=True, kw_only=True):

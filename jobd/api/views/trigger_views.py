@@ -34,7 +34,7 @@ class ServerView(msgspec.Struct, frozen=True, kw_only=True):
     idle_ms: int
     wait_ms: int
     start_timeout_ms: int
-    yield_after_ms: int = 10_000  # nodes before 0.4.0 don't send it
+    yield_after_ms: int = 10_000
 
 
 class SourceView(msgspec.Struct, frozen=True):

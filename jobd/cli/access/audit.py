@@ -32,7 +32,7 @@ _WIDE: Final[tuple[Column, ...]] = (
     ("DOOR", lambda item: item["door"]),
     ("REQUEST", lambda item: item["request"]),
     ("ARGS", lambda item: item["args"][:12]),
-    ("CREATED", lambda item: item.get("created", "")),  # older nodes lack the field
+    ("CREATED", lambda item: item["created"]),
 )
 _LAYOUT: Final = Layout(
     cells={"TIME": cells.when("time", seconds=True)},

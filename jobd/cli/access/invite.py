@@ -92,7 +92,7 @@ def invite(
         print_one(form, made, name=f"invite/{made['id']}")
         return
     click.echo(made["invite"])
-    if line := made.get("install_line"):  # older nodes lack the field
+    if line := made.get("install_line"):
         note("", f"  On the other machine, run this line before {made['expires_at']}:", "")
         note(f"  {line}", "", *(f"  {text}" for text in (JOIN_NOTES if for_node else LOGIN_NOTES)))
     elif for_node and _is_local(made["invite"]):

@@ -16,7 +16,7 @@ from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import relative
 from jobd.cli.base.ending import shown_id
-from jobd.cli.base.failure import NOT_FOUND, of_error, too_old
+from jobd.cli.base.failure import NOT_FOUND, of_error
 from jobd.cli.base.minting import mint_token
 from jobd.cli.base.output import age, note, output_option, print_items, print_one, warn
 from jobd.cli.base.remarks import say_changed, say_done
@@ -127,7 +127,7 @@ def list_(session: Session, form: str) -> None:
     names = {item["id"]: item["name"] for item in page["items"]}
 
     def creator(item: dict[str, Any]) -> str:
-        chain = item.get("created_by")  # older nodes lack the field
+        chain = item["created_by"]
         return f"{chain[-1]} ({names.get(chain[-1], 'deleted')})" if chain else ""
 
     print_items(
@@ -203,10 +203,6 @@ def _revoke(
     try:
         client.call(Ops.revoke_token(token_id, recursive=recursive or None, replace_with=successor))
     except JobdError as refusal:
-        if refusal.status == 400 and "recursive" in refusal.message:
-            raise too_old("recursive revocation") from None
-        if refusal.status == 400 and "replace_with" in refusal.message:
-            raise too_old("--replace-with") from None
         if of_error(refusal) == NOT_FOUND:  # it was revoked earlier, or expired long ago
             _note_work(work, token_id)
             _note_valid(before, token_id, recursive=recursive)
@@ -257,8 +253,7 @@ def _offspring(client: Client, token_id: str) -> list[str]:
     """Describe each unexpired credential that comes from a token."""
     described = []
     for kind, list_ in _CREDENTIALS.items():
-        listed = client.find(list_()) or {"items": ()}  # older nodes have no invites
-        for item in listed["items"]:
+        for item in client.call(list_())["items"]:
             if item["id"] == token_id or not comes_from(item.get("created_by", ()), token_id):
                 continue
             if not _has_expired(item):

@@ -59,8 +59,7 @@ def _changes(
                     yield name, record
             except JobdError as error:
                 del nodes[node]
-                cause = "a node runs an older version" if error.status == 400 else error.message
-                text = f"changes made through node {name} are not listed: {cause}"
+                text = f"changes made through node {name} are not listed: {error.message}"
                 remedy = "Repeat this command later, or run `jobctl audit --actor ID` on that node"
                 warn(Notice("incomplete_audit", text, remedy))
 

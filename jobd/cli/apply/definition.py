@@ -10,13 +10,10 @@ import warnings
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from actors.errors import Conflict, NotFound
+from actors.errors import Conflict
 from actors.model.mark import Mark, is_named
 from actors.model.notice import Notice
-from actors.model.spec_warning import SpecWarning
-from jobd.api.base.failure import NO_ROUTE
-from jobd.cli.apply import older_node
-from jobd.cli.apply.applied import Applied, name_of
+from jobd.cli.apply.applied import Applied, name_of, operation_on
 from jobd.cli.apply.leftovers import deleted_row
 from jobd.cli.base.client import Client
 from jobd.cli.base.deletion import warn_about_referrers
@@ -47,7 +44,7 @@ def apply_definition(
 ) -> Iterator[dict[str, Any]]:
     """Store a definition. Yield a row for each one that was pruned for it, and then its own row."""
     name = values_of(document)["name"]
-    effect = _put(client, marks, document, may_prune) or older_node.put(client, marks, document)
+    effect = _put(client, marks, document, may_prune)
     note_node_warnings(document, effect["warnings"])
     say_place(effect)
     _note_owner(marks, document, effect)
@@ -72,15 +69,33 @@ def plan_definition(client: Client, marks: Applied, document: Document) -> Effec
         effect = _send(client, Ops.plan_definition, marks, document, _offered(marks, document))
     except Conflict as conflict:  # another of the files may be about to resolve it
         warn_about(document, Notice("taken_name", conflict.message, conflict.remedy))
-        effect = None
-    effect = effect or older_node.plan(client, document)
+        effect = _without_conflict(client, document)
     if kind_of(document) == "pipeline":
         note_node_warnings(document, effect["warnings"])
     return effect
 
 
+def _without_conflict(client: Client, document: Document) -> Effect:
+    """Return the effect that a definition would have if its conflict were resolved."""
+    stored = client.find(operation_on("get", id_of(document))) or {}
+    read = {"spec": values_of(document)}
+    if kind_of(document) == "pipeline":
+        read = client.call(Ops.validate_pipeline(body=document.text))
+    elif kind_of(document) == "job":
+        read = client.call(Ops.plan_job(body=document.text))
+    return {
+        "id": id_of(document),
+        "result": "updated" if stored else "created",
+        "replaced": [],
+        "was_paused": stored.get("state") == "paused" or bool(stored.get("paused")),
+        "before": stored.get("spec"),
+        "after": read["spec"],
+        "warnings": read.get("warnings", []),
+    }
+
+
 def _row_of(document: Document, result: str) -> dict[str, Any]:
-    """Return a definition's row in the output. For jobs, the released word is `changed`."""
+    """Return a definition's row in the output. For jobs, the word is `changed`."""
     if result == "updated" and kind_of(document) == "job":
         result = "changed"
     name = values_of(document)["name"]
@@ -90,31 +105,22 @@ def _row_of(document: Document, result: str) -> dict[str, Any]:
 def note_node_warnings(document: Document, found: list[dict[str, Any]]) -> None:
     """Print a node's warnings, except for those that the check of the file has printed."""
     if found and kind_of(document) != "pipeline":
-        printed = findings(document)[1]
-        found = [
-            warning for warning in found if not any(_repeats(warning, each) for each in printed)
-        ]
-        found = [warning for warning in found if older_node.code_of(warning) not in _UNWANTED]
+        printed = {(each.path, each.notice.code) for each in findings(document)[1]}
+        found = [each for each in found if (each["path"], each["code"]) not in printed]
+        found = [each for each in found if each["code"] not in _UNWANTED]
     note_warnings(document.file, document.placed_in_file(found))
-
-
-def _repeats(of_node: dict[str, Any], printed: SpecWarning) -> bool:
-    """An older node sends no code, and may word the same warning differently."""
-    code = printed.notice.code
-    return (of_node["path"], of_node.get("code", code)) == (printed.path, code)
 
 
 def _put(
     client: Client, marks: Applied, document: Document, may_prune: Callable[[Sequence[str]], bool]
-) -> Effect | None:
+) -> Effect:
     given_up = marks.given_up_for(document)
     try:
         return _send(client, Ops.put_definition, marks, document, given_up)
     except Conflict:
         # After a rename, the old name still has the webhook's path or the consumer group.
         plan = _send(client, Ops.plan_definition, marks, document, _offered(marks, document))
-        replaced = plan["replaced"] if plan else []
-        holders = [id_ for id_ in replaced if name_of(id_) != values_of(document)["name"]]
+        holders = [id_ for id_ in plan["replaced"] if name_of(id_) != values_of(document)["name"]]
         if not may_prune(holders):
             raise
     return _send(client, Ops.put_definition, marks, document, [*given_up, *holders])
@@ -128,15 +134,9 @@ def _offered(marks: Applied, document: Document) -> list[str]:
 
 def _send(
     client: Client, endpoint: Endpoint, marks: Applied, document: Document, replace: list[str]
-) -> Effect | None:
-    """Return the node's response, or None if the node is too old for the request."""
+) -> Effect:
     name, owner = values_of(document)["name"], marks.owner_query(document)
-    try:
-        effect: Effect = client.call(endpoint(name, body=document.text, replace=replace, **owner))
-    except NotFound as error:
-        if error.message != NO_ROUTE:
-            raise
-        return None
+    effect: Effect = client.call(endpoint(name, body=document.text, replace=replace, **owner))
     return effect
 
 

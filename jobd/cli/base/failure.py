@@ -94,15 +94,6 @@ class UnknownName(Failure):
         self.name = name
 
 
-def too_old(feature: str) -> Failure:
-    """Return the error for a node whose release lacks a feature."""
-    return Failure(
-        f"the node runs an earlier release of JobD, which has no {feature}",
-        remedy="Upgrade the node; `jobctl node list` shows the version of each node.",
-        exit_code=CONFLICT,
-    )
-
-
 def of_error(error: JobdError) -> int:
     """Return the exit code for an error, from its code or else from the response's status."""
     if isinstance(error, Failure):

@@ -1,4 +1,4 @@
-"""Describe GPUs and their use. Nodes before 0.4.0 send no measurements."""
+"""Describe GPUs and their use."""
 
 from __future__ import annotations
 

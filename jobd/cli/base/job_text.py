@@ -1,4 +1,4 @@
-"""A job's display name and sentence. A node before 0.5.0 sends neither."""
+"""A job's display name and sentence."""
 
 from __future__ import annotations
 
@@ -23,12 +23,7 @@ def shown_state(job: dict[str, Any]) -> str:
 
 def sentence(job: dict[str, Any]) -> str:
     """Return how a job stands, given the job or its explanation."""
-    if job.get("sentence"):
-        return str(job["sentence"])
-    code = job.get("exit_code") and f"exit code {job['exit_code']}"
-    facts = job.get("held") and "on hold", code, job.get("pool_wait"), job.get("detail")
-    why = "; ".join(filter(None, facts)) or job.get("reason")
-    return f"{job['state']}: {why}" if why and why != "exit" else str(job["state"])
+    return str(job["sentence"])
 
 
 def short_sentence(job: dict[str, Any]) -> str:

@@ -204,8 +204,7 @@ def warning_lines(definition: dict[str, Any]) -> list[str]:
 
 
 def _notice_in(warning: dict[str, Any]) -> Notice:
-    text = warning.get("text") or warning["message"]  # older nodes send only the message
-    return Notice(warning.get("code", ""), text, warning.get("remedy", ""))
+    return Notice(warning["code"], warning["text"], warning.get("remedy", ""))
 
 
 def write_bytes(data: bytes) -> None:

@@ -53,13 +53,7 @@ def warn_of_unfinished(client: Client, jobs: list[Job], resumed: Job) -> None:
 
 def has_checkpoint(detail: Job) -> bool:
     """Return whether a job has saved something that a resume would get."""
-    return bool(detail.get("checkpoints")) and _has_saved(detail)
-
-
-def _has_saved(detail: Job) -> bool:
-    if "has_saved" not in detail:  # the node is older than 0.7.0
-        return "checkpoint" in detail["spec"]
-    return bool(detail["has_saved"])
+    return bool(detail.get("checkpoints")) and detail["has_saved"]
 
 
 def _detail(client: Client, job: Job) -> Job:
@@ -71,7 +65,7 @@ def _newest_with_save(client: Client, jobs: list[Job]) -> Job:
     with_logs = []
     for index, job in enumerate(jobs):
         detail = _detail(client, job)
-        if _has_saved(detail):
+        if detail["has_saved"]:
             _name_earlier_save(client, detail, jobs[index + 1 :])
             return job
         if detail.get("checkpoints") and detail.get("left_files"):
@@ -85,7 +79,8 @@ def _name_earlier_save(client: Client, chosen: Job, earlier: list[Job]) -> None:
     """No list of file names tells a checkpoint from a file of settings, so let the user compare."""
     if not (files := _saved_files(chosen)):
         return
-    before = next(filter(_has_saved, (_detail(client, job) for job in earlier)), None)
+    details = (_detail(client, job) for job in earlier)
+    before = next((each for each in details if each["has_saved"]), None)
     if before and (earlier_files := _saved_files(before)) not in ("", files):
         note(
             f"jobctl: job {shown_id(chosen['id'])} saved {files}; the job before it, "

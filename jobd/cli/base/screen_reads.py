@@ -24,7 +24,7 @@ _RUNS: Final = 100
 
 
 def if_available(client: Client, read: Operation[Any]) -> dict[str, Any]:
-    """Return a response, or {} if the token is too narrow, or the node is too old or away."""
+    """Return a response, or {} if the token is too narrow, or the node is away."""
     with suppress(JobdError), without_waiting():
         return dict(client.call(read))
     return {}

@@ -110,7 +110,7 @@ def get(session: Session, address: str, node: str | None, form: str) -> None:
 
 
 def _screen(body: dict[str, Any]) -> list[str]:
-    where = f"on {body['node_name']} " if body.get("node_name") else ""  # an older node has none
+    where = f"on {body['node_name']} " if body["node_name"] else ""
     state, text = body["state"], f"{where}is {body['state']}"
     if body.get("stuck"):
         state, text = "problem", f"{where}is stuck"

@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 from actors.errors import Forbidden, JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.output import age, table_lines
-from jobd.cli.verbs.kinds import DEFINITIONS
-from jobd.client.endpoints import Ops, endpoint_named
-from jobd.client.flow import all_items
+from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -30,16 +27,15 @@ class Attention(NamedTuple):
     items: Sequence[dict[str, Any]] = ()
     total: int = 0
     remarks: Sequence[str] = ()
-    is_known: bool = False  # an older node reports only its definitions
+    is_known: bool = False
 
 
 def read_attention(client: Client) -> Attention:
     """Return what needs attention, as far as the node can tell at once."""
     try:
         with without_waiting():
-            listed = client.find(Ops.list_attention())
-            body = listed or {"items": list(_of_older_node(client))}
-    except Forbidden:  # a narrow token can't read the list
+            body = client.call(Ops.list_attention())
+    except (Forbidden, NotFound):  # a narrow token, or a node that has yet to be upgraded
         return Attention()
     except JobdError as error:
         return Attention(remarks=[f"The health of your work is unknown: {error.message}"])
@@ -49,7 +45,7 @@ def read_attention(client: Client) -> Attention:
         remarks.append(f"… and {total - len(items)} more")
     if body.get("partial"):
         remarks.append("Some failures may be missing; see `jobctl job list --state failed`.")
-    return Attention(items, total, remarks, is_known=listed is not None)
+    return Attention(items, total, remarks, is_known=True)
 
 
 def attention_lines(client: Client) -> list[str]:
@@ -71,15 +67,3 @@ def work_of(item: dict[str, Any]) -> str:
     if item["work"]:
         return str(item["work"])
     return f"job/{item['id']}" if item["kind"] == "job" else ""
-
-
-def _of_older_node(client: Client) -> Iterator[dict[str, Any]]:
-    """Yield the definitions that a node without the list reports as unhealthy."""
-    for kind in (*DEFINITIONS, "app"):
-        with suppress(NotFound):  # it may have no apps either
-            for each in client.run(all_items(endpoint_named(f"list_{kind}s")(limit=500))):
-                health = each.get("health") or {}
-                if detail := health.get("problem") or each.get("disabled"):
-                    state = "disabled" if each.get("disabled") else health["state"]
-                    shown = {"kind": kind, "name": each["name"], "problem": state, "detail": detail}
-                    yield {"since": None, "work": None, "failures": 0} | health | shown

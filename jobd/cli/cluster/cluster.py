@@ -219,7 +219,7 @@ def _exposed_secrets(session: Session) -> list[str]:
 def _lost(session: Session, listed: Operation[Any], name: str) -> list[str]:
     try:
         return _names_with(session, listed, "lost", name)
-    except JobdError:  # the node is older than that list, or the token was revoked as above
+    except JobdError:  # the token was revoked as above
         return []
 
 
@@ -330,10 +330,6 @@ def _state(member: dict[str, Any]) -> str:
     return "silent" if member["state"] == "up" and not member["alive"] else str(member["state"])
 
 
-def _may_fail(quorums: dict[str, int]) -> int:
-    return quorums.get("tolerates_now", quorums["tolerates"])  # 0.1.0 lacks the first
-
-
 def _screen(body: dict[str, Any]) -> list[str]:
     quorums = body["quorums"]
     if body["reachable"]:
@@ -344,7 +340,7 @@ def _screen(body: dict[str, Any]) -> list[str]:
     needed = quorums["voters"] - quorums["tolerates"]
     voters = count(quorums["voters"], "voter")
     rows = {
-        "Quorum": f"{needed} of {voters}; {_may_fail(quorums) or 'none'} may fail",
+        "Quorum": f"{needed} of {voters}; {quorums['tolerates_now'] or 'none'} may fail",
         "Level": f"{body['level']} (cluster schema version)",
         "Id": body["cluster"],
     }
@@ -362,7 +358,7 @@ def _lines(body: dict[str, Any]) -> list[str]:
     return [
         f"mode       {body['mode']}, epoch {body['epoch']} of {body['cluster'] or 'no cluster id'}",
         f"quorum     {quorums['voters'] - quorums['tolerates']} of {quorums['voters']} voters"
-        f" (fast path {quorums['fast']}), {_may_fail(quorums)} may fail; reachable: {reach}",
+        f" (fast path {quorums['fast']}), {quorums['tolerates_now']} may fail; reachable: {reach}",
         f"recovery   coordinated by {names.get(body['leader'], body['leader'])}",
         f"commands   {consensus['executed']} executed; {consensus['fast']} fast,"
         f" {consensus['slow']} slow, {consensus['recovered']} recovered by this node",

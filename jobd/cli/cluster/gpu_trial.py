@@ -13,7 +13,7 @@ from contextlib import ExitStack
 from typing import Any, Final
 
 from actors.core.text.sizes import gib
-from jobd.cli.base.failure import CONFLICT, Failure, too_old
+from jobd.cli.base.failure import CONFLICT, Failure
 from jobd.cli.base.output import print_lines
 from jobd.cli.base.session import Session
 from jobd.cli.cluster import cuda_allocation
@@ -66,8 +66,6 @@ class GpuTrial:
         if not (cards := self._cards()):
             raise _not_now("the node is down or has no GPU")
         for card in cards:
-            if "used_bytes" not in card:
-                raise too_old("measurements of GPU memory")
             if card["jobs"]:
                 raise _not_now(f"the job {card['jobs'][0]['name']} is using GPU {card['index']}")
             if card["state"] != "ok":

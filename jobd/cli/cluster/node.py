@@ -267,7 +267,7 @@ def drain(
     _note_staying_work(shown)
     if not (waits or evacuate):
         _show(shown, form)
-        note_stranded(shown["name"], session.client.find(Ops.get_sole_copies(shown["id"])))
+        note_stranded(shown["name"], session.client.call(Ops.get_sole_copies(shown["id"])))
         return
     shown = await_drain(session, shown)
     found = await_transfers(session, shown["id"])
@@ -275,8 +275,8 @@ def drain(
         note_moved(found)
     note_stranded(shown["name"], found)
     has_data = note_sole_copies(shown["name"], found)
-    if evacuate and (has_data or not shown["drain"] or found is None or found["progress"] is None):
-        cause = "still has data" if has_data else "is away, too old or no longer drained"
+    if evacuate and (has_data or not shown["drain"] or found["progress"] is None):
+        cause = "still has data" if has_data else "is away or no longer drained"
         raise Failure(
             f"the evacuation is incomplete: node {shown['name']} {cause}", exit_code=CHANGE_FAILED
         )

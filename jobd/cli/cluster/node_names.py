@@ -1,4 +1,4 @@
-"""Resolve the name of a node on the command line, because older nodes accept only ids."""
+"""Resolve the name of a node on the command line."""
 
 from __future__ import annotations
 

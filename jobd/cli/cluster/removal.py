@@ -21,7 +21,7 @@ def remove_node(session: Session, node_id: str, *, asks: bool = True) -> None:
     node = session.client.find(Ops.get_node(node_id))
     is_down = False
     if node is not None and (is_down := node["state"] != "up"):
-        found = session.client.find(Ops.get_sole_copies(node_id))
+        found = session.client.call(Ops.get_sole_copies(node_id))
         if note_sole_copies(node["name"], found) and asks and is_attended():
             click.confirm("Remove the node and lose this data?", abort=True, err=True)
     try:

@@ -71,14 +71,11 @@ def _confirm(session: Session, ages: dict[str, str]) -> None:
     """Name the costly results that some ages would delete. On a terminal, ask whether to go on."""
     if not ages:
         return
-    doomed = session.client.find(Ops.preview_retention(**ages))
-    if doomed is None:
-        note("This node runs an older version, on which even a longer age may delete old results.")
-    elif doomed["total"]:
-        note("This deletes these results of costly work at once:", *_doomed_lines(doomed))
-        note("`jobctl job keep JOB` exempts a job from every age.")
-    else:
+    doomed = session.client.call(Ops.preview_retention(**ages))
+    if not doomed["total"]:
         return
+    note("This deletes these results of costly work at once:", *_doomed_lines(doomed))
+    note("`jobctl job keep JOB` exempts a job from every age.")
     if is_attended():
         click.confirm("Change the retention?", abort=True, err=True)
 

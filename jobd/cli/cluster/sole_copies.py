@@ -16,10 +16,10 @@ _SHOWN: Final = 20
 
 
 def await_transfers(session: Session, node: str) -> Any:
-    """Return a node's sole copies once no transfer makes progress, or None from an old node."""
+    """Return a node's sole copies once no transfer makes progress."""
     read = Ops.get_sole_copies(node)
-    found, progress, since_s, told = session.client.find(read), None, 0.0, ""
-    while found is not None:
+    found, progress, since_s, told = session.client.call(read), None, 0.0, ""
+    while True:
         if found["progress"] != progress:
             progress, since_s = found["progress"], time.monotonic()
         is_alive = progress is not None and time.monotonic() - since_s < _STALLED_S
@@ -27,18 +27,17 @@ def await_transfers(session: Session, node: str) -> Any:
         if found["evacuating"]:
             going = [each for each in found["data"] if not each["problem"]]
         elif not going:
-            break
+            return found
         if going and told != _described(going[0]):
             told = _described(going[0])
             note(f"{'moving' if going[0].get('moves') else 'copying'} {told}")
         time.sleep(_LOOK_S)
         found = session.client.persist(read)
-    return found
 
 
 def note_sole_copies(name: str, found: Any) -> bool:
     """List the data that only a node has, and return whether there is any."""
-    if found is None or not found["data"]:
+    if not found["data"]:
         return False
     shown = found["data"][:_SHOWN]
     lines = [": ".join(filter(None, (_described(each), each["problem"]))) for each in shown]
@@ -54,7 +53,7 @@ def note_sole_copies(name: str, found: Any) -> bool:
 
 def note_moved(found: Any) -> None:
     """Name the node to which an evacuation has moved each workspace."""
-    for each in (found or {}).get("moved", ()):
+    for each in found["moved"]:
         note(f"moved {_described(each)} to node {each['node']}")
         if each["problem"]:
             note(
@@ -65,7 +64,7 @@ def note_moved(found: Any) -> None:
 
 def note_stranded(name: str, found: Any) -> None:
     """Print the command that moves each job that only a node can run."""
-    if stranded := (found or {}).get("stranded"):
+    if stranded := found["stranded"]:
         lines = (f"  jobctl job update {job} --node {to or 'NODE'}" for job, to in stranded.items())
         note(
             f"Some jobs can run only on node {name}. To move them to a node (or a --pool):", *lines

@@ -37,8 +37,8 @@ _Item = dict[str, Any]
 
 
 def with_status(session: Session, app: _Item) -> _Item:
-    """Add the calls, classes and schedules to an app, unless its node is too old to know them."""
-    with suppress(NotFound):
+    """Add the calls, classes and schedules to an app."""
+    with suppress(NotFound):  # it has just been deleted
         return app | {"status": session.client.call(Ops.get_app_status(app["name"]))}
     return app
 
@@ -243,7 +243,7 @@ def retry(session: Session, name: str, *, wait: bool, follow: bool) -> None:
     app, _, function = name.partition("/")
     done = session.client.call(Ops.retry_app_calls(app, function=function or None))
     say_outcome(f"{name}: retried {len(done['retries'])} of {done['failed']} failed calls")
-    for each in done.get("functions", ()):  # older nodes don't list them
+    for each in done["functions"]:
         note(f"  {_retried(each)}")
     if left := done.get("left_to_parents"):
         note(f"  Left to a parent that may call again: {_calls(left)}.")

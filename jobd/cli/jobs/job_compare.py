@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import click
 
-from actors.errors import InvalidInput, JobdError
+from actors.errors import JobdError
 from actors.model.ids import is_id
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
@@ -19,7 +19,6 @@ from jobd.cli.base.drawing.layout import Cell, Column, Layout
 from jobd.cli.base.drawing.values import json_text
 from jobd.cli.base.drawing.words import span, state_label
 from jobd.cli.base.ending import jobctl_line
-from jobd.cli.base.failure import too_old
 from jobd.cli.base.job_lookup import WHOLE_SWEEP, look_up, with_sweep
 from jobd.cli.base.job_text import shown_state
 from jobd.cli.base.output import (
@@ -82,14 +81,8 @@ def compare(
     ]
     if len(ids) > _IDS_IN_URL and len(references) == 1 and not labels:
         ids, labels = [], tuple(sweep_filter(session.listed[newest[0]], references[0]))
-    try:
-        body = session.client.call(Ops.compare_jobs(job=ids, label=labels, sort=sort))
-    except InvalidInput as error:
-        if error.message.startswith("unknown query parameter"):  # it took the path for a job's
-            raise too_old("comparisons") from None
-        raise
-    # An older node doesn't choose the main metrics.
-    results = body.get("main_metrics", body["results"]) if form == "table" else body["results"]
+    body = session.client.call(Ops.compare_jobs(job=ids, label=labels, sort=sort))
+    results = body["main_metrics" if form == "table" else "results"]
     if form in ("table", "wide") and "files" in body["parameters"]:
         _name_changed_files(session.client, body["items"])
     print_items(form, body, kind="job", columns=_columns(body, results), layout=_layout(body))
@@ -145,9 +138,7 @@ def _name_changed_files(client: Client, rows: list[dict[str, Any]]) -> None:
 def _columns(body: dict[str, Any], results: list[str]) -> list[Column]:
     rows = body["items"]
     parts = [part for part in ("task", "item") if any(row[part] is not None for row in rows)]
-    best = next((row for row in rows if row["id"] == body.get("best")), None)
-    # An older node has only `best`.
-    mark: Column = ("RANK", lambda row: row.get("mark", "best" if row is best else ""))
+    mark: Column = ("RANK", lambda row: row["mark"])
     return [
         ("ID", lambda row: row["id"]),
         *[number_column(part.upper(), part) for part in parts],

@@ -10,7 +10,6 @@ from typing import Any, Final
 import click
 from click.core import ParameterSource
 
-from actors.errors import InvalidInput
 from jobd.cli.base.complete import RUN
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
@@ -136,8 +135,8 @@ def list_(
         source = click.get_current_context().get_parameter_source("limit")
         rows = rows_that_fit(limit) if source is ParameterSource.DEFAULT else limit
         overview = Ops.get_job_overview(**filters, limit=rows)
-        if _show_overview(session, overview, layout, watching=watching):
-            return
+        _show_overview(session, overview, layout, watching=watching)
+        return
     listed = Ops.list_jobs(**filters, limit=limit, cursor=cursor)
     if watching:
         columns = [*_columns(session), *_WIDE] if form == "wide" else _columns(session)
@@ -165,16 +164,11 @@ def list_(
 
 def _show_overview(
     session: Session, read: Operation[Any], layout: Layout, *, watching: bool
-) -> bool:
-    """Draw the screen, or return False if the node is too old to have it."""
-    try:
-        overview = session.client.call(read)
-    except InvalidInput:  # before 0.8.0, this is the route for one job, which takes no limit
-        return False
+) -> None:
     if watching:
         watch(session.client, "table", read, lines=partial(overview_lines, layout))
     else:
+        overview = session.client.call(read)
         print_lines(overview_lines(layout, overview))
         if overview["partial"]:
             warn(missing_history("job"))
-    return True

@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
-from actors.errors import InvalidInput, JobdError
-from jobd.cli.base.failure import USAGE, Failure, too_old
+from actors.errors import JobdError
+from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note, note_warnings
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import Session
@@ -93,12 +93,7 @@ def _repeat(
     if inputs:
         source = session.client.call(Ops.get_job_source(job_id))["source"]
         body["input"] = as_single_job(source, inputs)["input"]
-    try:
-        return dict(session.client.call(Ops.retry_job(job_id, body=body, **flags)))
-    except InvalidInput as error:
-        if "unknown field `args`" in error.message:
-            raise too_old("retries with other arguments") from None
-        raise
+    return dict(session.client.call(Ops.retry_job(job_id, body=body, **flags)))
 
 
 def _changed_spec(

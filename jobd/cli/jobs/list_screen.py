@@ -24,7 +24,7 @@ def jobs_layout(session: Session, *, is_filtered: bool) -> Layout:
     layout = Layout(
         columns=(
             ("ID", lambda job: short(_work(job)["id"])),
-            ("NAME", lambda job: _name(job) or titles.of(job)),
+            ("NAME", lambda job: _folded(job).partition("/")[2] or titles.of(job)),
             ("STATE", lambda job: joined(_state(job), kept_mark(job))),
             ("NODE", lambda job: "" if job.get("last_run") else session.place_of(job)),
             ("AGE", lambda job: age(_work(job).get("created_at") or job["submitted_at"])),
@@ -89,12 +89,6 @@ def _folded(job: dict[str, Any]) -> str:
 def _work(job: dict[str, Any]) -> dict[str, Any]:
     """Return the job that a row describes, or the newest run in the row of a pipeline."""
     return job.get("last_run") or job
-
-
-def _name(job: dict[str, Any]) -> str:
-    """Return the name of a row's definition. Older nodes fold steps, however their runs end."""
-    kind, _, name = _folded(job).partition("/")
-    return f"{name}/*" if kind == "pipeline" and not job.get("runs") else name
 
 
 def _state(job: dict[str, Any]) -> str:

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import json
-import re
 import shlex
-from typing import Any, Final
+from typing import Any
 
 from actors.errors import InvalidSpec, JobdError
 from jobd.api.base.failure import may_be_done
-from jobd.cli.base.failure import too_old
 from jobd.cli.base.output import (
     note,
     rejected_spec,
@@ -24,13 +22,6 @@ from jobd.client.endpoints import Ops
 from jobd.client.operation import mint_key
 
 Spec = dict[str, Any] | Document  # from flags alone, or from a file
-_NEWER_KEYS: Final = {
-    "$.interactive": "interactive jobs",
-    "$.dependencies": "projects for commands",
-    "$.build": "image builds",
-    "$.build.no_cache": "builds without the cache",
-    "$.artifacts[]": "artifacts with absolute paths",
-}
 
 
 def as_document(spec: Spec) -> Document:
@@ -53,10 +44,6 @@ def submit_spec(
             request = Ops.submit_job(body=body, resume=resumes, retry_of=retry_of)
             return dict(session.client.call(request.with_key(key)))
     except InvalidSpec as error:
-        keys = (re.sub(r"\[\d+\]", "[]", problem.path) for problem in error.problems)
-        newer = [_NEWER_KEYS[key] for key in keys if key in _NEWER_KEYS]
-        if newer and not findings(as_document(spec))[0]:  # this release would accept it
-            raise too_old(newer[0]) from None
         if isinstance(spec, dict) and findings(as_document(spec))[0]:
             error.remedy = ""  # you have typed a wrong flag, and `--set` has had its own check
         file = spec.file if isinstance(spec, Document) and spec.line else None

@@ -162,7 +162,7 @@ def _confirm_whole(client: Client, found: dict[str, Any]) -> None:
 
 def _size_fact(client: Client, found: dict[str, Any]) -> str:
     if not (found["away"] or found["runs"]):
-        with suppress(JobdError), without_waiting():  # its node may be too old to measure it
+        with suppress(JobdError), without_waiting():  # its node may not respond
             measure = Ops.delete_workspace_paths(found["id"], body={"paths": []} | _DRY_RUN)
             return f"takes {size_text(client.call(measure)['size_bytes'])}"
     return f"was last measured at {size_text(found['size_bytes'])}"

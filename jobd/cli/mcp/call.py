@@ -45,7 +45,7 @@ class ToolCall(Session):
     @cached_property
     def token(self) -> dict[str, Any]:
         """The token's name, scopes, grants and expiry."""
-        return {"only": [], **self.client.call(Ops.get_session())}  # older nodes have no grants
+        return dict(self.client.call(Ops.get_session()))
 
     @property
     def is_narrow(self) -> bool:

@@ -106,12 +106,11 @@ def _start_with_inputs(
     body = {"inputs": run_inputs(client, old["pipeline"], inputs, old["inputs"])}
     if no_cache:
         body["no_cache"] = True
-    if "date" in old:  # older nodes know neither this field nor `repeats`
-        repeat = Ops.trigger_pipeline(old["pipeline"], body=body | {"repeats": old["id"]})
-        with suppress(Forbidden):  # a narrow token can only start new runs
-            return client.call(repeat.reading(as_it_is))
+    repeat = Ops.trigger_pipeline(old["pipeline"], body=body | {"repeats": old["id"]})
+    with suppress(Forbidden):  # a narrow token can only start new runs
+        return client.call(repeat.reading(as_it_is))
     reply = client.call(Ops.trigger_pipeline(old["pipeline"], body=body).reading(as_it_is))
-    note("the new run has today's date, because this node or token can't keep the old date")
+    note("the new run has today's date, because this token can't keep the old date")
     return reply
 
 

@@ -65,7 +65,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
 _WIDE: Final[tuple[Column, ...]] = (
     ("CAUSE", lambda item: (item["cause"] or {}).get("kind", "")),
     ("PARENT", lambda item: item["parent_run"] or item["of_run"] or ""),
-    ("INPUTS", lambda item: item.get("inputs_summary", "")),  # older nodes don't send it
+    ("INPUTS", lambda item: item["inputs_summary"]),
     ("DETAIL", lambda item: item["detail"]),
 )
 _OF_STEPS: Final[tuple[Column, ...]] = (

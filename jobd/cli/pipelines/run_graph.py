@@ -145,7 +145,6 @@ def warning_lines(run: dict[str, Any]) -> list[str]:
 
 def gate_note(step: dict[str, Any]) -> str:
     """Return who decided a gate and their comment or, until then, its description."""
-    # A node of version 0.1.0 sends neither the description nor the name.
     if step["state"] == "waiting":
         return "" if step.get("waits_for") else " ".join(step.get("description", "").split())
     if not step["answered_by"] or step["reason"] not in ("approved", "rejected"):

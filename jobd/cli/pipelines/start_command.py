@@ -8,10 +8,10 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from actors.errors import Forbidden, InvalidInput, JobdError, NotFound
+from actors.errors import Forbidden, JobdError, NotFound
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.complete import BY_KIND, DEFINITION
-from jobd.cli.base.failure import USAGE, Failure, too_old
+from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key, only_sets_keys, read_input
 from jobd.cli.base.options import (
     ArgumentsAfterDashes,
@@ -25,7 +25,6 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.pipelines.run_request import check_scheduled_inputs, run_inputs
 from jobd.cli.pipelines.starting import after_start
-from jobd.cli.specs.documents import as_single_job
 from jobd.cli.specs.job_spec import pairs
 from jobd.cli.specs.working_directory import with_sent_files
 from jobd.cli.verbs.definitions import parts_to_start, split_kind
@@ -132,17 +131,14 @@ class _Start(NamedTuple):
         if found is None:
             return "job", self._start_job(noun, {})
         kind, _, target = (found["starts"] or "").partition("/")
-        can_fire = noun == "schedule" or "paused" in found  # triggers can since 0.6.0
         if kind == "pipeline":
             # A trigger with a name of its own later finds only the runs that went through it.
-            if noun == "trigger" and (target == self.name or not can_fire):
+            if noun == "trigger" and target == self.name:
                 noun = "pipeline"
             return "run", self._start_pipeline(noun, target or self.name)
         if not kind or found.get("serve"):
             cause = f"the trigger {self.name} has no job that can run by itself"
             raise Failure(cause, remedy="Send it a request.", exit_code=USAGE)
-        if not can_fire:
-            return "job", self._submit_source()
         return "job", self._start_job(noun, found["spec"] or {})
 
     def _start_pipeline(self, noun: str, pipeline: str) -> ApiReply:
@@ -157,30 +153,14 @@ class _Start(NamedTuple):
         body = {"inputs": inputs} | ({"no_cache": True} if self.no_cache else {})
         return self._call(Ops.trigger_pipeline(pipeline, body=body))
 
-    def _submit_source(self) -> ApiReply:
-        if self.changes_spec:
-            raise too_old("changes for one run")
-        source = self.session.client.call(Ops.get_trigger_source(self.name))["source"]
-        spec = as_single_job(source, self.inputs)
-        return self._call(Ops.submit_job(body=spec, trigger=self.name))
-
     def _start_job(self, noun: str, spec: dict[str, Any]) -> ApiReply:
         """`spec` is empty if the token may not read it."""
         changes = self._changes(spec)
-        with_whole_input = _FIRE[noun](self.name, body=changes | input_key(self.inputs, spec))
         if not only_sets_keys(self.inputs):
-            return self._call(with_whole_input)
+            return self._call(_FIRE[noun](self.name, body=changes | input_key(self.inputs, spec)))
         own_keys = read_input(self.inputs, None, spec.get("input_schema"))
         body = changes | {"input": own_keys, "merge_input": True}
-        try:
-            return self._call(_FIRE[noun](self.name, body=body))
-        except InvalidInput as refusal:
-            try:
-                return self._call(with_whole_input)  # a node before 0.7.0 can't merge
-            except InvalidInput:
-                if spec:
-                    raise
-                raise refusal from None  # the second error may only be about the saved keys
+        return self._call(_FIRE[noun](self.name, body=body))
 
     def _changes(self, spec: dict[str, Any]) -> dict[str, Any]:
         changes: dict[str, Any] = {}
@@ -192,9 +172,7 @@ class _Start(NamedTuple):
             changes["tasks"] = self.tasks
         if self.send:
             from jobd.client.resuming import files_to_send  # it loads the code for files
-            from jobd.client.sent_files import check_takes_run_files
 
-            self.session.client.run(check_takes_run_files())
             local = self.session.client.run(files_to_send(spec, self.send))
             job = {"type": spec.get("type", "command"), "files": local}
             changes["files"] = with_sent_files(self.session, job, Path())["files"]

@@ -41,7 +41,7 @@ def after_start(
 ) -> None:
     """Like `start`, once the node has responded."""
     made = json_body(reply)
-    if date := made.get("date"):  # older nodes don't send it
+    if date := made.get("date"):
         inputs = f"with {made['inputs_summary']}" if made.get("inputs_summary") else ""
         occasion = joined(f"for {date}", inputs)
         is_today = date == time.strftime("%Y-%m-%d", time.localtime(time.time()))

@@ -18,7 +18,6 @@ from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.cli.specs.file_notes import note_files
-from jobd.client.ignored_lock import warn_of_ignored_lock
 from jobd.client.sent_scripts import warn_of_scripts
 from jobd.client.transfers import SetUploads, earlier_jobs
 from jobd.client.workspace_runs import Sender, with_all_sets
@@ -64,7 +63,6 @@ def send_files(session: Session, spec: Any, start: Path, syntax: Syntax) -> Any:
         _report(uploads, list(dict.fromkeys(facts)), is_dry_run=session.is_dry_run)
         if not session.is_dry_run:
             warn_of_scripts(spec, start, syntax, session.client.call)
-            warn_of_ignored_lock(sent, session.client.call)
     return sent
 
 

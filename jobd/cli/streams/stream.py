@@ -178,7 +178,7 @@ def show(session: Session, topic: str, *, form: str) -> None:
     partitions = body.pop("partitions")
 
     def ends(item: dict[str, Any]) -> str:
-        known = item.get("replica_ends", {})  # an older node does not report them
+        known = item["replica_ends"]
         return ",".join(f"{named([n])}={known.get(n, '?')}" for n in item["copies"] if known)
 
     if is_screen(form) and any(map(_has_lagging_replica, partitions)):
@@ -200,7 +200,7 @@ def _warn_of_damage(
     from actors.core.topic.damage import offsets_text
 
     for item in partitions:
-        for damage in item.get("damaged", ()):  # an older node does not report it
+        for damage in item["damaged"]:
             node = names.get(damage["node"], damage["node"])
             offsets = offsets_text(damage["start"], damage["end"])
             stopped = ", so that replica is not being compacted" if is_compacted else ""

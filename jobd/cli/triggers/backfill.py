@@ -40,7 +40,7 @@ def backfill_input(client: Client, name: str, inputs: Sequence[str]) -> dict[str
 def start_backfill(client: Client, name: str, request: Operation[Any]) -> dict[str, Any]:
     """Send the request for a backfill, and say how much work that starts."""
     made: dict[str, Any] = client.call(request)
-    if runs := made.get("runs"):  # older nodes don't count them
+    if runs := made["runs"]:
         note(
             f"jobctl: the backfill starts {count(runs, 'run')}; "
             f"to stop it, use `jobctl cancel {made['id']}`"

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from datetime import datetime
 from typing import Any, Final
 
 import click
 
-from actors.errors import InvalidInput
 from jobd.cli.base.complete import SCHEDULE
 from jobd.cli.base.drawing import cells, words
 from jobd.cli.base.drawing.display import is_screen
@@ -150,13 +148,10 @@ def upcoming(session: Session, limit: int, form: str) -> None:
     Unless you set --limit, a terminal shows at most three runs of each schedule.
     """
     source = click.get_current_context().get_parameter_source("limit")
-    body = None
-    if source is click.core.ParameterSource.DEFAULT and is_screen(form):
-        with suppress(InvalidInput):  # nodes before 0.7.0 reject the parameter
-            body = session.client.call(Ops.list_upcoming(limit=limit, per_schedule=3))
-    is_capped = body is not None
-    if body is None:
-        body = session.client.call(Ops.list_upcoming(limit=limit))
+    is_capped = source is click.core.ParameterSource.DEFAULT and is_screen(form)
+    body = session.client.call(
+        Ops.list_upcoming(limit=limit, per_schedule=3 if is_capped else None)
+    )
     print_items(
         form, body, kind="schedule", columns=_UPCOMING, key="schedule", layout=_UPCOMING_LAYOUT
     )

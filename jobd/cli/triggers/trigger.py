@@ -101,7 +101,7 @@ _common.add_delete(Ops.delete_trigger, "Delete a trigger and the job template th
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a trigger."""
     body = readable(form, session.client.call(Ops.get_trigger(name)))
-    if form == "table" and body.get("manual"):  # the API calls it an event, for older clients
+    if form == "table" and body.get("manual"):  # the API calls it an event
         body |= {"kind": "manual", "event": None, "manual": None}
     problems = warning_lines(body)
     # The header already has the types of events, so only further details deserve a line.

@@ -9,7 +9,7 @@ from typing import Any, Final
 import click
 
 from actors import limits
-from actors.errors import Forbidden, NotFound
+from actors.errors import Forbidden
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.details import (
     Facts,
@@ -25,7 +25,6 @@ from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.values import as_facts, value_text
 from jobd.cli.base.drawing.words import bold, joined, mark, relative, short, when, words
-from jobd.cli.base.failure import too_old
 from jobd.cli.base.health_columns import DAY_FIELDS, HEALTH_COLUMN
 from jobd.cli.base.output import output_option, print_items, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
@@ -117,10 +116,7 @@ def definitions(session: Session, form: str) -> None:
 
     A pipeline with its schedule or trigger is one definition.
     """
-    try:
-        items = session.client.run(all_items(Ops.list_definitions(limit=limits.LIST_ITEMS)))
-    except NotFound:
-        raise too_old("list of all definitions") from None
+    items = session.client.run(all_items(Ops.list_definitions(limit=limits.LIST_ITEMS)))
     if form == "name":
         print_lines(f"{item['kind']}/{item['name']}" for item in items)
         return
@@ -160,7 +156,7 @@ def print_header(client: Client, reference: str) -> None:
 
 
 def _read(client: Client, reference: str) -> dict[str, Any] | None:
-    """Return a definition, unless the node is too old or the token too narrow for that."""
+    """Return a definition, unless it is gone or the token is too narrow."""
     kind, _, name = reference.partition("/")
     with suppress(Forbidden):
         return client.find(Ops.get_definition(name, kind=kind))

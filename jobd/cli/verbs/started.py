@@ -95,8 +95,7 @@ class Started:
         if schedule is None:
             return
         for backfill in schedule["backfills"]:
-            if peek(self._client, "backfill", backfill["id"]):  # an older node can't cancel it
-                note(f"jobctl: to stop the whole backfill, use `jobctl cancel {backfill['id']}`")
+            note(f"jobctl: to stop the whole backfill, use `jobctl cancel {backfill['id']}`")
 
     def _check_repeat(self, newest: dict[str, Any]) -> None:
         """Raise Failure if a retry would repeat a success although other work has failed."""

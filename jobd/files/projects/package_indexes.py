@@ -1,7 +1,7 @@
 """Tell a node about a project's indexes, through uv's variables.
 
 A lock file has the address of each package. But uv still needs the indexes for their credentials,
-for build tools and for added dependencies, and nodes before 0.4.0 need them for every package.
+for build tools and for added dependencies.
 """
 
 from __future__ import annotations

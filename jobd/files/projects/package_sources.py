@@ -46,7 +46,7 @@ class Sources:
         keys = {key for sources in self._written.values() for source in sources for key in source}
         if self._root != self._folder or keys & {"path", "workspace"}:
             return False  # these folders may have other paths on the node
-        return bool(keys & {"git", "url"})  # nodes before 0.7.0 find them in no other way
+        return bool(keys & {"git", "url"})
 
     def is_archive(self, name: str) -> bool:
         """Return whether a package comes from a local file, such as a wheel."""

@@ -346,7 +346,7 @@ def _installer_inputs(
         warn_of_own_index(packages, own)
     if "index-strategy" in packages.settings.uv:  # the variable would replace the project's choice
         variables.pop("UV_INDEX_STRATEGY", None)
-    if packages.constraints:  # an older node then fails, instead of ignoring them
+    if packages.constraints:
         variables["UV_CONSTRAINT"] = INSTALLER_FILES[CONSTRAINTS]
     if packages.has_prereleases:
         variables["UV_PRERELEASE"] = "allow"

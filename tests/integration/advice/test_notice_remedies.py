@@ -117,7 +117,6 @@ WITHOUT_COMMAND = [
     "newer_than_backup",
     "no_gpu_to_pause",
     "no_majority",
-    "node_ignores_project_files",
     "nonstandard_call",
     "older_nodes",
     "other",

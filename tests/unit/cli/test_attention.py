@@ -14,7 +14,6 @@ from actors import limits
 from actors.core import schedule
 from actors.core.store.txn import Txn
 from actors.core.text.placement_advice import Syntax, spread_advice
-from actors.errors import NotFound
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.event import Event
@@ -286,20 +285,6 @@ def test_a_rejected_signature_and_a_retried_delivery_are_only_listed(site):
     assert site.call("GET", "/hooks/phone/deliveries")["items"] == []
     site.node.clock.time_ms += DAY_MS
     assert site.listed() == [("hook/pager", "can't deliver", 0)]
-
-
-def test_the_status_of_an_older_node_has_its_unhealthy_definitions(site, jobctl, monkeypatch):
-    def unknown(*_):
-        raise NotFound("there is no such route")
-
-    monkeypatch.setattr("jobd.api.overview.attention.PastFailures", unknown)
-    site.call("POST", "/jobs", JOB | {"trigger": {"every": "1h"}})
-    assert jobctl("status", code=0).text.startswith("node ")
-    site.run(3, "/schedules/train/fire")
-    site.served.do(record_health, site.node)
-    row = jobctl("status", code=0).text.splitlines()[1]
-    assert row.split()[:2] == ["schedule/train", "failed"]
-    assert row.endswith("exit code 3")
 
 
 def test_a_filter_for_a_missing_pipeline_warns_and_is_unhealthy(site, jobctl):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from actors.errors import NotFound
 from actors.model.codec import SCHEMA
 from jobd.cli.base.client import Client
 from tests.unit.cli.jobs import newest
@@ -312,25 +311,9 @@ def test_a_missing_definition_may_have_the_name_of_a_group(jobctl):
     assert "To save a job" in jobctl("start", "backup", code=66).err
 
 
-def hide_the_list_of_definitions(monkeypatch):
-    send = Client.send
-
-    def without_route(client, asked, *more):
-        if "/definitions" in asked.request.target:
-            raise NotFound("there is no such route")
-        return send(client, asked, *more)
-
-    monkeypatch.setattr(Client, "send", without_route)
-
-
-@pytest.mark.parametrize("is_old_node", [False, True])
-def test_a_standalone_trigger_is_no_part_of_its_pipeline(
-    served, jobctl, named, monkeypatch, is_old_node
-):
+def test_a_standalone_trigger_is_no_part_of_its_pipeline(served, jobctl, named):
     named.define("scheduled pipeline")
     served.api("PUT", "/triggers/deploy", {"event": "push", "pipeline": "deploy"})
-    if is_old_node:
-        hide_the_list_of_definitions(monkeypatch)
     assert "event: push" in jobctl("get", "trigger/deploy", "--spec", code=0).text
 
     for pause in ["pause"], ["pipeline", "pause"]:
@@ -345,16 +328,3 @@ def test_a_standalone_trigger_is_no_part_of_its_pipeline(
     assert "pipeline/deploy or trigger/deploy" in jobctl("delete", "deploy", code=64).err
     jobctl("delete", "trigger/deploy", code=0)
     jobctl("get", "pipeline/deploy", code=0)
-
-
-@pytest.mark.parametrize("which", ["saved job", "scheduled job", "pipeline with both"])
-def test_a_node_without_the_list_of_definitions_has_the_verbs(jobctl, named, monkeypatch, which):
-    hide_the_list_of_definitions(monkeypatch)
-    named.define(which)
-    jobctl("get", "deploy", code=0)
-    named.fail(named.started_by("start", "deploy", "-o", "name"))
-    jobctl("wait", "deploy", code=1)
-    jobctl("pause", "deploy", code=0)
-    assert named.pauses() == {True}
-    jobctl("delete", "deploy", code=0)
-    assert "earlier release" in jobctl("definitions").err

@@ -12,7 +12,6 @@ from actors.model.codec import SCHEMA, encode
 from actors.model.node import NodeRecord
 from jobd.api.jobs import job_details
 from jobd.api.jobs.job_details import _mark_irrelevant
-from jobd.cli.base.job_text import display_name, sentence
 from jobd.cli.base.progress import node_lines, why_lines
 from jobd.cli.jobs import queue
 from tests.unit.http.members import set_level
@@ -104,13 +103,6 @@ def test_why_says_that_preempt_frees_no_key(served, jobctl):
     served.do(served.node.start, jobctl(*create, "--", "true").text.strip())
     urgent = jobctl(*create, "--preempt", "--", "true").text.strip()
     assert b"`preempt` frees no key" in jobctl("job", "why", urgent).out
-
-
-def test_a_job_from_an_older_node_has_a_name_and_a_sentence():
-    job = {"name": "j", "state": "failed", "reason": "exit", "exit_code": 3, "detail": "a note"}
-    assert (display_name(job), sentence(job)) == ("j", "failed: exit code 3; a note")
-    why = {"job": "01", "state": "pending", "reason": "", "detail": "", "reasons": []}
-    assert why_lines(why) == ["pending (job/01)"]
 
 
 def test_why_leaves_out_a_node_that_could_never_run_the_job():

@@ -13,7 +13,6 @@ from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.event import Event
 from actors.model.health import HealthFinding, HealthRecord, SeparateFailure
-from jobd.cli.base.client import Client as CommandClient
 from jobd.cli.base.health_columns import readable
 from jobd.client import Client
 from tests.unit.cli.jobs import newest, spec_of, worker
@@ -158,19 +157,6 @@ def test_health_is_shown_in_words_except_as_json():
     shown = readable("table", {"health": health})
     assert (shown["health"], shown["problem"]) == ("failed (2 in a row)", "job/1: exit code 3")
     assert readable("json", {"health": health}) == {"health": health}
-
-
-def test_a_node_of_0_5_0_runs_a_triggers_job_from_its_text(jobctl, served, monkeypatch):
-    find = CommandClient.find
-
-    def find_as_older(self, request):
-        return {key: value for key, value in find(self, request).items() if key != "paused"}
-
-    save(served, trigger={"event": "x"})
-    monkeypatch.setattr(CommandClient, "find", find_as_older)
-    assert "earlier release" in jobctl("trigger", "run", "ship", "-e", "A=1").err
-    job_id = started(jobctl, "trigger", "run", "ship", "--input", "n=1")
-    assert spec_of(served, job_id)["input"] == {"n": 1}
 
 
 def test_latest_needs_a_definition(jobctl, served):

@@ -25,7 +25,6 @@ MEANINGS = {
 DOUBTS = {
     "two tokens": ("site", [listed(OLD, "site"), listed(NEW, "site")], (OLD, NEW)),
     "a successor": ("site", [listed(NEW, "site", OLD)], (OLD, NEW)),
-    "an older node": ("site", [{"id": NEW, "name": "site"}], (NEW,)),
 }
 
 

@@ -60,7 +60,7 @@ def test_an_isolated_job_learns_nothing_of_the_other_functions():
 
 @pytest.mark.limits("APP_SETTINGS_BYTES")
 def test_settings_that_are_too_large_are_left_out_with_a_warning(caplog):
-    version = Version(SimpleNamespace(cluster=lambda: SimpleNamespace(level=9)), "a", print)
+    version = Version(SimpleNamespace(), "a", print)
     version.add_settings(DEFAULTS, STAGING, Path())
     version.add_settings("a:f", {"description": random.Random(0).randbytes(9000).hex()}, Path())
     assert version._fitting_settings() == {DEFAULTS: STAGING}

@@ -236,7 +236,8 @@ def test_a_wait_for_the_checkpoint_is_told_only_if_another_node_could_run_the_jo
 
     def is_told(*others):
         why = explain(node.given.state, holder, [room, *others], node.given.now)
-        return any(line.endswith("a displaced job runs nowhere else") for line in why_lines(why))
+        lines = why_lines(why | {"sentence": "running"})
+        return any(line.endswith("a displaced job runs nowhere else") for line in lines)
 
     assert is_told(with_gpu)
     assert not is_told() and not is_told(with_gpu._replace(cards=()))

@@ -148,7 +148,6 @@ ROWS = {
     ),
     "module_not_from_git": Elsewhere(JOBCTL, "integration/job_files/test_git.py"),
     "module_not_sent": Elsewhere(PYTHON, "integration/python/test_snapshots.py"),
-    "node_ignores_project_files": Elsewhere(BOTH, "environments/upgrade/test_locks.py"),
     "only_src_sent": Sent(
         LISTED | {"src/a.py": ""}, {"type": "python", "project": ".", "module": "a.py", "code": "1"}
     ),

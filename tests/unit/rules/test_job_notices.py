@@ -37,9 +37,7 @@ from actors.model.notice import NOTICES_SCHEMA, Notice
 from actors.model.spec import JobSpec
 from actors.model.used_image import UsedImage
 from jobd.api.history.past_jobs import past_job_view
-from jobd.api.views.broadcast_views import BroadcastDetail
 from jobd.api.views.job_views import JobDetail
-from jobd.api.views.run_views import RunDetail
 from jobd.client.work_notices import notices_of, shown_notices
 from tests.docs.pages import ROOT
 from tests.support.seeds import chosen_seeds
@@ -458,20 +456,6 @@ def read_by_both(response, view=JobDetail):
     return notices
 
 
-@pytest.mark.parametrize(
-    ("kind", "view"), [("job", JobDetail), ("step", RunDetail), ("broadcast", BroadcastDetail)]
-)
-def test_a_client_reads_a_detail_only_if_the_node_is_older(served, kind, view):
-    work = KINDS[kind](served, JOB)
-    finish(served)
-    current = served.api("GET", work.path).json | {"detail": "symbolic links were not uploaded: a"}
-    assert read_by_both(current, view) == []
-    older = {name: value for name, value in current.items() if name != "notices"}
-    assert [notice.code for notice in read_by_both(older, view)] == ["skipped_links"]
-    result, usual = msgspec.convert(older, view), msgspec.convert(current, view)
-    assert result == usual and msgspec.json.encode(result) == msgspec.json.encode(usual)
-
-
 def test_the_name_of_a_file_does_not_choose_a_code(served):
     work = KINDS["job"](served, JOB)
     record = ArtifactRecord(set=SET, files=0, size_bytes=0, unmatched=("it skipped x",))
@@ -498,16 +482,6 @@ def test_a_failure_warns_of_unwritten_artifacts_only_if_they_have_files(served, 
     finish(served, lambda node, attempt: node.end(attempt, crash))
     remedies = [notice["remedy"] for notice in listed(served, work)]
     assert remedies == ["don't take them for its results"] * sent_files
-
-
-def test_a_failure_on_a_node_of_0_8_warns_of_unwritten_artifacts(served):
-    work = KINDS["job"](served, JOB)
-    crash = Ending("failed", "exit", 1, left=Leftovers(warnings=(leftovers.UNWRITTEN,)))
-    finish(served, lambda node, attempt: node.end(attempt, crash))
-    job = served.api("GET", work.path).json
-    assert read_by_both(job) == []  # this node knows that the artifacts have no file
-    del job["skipped_caches"]
-    assert [notice.text for notice in read_by_both(job)] == [leftovers.UNWRITTEN.text]
 
 
 def test_one_task_may_write_the_artifacts_of_a_fan_out(served):

@@ -37,9 +37,6 @@ from actors.model.job import Output
 from actors.model.node import NodeRecord
 from actors.model.provider import Provider, Rule
 from actors.model.token import Token
-from jobd.api.base.problem import Place
-from jobd.cli.base.output import note_warnings
-from jobd.client.spec_warnings import log_spec_warnings
 from jobd.client.work_notices import notices_of
 from jobd.functions.app_settings import DEFAULTS
 from jobd.functions.app_version import Version
@@ -343,7 +340,7 @@ def with_misspelt_code(provoke, clients, client, ignore):
 
 
 def large_settings(clients, client, ignore):
-    version = Version(SimpleNamespace(cluster=lambda: SimpleNamespace(level=9)), "a", print)
+    version = Version(SimpleNamespace(), "a", print)
     version.add_settings(DEFAULTS, {"priority": 1} | ignore, Path())
     version.add_settings("a:f", {"description": random.Random(0).randbytes(9000).hex()}, Path())
     return clients.python(lambda _: version._fitting_settings())
@@ -635,14 +632,6 @@ def test_the_library_logs_the_warning_of_a_loop_or_a_batch_once(clients):
     jobs = [JOB | GPU | {"name": f"job-{n}", "input": n} for n in range(3)]
     assert clients.python(lambda own: [own.submit(job) for job in jobs]) == ["no_fitting_node"]
     assert clients.python(lambda own: own.submit_many(jobs)) == ["no_fitting_node"]
-
-
-def test_the_warning_of_an_older_node_has_no_code(clients, capfdbinary, caplog):
-    old = {"path": "$.retry", "line": 0, "column": 0, "message": "it fails; mend it"}
-    note_warnings(None, [old])
-    assert capfdbinary.readouterr().err == b"jobctl: warning: $.retry: it fails; mend it\n"
-    log_spec_warnings([Place(**old)], is_job=False)
-    assert caplog.messages == ["$.retry: it fails; mend it"]
 
 
 def test_ignore_is_no_setting_that_a_later_spec_could_drop(clients):
