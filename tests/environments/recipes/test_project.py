@@ -12,6 +12,7 @@ import pytest
 import yaml
 
 from tests.environments.recipes.reader import Reader, example
+from tests.environments.recipes.training import TORCH
 from tests.integration.gpu.downloads import REACH
 from tests.integration.node_process import NodeProcess, until
 from tests.support.nvml.machine import RTX_4090, Machine
@@ -61,3 +62,29 @@ def test_a_model_is_fine_tuned_and_then_trained_for_more_epochs(reader):
 
     reader.run(example(FINE_TUNE, "delete . checkpoints"))
     assert "checkpoints" not in reader.run("jobctl run --workspace . -- ls")
+
+
+BESIDE_THE_CACHE = """
+import torch
+from transformers import AutoModel
+
+model = AutoModel.from_pretrained("sentence-transformers/all-MiniLM-L6-v2", cache_dir="model")
+model(torch.tensor([[101, 7592, 102]])).last_hidden_state.square().mean().backward()
+torch.optim.SGD(model.parameters(), lr=0.1).step()
+model.save_pretrained("model/tuned")
+"""
+
+
+def test_a_model_that_is_saved_beside_its_base_model_is_there_with_and_without_get(reader):
+    (reader.folder / "train.py").write_text(BESIDE_THE_CACHE)
+    (reader.folder / "requirements.txt").write_text(f"{TORCH}\ntransformers\n")
+    command, weights = example("README.md", "--workspace ."), "model/tuned/model.safetensors"
+    forgetful = command.replace("--get model/", "--name forgetful")
+
+    for place in ("--project", "--workspace"):
+        reader.run(forgetful.replace("--workspace", place))
+        reader.run(f"jobctl job download forgetful --folder --to ../fetched{place}")
+        assert (reader.folder.parent / f"fetched{place}" / weights).stat().st_size > 80_000_000
+
+    reader.run(command)
+    assert (reader.folder / weights).stat().st_size > 80_000_000
