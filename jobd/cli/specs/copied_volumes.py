@@ -22,7 +22,12 @@ _WORK: Final = PurePosixPath("/", CONTAINER_WORK)
 
 
 def with_volumes_as_files(
-    spec: dict[str, Any], relative: Collection[str], start: Path, *, is_resume: bool, level: int
+    spec: dict[str, Any],
+    relative: Collection[str],
+    start: Path,
+    *,
+    is_resume: bool,
+    level: int | None,
 ) -> dict[str, Any]:
     """Return a spec in which the volumes at these JSON paths are `files`. Raises Failure."""
     volumes: list[dict[str, Any]] = []
@@ -47,10 +52,10 @@ def with_volumes_as_files(
     return spec | {"artifacts": _with_changes(spec.get("artifacts"), homes)}
 
 
-def _obstacle(spec: dict[str, Any], level: int) -> str:
+def _obstacle(spec: dict[str, Any], level: int | None) -> str:
     if (spec.get("placement") or {}).get("pool"):
         return "from a pool"
-    return "until all nodes are upgraded" if level < CHANGES_SCHEMA else ""
+    return "until all nodes are upgraded" if level and level < CHANGES_SCHEMA else ""
 
 
 def homes_of(source: Path, target: PurePosixPath, here: Path) -> dict[str, str]:

@@ -23,7 +23,6 @@ from actors.core.supervisor.volume import is_name, volumes_of
 from actors.core.text.placement_advice import Syntax
 from actors.errors import InvalidSpec, JobdError, TooLarge
 from actors.limits import SPEC_BYTES
-from actors.model.job_files import CHANGES_SCHEMA
 from actors.model.notice import Notice
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.output import note_warnings, warn
@@ -176,11 +175,11 @@ def _placed(session: Session, spec: dict[str, Any], start: Path) -> dict[str, An
     return pinned | {"volumes": volumes}
 
 
-def _level(session: Session) -> int:
-    """Return the cluster's schema."""
+def _level(session: Session) -> int | None:
+    """Return the cluster's schema, if you may know it."""
     with suppress(JobdError):  # a token may submit jobs without seeing the cluster
         return int(session.client.call(Ops.get_cluster())["level"])
-    return CHANGES_SCHEMA
+    return None
 
 
 def _pinned_here(session: Session, spec: dict[str, Any]) -> dict[str, Any] | None:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import heapq
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from difflib import SequenceMatcher
 from typing import Final
 
 from actors.core.files.listing import FileEntry
@@ -84,6 +83,7 @@ def why_fan_out_fails(view: View, job_id: str, spec: JobSpec) -> str:
 
 def most_similar(patterns: Sequence[str], written: Iterable[str]) -> tuple[str, ...]:
     """Return the written paths that some unmatched patterns were most likely meant for."""
+    from difflib import SequenceMatcher  # a node seldom needs it
 
     def likeness(path: str) -> float:
         names = (path, *path.split("/"))
