@@ -51,6 +51,7 @@ from actors.core.records.content import value_of
 from actors.core.spec.job import job_from_mapping
 from actors.core.spec.problems import shown
 from actors.core.store.level import level_of, too_new
+from actors.core.upgrade.earlier import place_stored
 from actors.errors import Busy, Conflict, InvalidInput, InvalidSpec, NotFound, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
@@ -326,7 +327,7 @@ def _work(draft: Draft, spec: StepSpec, values: Values, after: str = "") -> Step
     if dict(entries_of(mapping, "secret")).keys() - dict(entries_of(spec.job, "secret")).keys():
         raise _Unstartable("files", "data can't add a secret to files; name it in the pipeline")
     _as_text(mapping, spec.job)
-    _place_stored(mapping, spec.job)
+    place_stored(mapping, spec.job)
     mapping |= {key: spec.job[key] for key in CODE if key in spec.job}
     if given is not None:
         mapping["input"] = given[0]
@@ -475,16 +476,6 @@ def _as_text(mapping: dict[str, Any], written: dict[str, Any]) -> None:
                 name: item if isinstance(own.get(name), dict) else _text(item)
                 for name, item in mapping[key].items()
             }
-
-
-def _place_stored(mapping: dict[str, Any], written: dict[str, Any]) -> None:
-    """Resolve a stored definition's relative `cwd` from `/`, as earlier releases did.
-
-    New definitions can't have a relative `cwd`, and one that results from a template is rejected.
-    """
-    cwd = mapping.get("cwd")
-    if cwd and cwd == written["cwd"] and not cwd.startswith("/"):
-        mapping["cwd"] = f"/{cwd}"
 
 
 def _text(value: Any) -> str:

@@ -13,9 +13,9 @@ from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
 from actors.core.dag.standing import standing_of
 from actors.core.dag.verdict import fatal_step
-from actors.core.job.stopping.end_causes import released_cause
 from actors.core.job.stopping.failure_text import failure_text
 from actors.core.store.view import View
+from actors.core.upgrade.earlier import released_cause
 from actors.model import keys
 from actors.model.health import HealthFinding, SeparateFailure, shortened
 from actors.model.job import Job, Progress

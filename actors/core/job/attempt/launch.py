@@ -17,7 +17,6 @@ from actors.core.job.apps.deployed import misfit
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
 from actors.core.job.files.copies import copy_every_ms
 from actors.core.job.finish import LOST, Ending, with_cause
-from actors.core.job.stopping.end_causes import released_cause
 from actors.core.job.stopping.stop_reasons import (
     DRAINED,
     EVICTED,
@@ -46,6 +45,7 @@ from actors.core.supervisor.supervisor_protocol import (
     SHUTDOWN,
     ExitRecord,
 )
+from actors.core.upgrade.earlier import released_cause
 from actors.errors import Conflict, JobdError, TooLarge, Unavailable
 from actors.model import keys
 from actors.model.call import SUSPENDED

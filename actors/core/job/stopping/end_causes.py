@@ -1,4 +1,4 @@
-"""The sentence for each cause of an ending, and the cause of an ending that was stored without it.
+"""The sentence for each cause of an ending, and the cause of a stored ending.
 
 A detail is only for people: it is shortened and masked, and its wording may change in any version.
 So a decision reads `cause_of`, and never a detail.
@@ -6,11 +6,11 @@ So a decision reads `cause_of`, and never a detail.
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from actors.core.store.level import level_of
 from actors.core.store.view import View
+from actors.core.upgrade.earlier import released_cause
 from actors.model.end_cause import END_CAUSE_SCHEMA, EndCause
 from actors.model.job import Summary
 
@@ -34,27 +34,6 @@ SENTENCES: Final[dict[EndCause, str]] = {
     "next_run": "the next one starts",
 }
 
-# The wording of the releases up to 0.4.0, by reason. The first match counts.
-_RELEASED: Final[dict[str, dict[EndCause, str]]] = {
-    "evicted": {
-        "hold": "it was put on hold",
-        "shutdown": "its machine is shutting down",
-        "gpu_lost": r"GPU \S+ is lost",
-        "gpu_pause": r"GPU \S+ is yielding: paused until",
-        "gpu_reclaimed": r"GPU \S+ is ",
-        "preemption": "",
-    },
-    "drained": {"drain": ""},
-    "node_lost": {
-        "restore": "the cluster was restored from a backup",
-        "isolation": "its node was cut off",
-        "node_lost": r"^(node .* was lost|no node holds pool|$)",
-        "vanished": "",
-    },
-    "spawn": {"no_checkpoint": "there is no checkpoint to resume"},
-    "cancelled": {"next_run": "the next one starts"},
-}
-
 
 def sentence(cause: EndCause, subject: str = "") -> str:
     """Return the detail for a cause."""
@@ -66,12 +45,6 @@ def cause_of(summary: Summary) -> EndCause:
     if summary.cause or summary.outcome not in ("preempted", "lost"):
         return summary.cause
     return released_cause(summary.reason, summary.detail)
-
-
-def released_cause(reason: str, detail: str) -> EndCause:
-    """Derive the cause that an earlier release, or a cluster with such a node, didn't store."""
-    wordings = _RELEASED.get(reason, {}).items()
-    return next((cause for cause, words in wordings if re.search(words, detail)), "")
 
 
 def storable(view: View, cause: EndCause) -> EndCause:

@@ -7,7 +7,8 @@ can't be mistaken for a code. Releases before 0.4.0 stored the text of a cancel 
 
 from typing import Final
 
-from actors.core.job.stopping.end_causes import SENTENCES, released_cause, sentence
+from actors.core.job.stopping.end_causes import SENTENCES, sentence
+from actors.core.upgrade.earlier import released_cause
 from actors.model.end_cause import EndCause, Interruption
 
 # These end the job, and are stored as its `cancel_reason`.
