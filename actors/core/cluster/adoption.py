@@ -10,7 +10,8 @@ Rules:
   and commits with one rename. So after a crash it belongs entirely to one of the two clusters.
 - From then on it has the new cluster's id. It refuses the old cluster, and other restores of it.
 - A worker that can't read the restored cluster's schema doesn't count as adopted. It would give up
-  its own state for one with which it can't start.
+  its own state for one with which it can't start. The level therefore waits for the workers that a
+  restored cluster expects back (`actors/core/store/level.py`).
 
 `core/job/outages/carryover.py` has the rules for work and data that are newer than the backup.
 `actors/core/job/outages/newer_state.py` says when a worker that has such work must not follow.
@@ -28,12 +29,13 @@ from actors.core.cluster.node_state import describe
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
+from actors.core.upgrade.earlier import FOLLOWING_SCHEMA
 from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.epoch import Epoch
 from actors.model.node import NodeRecord
-from actors.model.session import FORMER_SCHEMA, Former
+from actors.model.session import Former
 
 _STAGING_MS: Final = 600_000  # a backup's state is a little older than its date
 _JOIN_AGAIN: Final = "Add the machine as a new node with `jobctl invite --node`."
@@ -42,7 +44,7 @@ _JOIN_AGAIN: Final = "Add the machine as a new node with `jobctl invite --node`.
 class AskDescent(msgspec.Struct, frozen=True):
     """A worker asks an unknown cluster at its voter's address. Answered with a Descent."""
 
-    reads: int = FORMER_SCHEMA  # its newest schema; release 0.4.0 doesn't say
+    reads: int = FOLLOWING_SCHEMA  # its newest schema; release 0.4.0 doesn't say
 
 
 class Descent(msgspec.Struct, frozen=True):
@@ -93,8 +95,8 @@ def adopt(view: View, node: str, now_ms: int) -> Txn | None:
     former, name = session.record.former, session.record.name
     if former is None and view.get(keys.node(node)) is None:
         raise Conflict(
-            f"node {name} can't be adopted, because this cluster wasn't restored from a backup of "
-            "release 0.4.0 or later",
+            f"node {name} can't be adopted, because this cluster has no record of it from "
+            "before a restore",
             remedy=_JOIN_AGAIN,
         )
     if former is None or former.is_adopted:

@@ -15,6 +15,7 @@ Rules:
   revision jumps, events report the jump, and the cluster gets a new id.
 - The records of the old cluster's nodes are deleted, so they are no longer dialled. After a
   restore, each node's session keeps a copy for an adoption.
+- The level rises to the floor, and then waits for the workers (`actors/core/upgrade/steps.py`).
 - The node becomes the only replica of every partition, and offsets jump too (`topic/only_copy.py`).
 - Invites and join tokens are withdrawn, because the old cluster may have used or revoked them.
 - The restored node takes the place of the node whose keys it has, with its name, cordon and
@@ -33,16 +34,16 @@ from actors.core.cluster.adoption import awaited_worker
 from actors.core.cluster.node_tokens import revocations
 from actors.core.cluster.session import end_session
 from actors.core.security.invites import withdrawals
-from actors.core.store.level import level_of
 from actors.core.store.txn import Op, Txn
 from actors.core.store.view import View
+from actors.core.upgrade.steps import to_floor
 from actors.errors import Conflict
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import EventDraft
 from actors.model.node import NodeRecord
 from actors.model.restore import Restore
-from actors.model.session import FORMER_SCHEMA, Former
+from actors.model.session import Former
 
 LEAP: Final = 1 << 32  # more commits than a cluster makes between a backup and its own end
 CEILING: Final = 1 << 53  # JSON numbers are exact below it
@@ -76,7 +77,7 @@ def starting_txns(
     data = {"cluster": cluster, "revision": backup}
     told = EventDraft("jobd:cluster:restored", "cluster", data)
     ops = (*sealing, *_formers(view, cluster, made_ms), *_records(view), *withdrawals(view))
-    ops += ((keys.RESTORE, encode(_record(view, cluster, backup, hold=hold))),)
+    ops += ((keys.RESTORE, encode(_record(view, cluster, backup, hold=hold))), *to_floor(view))
     return [*_losses(view, made_ms), Txn((), ops, (told,), now_ms=now_ms)]
 
 
@@ -85,8 +86,6 @@ def _record(view: View, cluster: str, backup: int, *, hold: bool) -> Restore:
     revisions = (earlier.record.revisions if earlier is not None else {}) | {cluster: backup}
     if not hold:
         return Restore(revisions, hold, None)
-    if level_of(view) < FORMER_SCHEMA:  # such a cluster can't adopt its former workers
-        return Restore(revisions, hold, ())
     nodes = (keys.last(key) for key, _ in view.scan(keys.SESSIONS))
     awaited = (node for node in nodes if view.get(keys.node(node)) or awaited_worker(view, node))
     return Restore(revisions, hold, tuple(awaited))
@@ -103,6 +102,7 @@ def forced_txns(
     told = EventDraft("jobd:cluster:forced", "cluster", data)
     lost = {keys.last(key) for key, _ in view.scan(keys.SESSIONS)} - {node}
     ops = (*_records(view, but=node), *revocations(view, lost, now_ms), *withdrawals(view))
+    ops += to_floor(view)
     return [*_losses(view, now_ms, but=node), Txn((), ops, (told,), now_ms=now_ms)]
 
 
@@ -131,8 +131,6 @@ def is_former(view: View, node: str) -> bool:
 
 def _formers(view: View, cluster: str, made_ms: int) -> Iterator[Op]:
     """A node that an earlier restore has adopted may be in either of the two clusters."""
-    if level_of(view) < FORMER_SCHEMA:
-        return
     for key, entry in view.scan(keys.SESSIONS):
         session, stored = entry.record, view.get(keys.node(keys.last(key)))
         earlier = session.former

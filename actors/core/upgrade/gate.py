@@ -18,6 +18,8 @@ from actors.core.store.level import level_of, older_members, upgrade_remedy
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import Unavailable
+from actors.model import keys
+from actors.model.codec import encode
 from actors.model.level import FLOOR
 
 
@@ -45,9 +47,16 @@ def refusal(names: list[str]) -> Unavailable:
     )
 
 
-def admitted(view: View, txn: Txn) -> Txn:
-    """Return a node's removal without the records that can't be written at a closed gate."""
+def admitted(view: View, removal: Txn, busy: str) -> Txn:
+    """Return a node's removal without the records that can't be written at a closed gate.
+
+    Nothing settles attempts before the gate opens, and their loss counts from the end of their
+    session. So a node that is still `busy` keeps its session, but no longer holds the level.
+    """
     if is_open(view):
-        return txn
+        return removal
     level = level_of(view)
-    return replace(txn, ops=tuple(op for op in txn.ops if op[1] is None or op[1][0] <= level))
+    ops = {key: value for key, value in removal.ops if value is None or value[0] <= level}
+    if busy and (session := view.get(keys.session(busy))):
+        ops[keys.session(busy)] = encode(replace(session.record, former=None))
+    return replace(removal, ops=tuple(ops.items()))

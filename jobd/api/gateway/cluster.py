@@ -28,7 +28,7 @@ from actors.core.security import client_keys
 from actors.core.store.level import holding_back, level_of
 from actors.core.store.txn import Txn, at, merged
 from actors.core.topic.grants import check_removal
-from actors.core.upgrade import gate
+from actors.core.upgrade import gate, steps
 from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.epoch import Member
@@ -147,8 +147,8 @@ class Cluster:
                 heard_ms=self._contact.heard_ms(node_id),
             )
             nodes.append(other)
-        awaited = holding_back(self._state)
-        return [outdated(node) if node.id in awaited else node for node in nodes]
+        awaited, behind = holding_back(self._state), steps.left_behind(self._state)
+        return [outdated(n, behind.get(n.id)) if n.id in awaited else n for n in nodes]
 
     def home_of(self, key: str) -> str:
         """Return the voter that decides first for an entity."""
@@ -292,10 +292,7 @@ class Cluster:
                 remedy="stop it first, or block it in your firewall and wait until it is lost",
             )
         running = node_state.running_on(self._state, node)
-        if running and not gate.is_open(self._state):
-            # Nothing settles attempts before the gate opens, and they count from the session's end.
-            known = [(name, entry) for name, entry in known if name != keys.session(node)]
-        elif running:
+        if running and gate.is_open(self._state):
             raise Conflict(
                 f"node {node} is a worker that still has unfinished attempts: {running}",
                 remedy="try again once they have been requeued or have failed",
@@ -309,7 +306,7 @@ class Cluster:
         now_ms = self._clock.now_ms()
         removal = Txn(checks, (*ops, *release), now_ms=now_ms)
         named = name_removed_node(self._state, node, now_ms)
-        return gate.admitted(self._state, merged(now_ms, removal, *named))
+        return gate.admitted(self._state, merged(now_ms, removal, *named), node if running else "")
 
     async def at_a_voter(self, operation: str, params: dict[str, str], body: bytes) -> int | None:
         """Have a voter make a change of members where this node is none; None where it is."""

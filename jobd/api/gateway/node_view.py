@@ -118,14 +118,22 @@ def other_view(
     )
 
 
-def outdated(node: NodeView) -> NodeView:
-    """Return the view of a node with the condition that the cluster's level waits for it."""
-    if not node.remote_upgrades:
-        remedy = "upgrade it on its machine"
+def outdated(node: NodeView, left_behind: str | None) -> NodeView:
+    """Return the view of a node with the condition that the cluster's level waits for it.
+
+    `left_behind` says why the node can't follow a restored cluster.
+    """
+    if left_behind:
+        remedy = left_behind
     elif node.state == "up":
-        remedy = f"run `jobctl node upgrade {node.name}`"
-    else:
+        remote = f"run `jobctl node upgrade {node.name}`"
+        remedy = remote if node.remote_upgrades else "upgrade it on its machine"
+    elif node.remote_upgrades:
         remedy = wake_or_remove(node.name)
+    else:
+        remedy = (
+            f"upgrade it on its machine, or give it up with `jobctl cluster remove {node.name}`"
+        )
     version = f" ({node.version})" if node.version else ""
     message = f"the cluster schema version waits for {node.name}{version}: {remedy}"
     return replace(node, conditions=[*node.conditions, Condition(OUTDATED, message)])

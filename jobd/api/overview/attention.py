@@ -68,7 +68,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
         own = gateway.node()
         closed = Item(keys.node(own.id), own.name, "not ready", gateway.health()[1])
         items = [closed, *live.of_nodes(gateway), *live.of_level(gateway)]
-        return Reply(AttentionList(list(map(_view, items)), len(items)))
+        return Reply(AttentionList(list(map(_view, items)), len(items), partial=False))
     failures = PastFailures(view, from_ms)
     items = [each async for each in _read_health(gateway, failures, now_ms)]
     is_whole = await _read_jobs(gateway, failures, now_ms, from_ms)

@@ -29,6 +29,7 @@ from actors.core.store.txn import Committed, Op, Txn
 from actors.core.store.view import View
 from actors.core.topic.only_copy import lacking, logs_of, only_copy
 from actors.core.topic.port import TopicLog
+from actors.core.upgrade.steps import left_behind
 from actors.errors import Corrupt
 from actors.model import keys
 from actors.model.codec import decode
@@ -259,6 +260,7 @@ def _begin_anew(
         *lacking_sets(state, sets),
         *lacking_workspaces(state),
         *lacking_keys,
+        *left_behind(state).values(),
     ]
     return Restored(state.revision, lacked, ports, inherited)
 

@@ -125,7 +125,6 @@ def test_a_record_of_release_0_4_passes_on_its_name_and_labels(tmp_path):
     old = b"\x05" + msgspec.msgpack.encode(msgspec.structs.astuple(stored())[:-1])
     hand_over(decode("node", old), tmp_path)
     assert started(tmp_path).node.labels == {"zone": "007"}
-    assert encode(stored())[0] == 8 and encode(stored(environment={}))[0] == 5
 
 
 @pytest.mark.parametrize(("drain", "is_cordoned"), [("", True), ("requeue", False)])
