@@ -73,7 +73,8 @@ def test_a_list_reads_back_as_it_was_written(present):
 
 def test_the_page_names_the_release_and_every_public_module():
     page = (ROOT / "docs/reference/compatibility.md").read_text("utf-8")
-    for name in (LISTING.stem, *PUBLIC_MODULES):
+    assert f"the previous release, which is {LISTING.stem}." in page
+    for name in PUBLIC_MODULES:
         assert f"\n| `{name}` |" in page
 
 
