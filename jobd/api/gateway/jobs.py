@@ -278,7 +278,8 @@ class Jobs:
         """Choose the job's id, and the idempotency keys that need a record.
 
         A key that is a recent id, or the id of a job in the store, is used as the job's id and
-        needs no record. Any other key gets a record, and the job gets a new id.
+        needs no record. Any other key gets a record, and the job gets a new id. So does a recent id
+        whose whole hour is closed, which only a clock that was ahead can cause.
         """
         if key is None:
             minted = new_id or self._new_id()
@@ -289,12 +290,12 @@ class Jobs:
                 await self._writer.catch_up()
             if self._state.get(keys.job(key)) is not None:
                 return _Identity(key, key, [])
-            if young and buckets.is_closed(self._state, key):
+            if young and self._state.get(buckets.buckets_of(key)[0]):
                 raise Conflict(
                     f"the idempotency key {key} is too old for a new job",
                     remedy="its job may have been deleted; use a new key to run the job again",
                 )
-            if young:
+            if young and not buckets.is_closed(self._state, key):
                 return _Identity(key, key, [])
         record_of = partial(keys.idempotency, key_hash=hash_key(key))
         owner = key_owner(self._state, principal, record_of, now_ms)

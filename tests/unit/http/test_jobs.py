@@ -10,10 +10,12 @@ import pytest
 
 from actors import limits
 from actors.core.job import Ending
+from actors.core.records.buckets import buckets_of
 from actors.core.store.txn import Txn
 from actors.errors import Busy, OutcomeUnknown, ReadOnly
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.ids import make_id
 from actors.model.job import Output
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
@@ -63,6 +65,16 @@ def test_idempotency_key_makes_one_job(served: Facade) -> None:
     other = served.api("POST", "/jobs", SPEC | {"name": "b"}, headers={"Idempotency-Key": "k-1"})
     assert other.status == 422
     assert other.json["type"] == "urn:jobd:problem:idempotency_mismatch"
+
+
+def test_a_clients_key_works_in_an_hour_that_a_wrong_clock_has_closed(served: Facade) -> None:
+    key = make_id(served.node.clock.now_ms(), 1)
+    _, hour = buckets_of(key)
+    served.do(served.node.commit, Txn((), ((hour, encode(True)),)))
+    first, again = (
+        served.api("POST", "/jobs", SPEC, headers={"Idempotency-Key": key}) for _ in "12"
+    )
+    assert (first.status, again.status, again.body) == (202, 200, first.body)
 
 
 def test_minted_key_repeats_safely(served: Facade) -> None:

@@ -31,6 +31,7 @@ from actors.core.job import Ending, claim, finish
 from actors.core.job.outages.local_stops import LocalStops
 from actors.core.metrics.summary import ReadMetrics
 from actors.core.placement import NodeCapacity, NodeRoom, PoolRoom
+from actors.core.records import buckets
 from actors.core.scheduling.explain import explain, forecast
 from actors.core.scheduling.listing import QueueListing, list_queue
 from actors.core.scheduling.load import Load, load_of
@@ -52,7 +53,6 @@ from actors.model.certificate import Authority
 from actors.model.codec import SCHEMA, encode
 from actors.model.event import LAST_K, Event
 from actors.model.gpu import Card
-from actors.model.ids import make_id
 from actors.model.node import NodeRecord
 from actors.model.reports import Report, ReportAttempt
 from actors.model.session import Session
@@ -361,7 +361,7 @@ class MemoryNode:
         return result.revision
 
     def new_id(self) -> str:
-        return make_id(self.host.clock.now_ms(), next(self.order.numbers))
+        return buckets.mint(self.state, self.host.clock.now_ms(), next(self.order.numbers))
 
     def mint(self, *scopes: str, expires_ms: int = 0) -> str:
         """Return the text of a token with these scopes, of all without any."""
