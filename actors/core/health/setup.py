@@ -24,7 +24,7 @@ def setup_problem(
         cursor = datetime.fromtimestamp(schedule.cursor_ms // 1000, UTC)
         detail = (
             f"the clock has been set back, so no run starts before {cursor:%Y-%m-%d %H:%M} UTC. "
-            "Correct the clock if it is wrong, or else delete the schedule and create it again"
+            "Correct the clock if it is wrong, or else run `jobctl schedule resume NAME`"
         )
         return HealthFinding("clock", now_ms, detail)
     return None

@@ -107,16 +107,17 @@ def pause(view: View, name: str, now_ms: int) -> Txn | None:
 def resume(view: View, name: str, now_ms: int) -> Txn | None:
     """Return the transaction that resumes a schedule from now, or None if it isn't paused.
 
-    The runs that were due during the pause are recorded as missed. Raises NotFound.
+    The runs that were due during the pause are recorded as missed. A schedule whose cursor is in
+    the future counts as paused, because only its user knows which clock was right. Raises NotFound.
     """
     entry = _entry(view, name)
     schedule = entry.record
-    if not schedule.paused:
+    if not (schedule.paused or schedule.is_ahead(now_ms)):
         return None
     turn = Turn(view, name, entry, now_ms)
     turn.change(paused=False, is_paused_by_file=False)
     _miss_until(turn, name, "paused", now_ms)
-    turn.move_cursor(max(schedule.cursor_ms, now_ms))
+    turn.move_cursor(max(schedule.cursor_ms, now_ms) if schedule.paused else now_ms)
     return turn.txn()
 
 

@@ -14,7 +14,8 @@ Rules of this file:
 - For a given view, `due` returns a decision exactly from the time `due_at` on, as it does for jobs
   (see `actors.core.job.due`).
 - A clock that was ahead leaves the cursor in the future. An interval then continues from now. Other
-  schedules wait for their cursor, because each of their times must run only once.
+  schedules wait for their cursor, because each of their times must run only once, unless their user
+  resumes them.
 
 Long-overdue runs are not enumerated, so finding the most recent times costs the same however old
 the cursor is.

@@ -75,6 +75,8 @@ class Turn:
         schedule, name = self.schedule, self._name
         of = of or f"{name}\0{schedule.created_ms}"
         new_id = new_id or fire_id(self._view, of, nominal_ms, self._now_ms)
+        if self._view.get(keys.job(new_id)) or self._view.get(keys.run(new_id)):
+            return Refused("duplicate", "it has already run, while the clock was ahead")
         try:
             txn = start(
                 self._view,

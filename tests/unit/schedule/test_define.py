@@ -73,6 +73,15 @@ def test_a_paused_schedule_fires_nothing_and_says_so_when_it_goes_on() -> None:
     assert schedule.resume(given.state, NAME, given.now) is None
 
 
+def test_a_resume_undoes_a_clock_that_was_ahead_and_repeats_no_run() -> None:
+    given = Scheduled(overlap="allow")
+    assert given.sleep_until("2026-06-01T15:00:05Z")[-1] == "fired 15:00"
+    given.now = at("2026-06-01T12:30:00Z")
+    given.commit(schedule.resume(given.state, NAME, given.now))
+    said = [given.sleep_until(f"2026-06-01T{hour}:00:00Z") for hour in range(13, 17)]
+    assert said == [["fired 13:00"], ["fired 14:00"], ["missed 15:00 duplicate"], ["fired 16:00"]]
+
+
 def test_a_long_pause_counts_all_that_was_missed() -> None:
     given = Scheduled(cron=("*/5 * * * *",), timezone="Europe/Berlin")
     given.commit(schedule.pause(given.state, NAME, given.now))
