@@ -13,6 +13,7 @@ from jobd.client.endpoints import Ops
 _LOOK_S: Final = 1.0
 _STALLED_S: Final = 45.0  # a voter retries a copy every 30 s
 _SHOWN: Final = 20
+_SILENT: Final = "the node doesn't respond; waiting for it, but you can also repeat this later"
 
 
 def await_transfers(session: Session, node: str) -> Any:
@@ -28,9 +29,8 @@ def await_transfers(session: Session, node: str) -> Any:
             going = [each for each in found["data"] if not each["problem"]]
         elif not going:
             return found
-        if going and told != _described(going[0]):
-            told = _described(going[0])
-            note(f"{'moving' if going[0].get('moves') else 'copying'} {told}")
+        if going and told != (step := _SILENT if progress is None else _step(going[0])):
+            note(told := step)
         time.sleep(_LOOK_S)
         found = session.client.persist(read)
 
@@ -69,6 +69,10 @@ def note_stranded(name: str, found: Any) -> None:
         note(
             f"Some jobs can run only on node {name}. To move them to a node (or a --pool):", *lines
         )
+
+
+def _step(item: dict[str, Any]) -> str:
+    return f"{'moving' if item.get('moves') else 'copying'} {_described(item)}"
 
 
 def _described(item: dict[str, Any]) -> str:

@@ -44,3 +44,13 @@ def test_a_removal_lists_the_data_and_asks_only_at_a_terminal(monkeypatch, capfd
     removal.remove_node(Worker(0), "w1", asks=False)
     with pytest.raises(click.Abort):
         removal.remove_node(Worker(0), "w1")
+
+
+def test_an_evacuation_says_that_it_waits_for_a_node_that_has_died(monkeypatch, capfd):
+    steps = [(True, 1), (True, None), (True, None), (True, 2), (False, None)]
+    found = ({"data": [MODEL], "evacuating": is_on, "progress": count} for is_on, count in steps)
+    client = SimpleNamespace(**dict.fromkeys(("find", "call", "persist"), lambda _: next(found)))
+    monkeypatch.setattr(sole_copies, "_LOOK_S", 0)
+    sole_copies.await_transfers(SimpleNamespace(client=client), "w1")
+    first, silence, last = capfd.readouterr().err.splitlines()
+    assert first == last == "copying the model" and "doesn't respond" in silence
