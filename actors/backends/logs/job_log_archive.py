@@ -157,9 +157,9 @@ class Archive:
         except OSError:
             return b""
 
-    def is_moving(self, attempt: str) -> bool:
-        """Whether a part of its files came here already, before a crash."""
-        return (self._large / directory_name(attempt)).exists()
+    def moved_to(self, attempt: str) -> Path:
+        """Return where a log's files are, if a crash or a full disk has interrupted their move."""
+        return self._large / directory_name(attempt)
 
     def pack(self, log: Archived, body: bytes) -> None:
         """Append a small log to the current segment."""

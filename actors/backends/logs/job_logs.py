@@ -118,8 +118,8 @@ class JobLogs:
         first_seq = chunks[0][0] if chunks else 0
         # By the cluster's clock: this machine's may be wrong, and put right before the log is old.
         log = Archived(attempt_key, now_ms, first_seq, log_seq or logged_seq(directory))
-        body = _small(chunks) if may_pack and not self._archive.is_moving(attempt_key) else None
-        if body is not None:
+        may_pack = may_pack and not self._archive.moved_to(attempt_key).exists()
+        if may_pack and (body := _small(chunks)) is not None:
             self._archive.pack(log, body)
         else:
             self._archive.move(log, chunks)
@@ -186,9 +186,11 @@ class JobLogs:
             return None
         exit_record = read_exit(spool, attempt_key)  # before the chunks: what it counts is there
         end_seq = exit_record.log_seq if exit_record is not None else None
+        places = self._archive.moved_to(attempt_key), directory
         try:  # the job supervisor may forget it meanwhile
-            from_seq = _counted(from_seq, logged_seq(directory)) if from_seq < 0 else from_seq
-            chunks = (_bytes_of(path) for path in chunks_behind(directory, from_seq))
+            if from_seq < 0:
+                from_seq = _counted(from_seq, max(map(logged_seq, places)))
+            chunks = (_bytes_of(path) for each in places for path in chunks_behind(each, from_seq))
             return _page(chunks, from_seq, limit, stream, end_seq)
         except FileNotFoundError:
             return None

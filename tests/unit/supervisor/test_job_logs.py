@@ -13,7 +13,7 @@ from actors.backends.logs import job_logs
 from actors.backends.logs.job_log_archive import Archive
 from actors.backends.logs.job_logs import JobLogs
 from actors.core.supervisor.log_record import STDOUT
-from actors.errors import InvalidInput, NotFound, StorageFailed
+from actors.errors import InvalidInput, NotFound, ReadOnly, StorageFailed
 from tests.support.archived_logs import archived, key, prune, spooled, text_of
 
 
@@ -45,6 +45,20 @@ def test_a_reader_goes_on_while_the_middle_of_a_log_goes(
     assert behind.gaps == [(page.next_seq, behind.records[0].seq)]
     logs.close()
     writer.close(0)
+
+
+def test_a_log_stays_readable_if_the_disk_fills_while_it_is_archived(tmp_path: Path) -> None:
+    logs, directory = JobLogs(tmp_path), spooled(tmp_path, "j", b"No space left on device\n")
+    (moved := tmp_path / "joblogs/large" / directory.name).mkdir()
+    (moved / "header").symlink_to("/dev/full")
+    with pytest.raises(ReadOnly):
+        logs.archive(key("j"), 0)
+    assert text_of(logs, "j") == b"No space left on device\n"
+    assert len(logs.read(key("j"), from_seq=-1).records) == 1
+    (moved / "header").unlink()
+    logs.archive(key("j"), 0)
+    assert text_of(logs, "j") == b"No space left on device\n"
+    logs.close()
 
 
 @pytest.mark.slow
