@@ -83,7 +83,7 @@ def _with_checkpoint_wait(
     others_lack = [placement.feasible(work.spec, node) for node in nodes if node.node != bound.node]
     is_holder_out = holder is None or (holder.cordoned and others_lack)
     fits_elsewhere_now = not all(others_lack)
-    if is_holder_out or fits_elsewhere_now:
+    if (is_holder_out or fits_elsewhere_now) and reasons[0]["code"] != placement.DISK_FULL:
         return [_checkpoint_wait(view, work, bound), *reasons]
     never_fits_elsewhere = all(any(lack.permanent for lack in lacks) for lacks in others_lack)
     if never_fits_elsewhere:  # the job would wait for this node even without a checkpoint

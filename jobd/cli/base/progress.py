@@ -96,11 +96,11 @@ def why_lines(why: dict[str, Any]) -> list[str]:
 
 
 def node_lines(why: dict[str, Any]) -> Iterator[str]:
-    """Yield what each node lacks for a job, unless the job's own reason says that of all nodes."""
-    is_said = any(reason["code"] == "executor" for reason in why.get("reasons", ()))
+    """Yield what each node lacks for a job, unless the job's own reasons have said that."""
+    said = {reason["code"] for reason in why.get("reasons", ())} & {"executor", "disk_full"}
     for node in why.get("nodes", ()):
         for reason in () if node.get("irrelevant") else node["reasons"]:
-            if not (is_said and reason["code"] == "executor"):
+            if reason["code"] not in said:
                 yield f"{node['name']}: {because(reason)}"
 
 

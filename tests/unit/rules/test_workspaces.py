@@ -23,7 +23,9 @@ from actors.core.job.apps.isolated_children import as_isolated_child
 from actors.core.job.files import moves, workspace_life
 from actors.core.job.files.checkpoint_wait import bound_to
 from actors.core.job.files.workspace import node_name_of
+from actors.core.placement import NodeCapacity, NodeRoom
 from actors.core.retention.sole_copies import SoleCopy, of_task, of_workspace, takers, why_unfit
+from actors.core.scheduling.explain import explain
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn
@@ -34,6 +36,7 @@ from actors.model.gpu import GpuRequest
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from actors.model.spec import JobSpec, Placement, Retry, Trigger
+from jobd.cli.base.progress import why_lines
 from jobd.files.workspaces.local_workspace import LocalWorkspace
 from tests.sim.jobs.workspace import ID, IN_WORKSPACE
 from tests.unit.jobs.given import NODE, Given
@@ -344,6 +347,14 @@ def test_every_other_type_of_job_is_refused(served, job_type):
     spec = {"name": "j", "type": job_type, "workspace": {"id": ID}} | (code or {"code": "1"})
     remedy = {"container": "--resumable", "python": "--project"}.get(job_type, "remove `workspace`")
     assert remedy in str(served.api("POST", "/jobs", spec).json)
+
+
+def test_a_run_on_a_full_disk_gives_that_reason_first_and_once(it):
+    idle = NodeCapacity(OTHER, 4, 4, 4000, 4000, 2**33, 2**33, frozenset({"command"}))
+    full = NodeRoom(idle._replace(node=NODE), conditions={"disk_full": "its disk is full"})
+    lines = why_lines(explain(it.state, it.run(), [full, NodeRoom(idle)], it.now))
+    assert ["its disk is full" in line for line in lines[1:3]] == [True, False]
+    assert "moves both" in lines[2] and "its disk is full" not in str(lines[3:])
 
 
 @pytest.mark.slow
