@@ -70,6 +70,8 @@ def with_all_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) 
 
 def _with_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> Any:
     if (local := _local_workspace(spec, start, sender.seen)) is None:
+        if earlier.resumed and isinstance(spec, dict) and "workspace" in spec and has_project(spec):
+            mention("the job continues in another folder's workspace, which gets these files")
         return with_sets(spec, start, sender.send, earlier)
     if (mark := local.mark()) is None:
         mark = _former_mark(local, sender)
@@ -78,7 +80,8 @@ def _with_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> 
     if mark is None and earlier.resumed:
         raise Conflict(
             f"job {earlier.resumed} didn't run in a workspace of {local.folder}",
-            remedy="To resume it in its own folder, use --project instead of --workspace.",
+            remedy="To resume it where it ran, use --project instead of --workspace. If that was "
+            "another folder's workspace, this folder's files are written there.",
         )
     workspace_id = mark.id if mark else make_id(time.time_ns() // 10**6, secrets.randbits(80))
     found = _greet(sender, mark, spec.get("placement")) if mark else None

@@ -193,6 +193,19 @@ def test_only_the_newest_job_is_resumed_and_other_artifacts_are_copied_once(proj
     assert project.jobctl("run", "--resume", "base", "--workspace", ".").code
 
 
+def test_a_resume_from_a_clone_says_that_it_writes_to_the_other_workspace(project, monkeypatch):
+    project.run("false", "--name", "cloned", code=1)
+    own = project.jobctl("run", "--resume", "cloned", "--project", ".", code=1)
+    (clone := project.folder.with_name("clone")).mkdir()
+    (clone / "code").write_text("v2")
+    monkeypatch.chdir(clone)
+    refused = project.jobctl("run", "--resume", "cloned", "--workspace", ".")
+    resumed = project.jobctl("run", "--resume", "cloned", "--project", ".", code=1)
+    assert (project.remote / "code").read_text() == "v2"
+    told = ["another folder's workspace" in each.err for each in (own, refused, resumed)]
+    assert told == [False, True, True]
+
+
 def test_a_retry_a_printed_spec_and_the_library_use_the_same_workspace(project, node):
     job_id = project.submit("cat code >>seen")
     node.ended(job_id)
