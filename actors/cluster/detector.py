@@ -200,7 +200,6 @@ class Detector(StoreActor):
             waits=report.waits,
             caps=report.caps,
             overdue=report.overdue,
-            script_slots=report.offers["js"].slots if "js" in report.offers else 0,
             offers=report.offers,
             pools=report.pools,
             linked=tuple(sorted(self._linked() & self._peers.alive() - {self._node})),

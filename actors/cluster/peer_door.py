@@ -74,10 +74,7 @@ class ReadPeerEvents(msgspec.Struct, frozen=True):
 
 
 class PeerEvents(msgspec.Struct, frozen=True):
-    """Events in order, as many as fit; see EventPage.
-
-    An earlier release says `more` only of a page that was cut for its size.
-    """
+    """Events in order, as many as fit; see EventPage."""
 
     events: tuple[Event, ...]
     gap: bool

@@ -19,7 +19,6 @@ from actors.model.ids import is_id
 from actors.model.job import TERMINAL
 
 TUNNEL_LEVEL: Final = 6  # the cluster schema version from which all nodes know these messages
-_UNNAMED: Final = ("older nodes",)  # version 0.3.0 names no holders
 
 
 class Port(msgspec.Struct, frozen=True, tag=True):
@@ -68,7 +67,7 @@ class Ticket(msgspec.Struct, frozen=True):
     fence: int
     target: Target
     place: Place | None
-    holders: Holders = _UNNAMED
+    holders: Holders
 
 
 class Meeting(msgspec.Struct, frozen=True):
@@ -76,7 +75,7 @@ class Meeting(msgspec.Struct, frozen=True):
 
     near: str
     far: str
-    holders: Holders = _UNNAMED
+    holders: Holders
 
 
 TUNNEL_TYPES: Final = (Meeting, Ticket)

@@ -209,7 +209,7 @@ class HistoryReading:
         with refusing("the history can't be read"), self._file.cursor() as connection:
             upto = _reached(connection)
             ended: dict[tuple[int, str], bytes] = {}
-            for kind in ("job", "run") if query.runs else ("job",):
+            for kind in ("job", "run"):
                 rows, upto = self._between(connection, f"{kind}s", _ENDED, after, upto)
                 ended |= {(revision, f"{kind}/{id_}"): record for revision, id_, record in rows}
             rows, upto = self._between(connection, "events", _EVENT, after, upto)

@@ -57,7 +57,6 @@ def _with_advice(view: View, subject: str, places: list[Place], text: str, home:
         problem += f". {wait_sentence(usual_node, 'calls')}"
     unpinned = Unpinned(problem, keys.kind(subject), node, not home, not home)
     message = placement_advice(unpinned, syntax_of(view, subject)).message
-    # An older client would print a pin without a node.
     return RunsOn(
         text=text, message=message, usual_node=usual_node, unpinned=unpinned if node else None
     )

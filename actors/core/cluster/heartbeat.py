@@ -33,7 +33,6 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     `recorded` below which revision all that ended is durably in its history. `addresses` are by
     door: `http`, `cluster`. `zone_data` is the release of its time zones.
     `gpus` are its cards, of which `Attempt.gpus` says what is held. `offers` are by executor.
-    Release 0.1.0 sends and reads only `script_slots`, the offer of the executor `js`.
     `linked` lists the nodes to which the sender can forward requests, and `pools` the pools that it
     holds. `details` has the messages of those `conditions` whose text varies. `busy_servers`
     says what its servers are doing, by attempt. `warm_servers` are idle, but keep their room from
@@ -54,7 +53,6 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     version: str = ""
     zone_data: str = ""
     gpus: tuple[Card, ...] = ()
-    script_slots: int = 0
     offers: dict[str, Offer] = {}
     linked: tuple[str, ...] = ()
     pools: dict[str, PoolRoom] = {}
@@ -66,8 +64,3 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     waits: tuple[Wait, ...] = ()
     overdue: str = ""
     caps: tuple[Cap, ...] = ()
-
-    @property
-    def all_offers(self) -> dict[str, Offer]:
-        """The offers of the node, whichever release it runs."""
-        return self.offers or ({"js": Offer(self.script_slots)} if self.script_slots else {})

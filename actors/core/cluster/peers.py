@@ -129,7 +129,7 @@ class Peers:
         return {
             beat.capacity.name or beat.node: beat.zone_data
             for beat in self.live_heartbeats()
-            if beat.zone_data not in ("", ZONE_DATA)  # an earlier version says nothing of it
+            if beat.zone_data not in ("", ZONE_DATA)
         }
 
     # -- for the detector

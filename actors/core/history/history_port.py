@@ -172,12 +172,12 @@ class RunPage(msgspec.Struct, frozen=True, array_like=True):
 class ReadRange(msgspec.Struct, frozen=True, array_like=True):
     """What is stored from a position on, for another node; answered with a Batch.
 
-    It is empty when there is nothing behind that position. `runs`: who asks knows what a run is; a
-    node of an earlier release does not.
+    It is empty when there is nothing behind that position. Without `runs`, a node of the previous
+    release leaves out the runs.
     """
 
     after: Position
-    runs: bool = False
+    runs: bool = True
 
 
 class EventsFound(msgspec.Struct, frozen=True, array_like=True):

@@ -29,7 +29,7 @@ SUMMARY: Final = "jobd.summary"
 VALUES: Final = "values"
 ERRORS: Final = "errors"
 MEASURED: Final = "measured"
-LOAD: Final = "load"  # the seconds before the first item; nodes of 0.3.0 don't report them
+LOAD: Final = "load"  # the seconds before the first item
 
 RESULT_BYTES: Final = 8 * 1024 * 1024
 

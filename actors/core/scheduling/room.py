@@ -206,7 +206,7 @@ class Room:
             total,
             heartbeat.gpus,
             held.values(),
-            heartbeat.all_offers,
+            heartbeat.offers,
             heartbeat.pools,
             heartbeat.details,
             LackedSets(self._view, node),

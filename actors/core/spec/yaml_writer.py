@@ -13,7 +13,7 @@ class _Dumper(yaml.SafeDumper):
     """Writes `|` where a text has lines, and each value out where it stands."""
 
     def ignore_aliases(self, data: Any) -> bool:
-        """Return that nothing is written as an alias, which older nodes would reject."""
+        """Return that nothing is written as an alias."""
         return True
 
 

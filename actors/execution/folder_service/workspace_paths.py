@@ -115,7 +115,7 @@ class WorkspacePaths:
             move = await self._others.ask(
                 node, FindMoves(WORKSPACE + workspace_id), addresses.MOVES
             )
-            if move.is_under_way or move.total_bytes:  # an older node tells only the size
+            if move.is_under_way:
                 raise Conflict(
                     f"the workspace is moving to node {name_of(self._view, node)}, so nothing was "
                     "deleted",

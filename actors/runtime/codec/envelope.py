@@ -83,7 +83,7 @@ class ErrorBody(msgspec.Struct, array_like=True, frozen=True):
 
 _FRAME: Final = msgspec.msgpack.Decoder(list[Envelope])
 _ENCODER: Final = msgspec.msgpack.Encoder()
-_REMEDY: Final = "remedy"  # an older peer neither gives nor takes it
+_REMEDY: Final = "remedy"
 _ERROR: Final = msgspec.msgpack.Decoder(ErrorBody)
 _ARRAY_32: Final = b"\xdd"
 _ERRORS: Final[dict[str, type[JobdError]]] = {

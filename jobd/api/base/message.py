@@ -23,7 +23,7 @@ __all__ = ["ApiItem", "ApiReply", "ApiRequest"]
 class ApiRequest(msgspec.Struct, frozen=True):
     """One request: `params` are the segments of the path, `headers` go by HTTP's names.
 
-    `accepts_any_type` says that the client can read a job of a type that it doesn't know.
+    Without `accepts_any_type`, a node of the previous release shows newer job types as commands.
     """
 
     operation: str

@@ -220,7 +220,7 @@ class Reads:
                 page = await self._peers.read_events(after, page.floor, room, types, subject)
             found, gap = found + page.events, gap or page.gap
             if has_the_rest or page.more or len(found) >= limit:
-                more = page.more or len(found) >= limit  # an earlier release does not say so
+                more = page.more or len(found) >= limit
                 return EventPage(found, gap, page.upto, more=more)
             after = page.upto
 
@@ -255,10 +255,8 @@ class Reads:
         copy = ReadOutputCopy(job_id, task, digest or "", offset)
         if node in self._peers.others():
             params = {"id": job_id, "name": name}
-            rest = [("offset", str(offset))] if offset else []  # unknown to nodes of 0.3.0
-            pieces = self._peers.download(
-                node, "get_artifact", params, (("task", str(task)), *rest)
-            )
+            query = ("task", str(task)), ("offset", str(offset))
+            pieces = self._peers.download(node, "get_artifact", params, query)
             return self._or_copy(node, pieces, copy)
         path = self._outputs.path(job_id, task) if name == "output" else None
         if path is not None:
@@ -277,7 +275,7 @@ class Reads:
                 async for piece in pieces:
                     offset += len(piece)
                     yield piece
-        except (NodeUnreachable, NotFound) as error:  # an older node deletes outputs on time
+        except (NodeUnreachable, NotFound) as error:
             rest = await self._copy(replace(copy, offset=offset), node, error)
             async with aclosing(rest):
                 async for piece in rest:

@@ -23,8 +23,6 @@ _TEXT_RANK: Final = msgspec.json.Decoder(tuple[str, str])
 _NUMBER_RANK: Final = msgspec.json.Decoder(
     tuple[Annotated[int, msgspec.Meta(ge=-ENDLESS_MS, le=ENDLESS_MS)], str]
 )
-_STORE_IS_READ: Final = "past"  # in the cursors of 0.2.0, which listed the store before the history
-_BELOW_IDS: Final = "0"
 
 
 class _Place(NamedTuple):
@@ -121,8 +119,7 @@ def _read_place(sort: Sort, text: str) -> _Place:
         return _Place()
     if sort == NEWEST_FIRST:
         store, _, history = text.partition(":")
-        ids = _BELOW_IDS if store == _STORE_IS_READ else store, history
-        return _Place(*((id_, id_) if id_ else None for id_ in ids))
+        return _Place(*((id_, id_) if id_ else None for id_ in (store, history)))
     decoder = _NUMBER_RANK if Order(sort).key == "duration" else _TEXT_RANK
     try:
         rank = decoder.decode(text)

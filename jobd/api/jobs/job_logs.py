@@ -184,7 +184,7 @@ async def _recent(gateway: Gateway, attempt: str, node: str | None) -> list[LogR
 async def _summary(gateway: Gateway, asked: ReadMetrics, node: str | None) -> AttemptMetrics:
     try:
         return await gateway.reads.metrics(asked, node)
-    except NodeUnreachable:  # an older node has no summaries
+    except NodeUnreachable:
         return AttemptMetrics()
 
 

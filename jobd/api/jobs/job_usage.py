@@ -62,7 +62,7 @@ async def get_usage(call: Call[UsageQuery, None]) -> Reply:
     try:
         async with asyncio.timeout(None if is_running else limits.GPU_USE_WAIT_S):
             return Reply(await gateway.ask_node(last.node, "get_usage", {"id": job_id}, query))
-    except (JobdError, TimeoutError):  # it is away, or of an earlier release
+    except (JobdError, TimeoutError):  # it is away
         return Reply(_usage(last.attempt, await _history(gateway, attempt, last.node), None, []))
 
 

@@ -35,7 +35,7 @@ class CauseLink(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     server that got a request. `lost` is true if this link and all earlier links are no longer
     stored.
 
-    For compatibility with older clients, stream records are reported as the kind `event` with a
+    Stream records are reported as the kind `event` with a
     `topic`. Their `id` is `<topic>/<partition>/<first>-<last>`.
     """
 

@@ -77,7 +77,7 @@ class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
     """A trigger, as it appears in a list.
 
     `after` is the last event that an event trigger is recorded to have examined. `refusal` says why
-    the trigger last rejected an event or a request. For compatibility with older clients, a trigger
+    the trigger last rejected an event or a request. A trigger
     with a `stream` is reported as the kind `event`, with the event type `topic/<name>`, and a
     trigger with `serve` likewise, with the event type `server/<name>`, and a `manual` trigger with
     the event type `manual`. `waits` gives the reason while an event trigger may hold events back,

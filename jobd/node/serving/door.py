@@ -49,7 +49,6 @@ from jobd.api.routing.principal import LOCAL, Principal, is_valid
 from jobd.api.routing.route import Request, Route, encode_value, perform
 from jobd.api.routing.validity import Validity
 from jobd.api.table import operations
-from jobd.node.serving.old_clients import with_known_types
 
 _log: Final = logging.getLogger(__name__)
 _PARCEL_BYTES: Final = 256 * 1024  # of the items of a stream that go together
@@ -129,8 +128,6 @@ class ApiDoor(LoopActor):
             )
             answer = await perform(route, self._gateway, self._now_ms, request)
             if isinstance(answer, Reply):
-                if origin.door == "wire" and not message.accepts_any_type:
-                    answer = msgspec.structs.replace(answer, value=with_known_types(answer.value))
                 reply.set(self._reply(route, answer))
             elif not isinstance(reply, Outlet):
                 raise InvalidInput(f"{message.operation} returns a stream: request it as a stream")

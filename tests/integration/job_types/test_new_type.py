@@ -14,9 +14,7 @@ from pathlib import Path
 import pytest
 
 import actors
-from jobd.api.base.message import ApiRequest
 from jobd.client import Client
-from jobd.transport import session
 from tests.integration.node_process import NodeProcess, Refused, until
 
 
@@ -102,14 +100,3 @@ def test_a_client_that_does_not_know_the_type_can_read_its_jobs(node):
     job_id = node.submit(type="echo", text="hello")
     with _client(node) as client:
         assert client.get_job(job_id).type == "echo"
-
-
-def test_the_client_library_of_the_first_release_sees_its_jobs_as_commands(node, monkeypatch):
-    job_id = node.submit(type="echo", text="hello")
-    monkeypatch.setattr(
-        session, "ApiRequest", lambda *fields, accepts_any_type: ApiRequest(*fields)
-    )
-    with _client(node) as client:
-        job = client.get_job(job_id)
-        assert (job.type, job.spec["type"]) == ("command", "echo")
-        assert {job.type for job in client.list_jobs()} == {"command"}

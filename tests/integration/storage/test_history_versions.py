@@ -144,7 +144,7 @@ def test_a_run_that_ends_and_is_put_again_within_a_batch_is_kept_once(tmp_path: 
         assert reading.list_runs(ListRuns()).runs == (a_run(2), a_run(1))
 
 
-def test_another_node_gets_runs_if_it_knows_them(tmp_path: Path) -> None:
+def test_another_node_gets_runs(tmp_path: Path) -> None:
     event = Event(1, 0, ANY_TIME_MS, "x", "s", {}, "", Cause("job", "j", 2, ("trigger/t",)))
     with opened(tmp_path) as (store, reading):
         store.write(Batch(Position(), Position(1), ()))
@@ -152,8 +152,6 @@ def test_another_node_gets_runs_if_it_knows_them(tmp_path: Path) -> None:
         put(store, a_run(3, revision=2))
         told = read_items(reading.range(ReadRange(Position(), runs=True)))
         assert told == [a_job(1), a_run(2), Happened(event), a_run(3, revision=2)]
-        earlier = read_items(reading.range(ReadRange(Position())))
-        assert earlier == [a_job(1), Happened(event)]
 
 
 def test_a_file_of_the_first_version_is_taken_over(tmp_path: Path) -> None:

@@ -13,7 +13,6 @@ from actors.core.records.buckets import FINE_MS, HOUR_MS
 from actors.core.store.txn import Txn
 from jobd.api.jobs.job_filter import SortedJobList
 from jobd.api.pipelines.run_list import RunList
-from jobd.api.routing.cursor import make_cursor
 from tests.unit.http.jobs import forget, submit
 from tests.unit.pipelines.over_http import advance, end, evicted, put, trigger
 
@@ -102,21 +101,6 @@ def test_evictions_between_pages_neither_drop_nor_repeat_a_record(records, sort)
     assert (
         records.rest(f"sort={sort}&limit=1", between=lambda: records.evict(left.pop())) == expected
     )
-
-
-@pytest.mark.slow
-def test_cursors_of_version_0_2_0_continue_their_list(records):
-    """That version listed all of the store, and then all of the history."""
-    ids = records.ids
-    for id_ in ids[::2]:
-        records.evict(id_)
-
-    def after(place):
-        return records.rest("limit=2", make_cursor(place, records.query()))
-
-    assert after(ids[3]) == [ids[0], ids[2], *ids[4:]]
-    assert after("past:") == ids[::2]
-    assert after(f"past:{ids[2]}") == [ids[4], ids[6]]
 
 
 @pytest.mark.slow

@@ -2,12 +2,10 @@
 
 from contextlib import ExitStack, suppress
 
-import msgspec
 import pytest
 
 from actors import limits
 from actors.core.shares import Shares
-from actors.core.tunnel import Meeting
 from actors.errors import Busy
 
 
@@ -37,9 +35,3 @@ def test_a_burst_leaves_room_for_the_next_and_gives_its_places_back(first, secon
     for _ in range(2):
         with ExitStack() as stack:
             assert [burst(stack, shares, *holders) for holders in (first, second)] == counts
-
-
-def test_an_older_node_names_no_holders_and_keeps_its_256_tunnels():
-    meeting = msgspec.convert({"near": "a", "far": "b"}, Meeting)
-    with ExitStack() as stack:
-        assert burst(stack, Shares("TUNNELS", "tunnels"), *meeting.holders) == 256
