@@ -8,6 +8,7 @@ Rules:
 3. The epoch is read from the pool's lease, and only once the node's session is applied. With an
    older view, the supervisor could let go of a pool that the node still holds.
 4. After a change of the epoch, the mirror is invalid until the supervisor has listed its attempts.
+5. A supervisor that is too old only finishes its attempts, and the next link then replaces it.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ from actors.core.store.view import View
 from actors.core.supervisor.launch import SecretValues
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import (
+    Ack,
     Configure,
     LetGo,
     ListHeld,
@@ -52,6 +54,9 @@ from actors.runtime import Context, Effect, Effects, Tell, handles
 from actors.store.replica_messages import Nudge, Subscribe
 
 _log: Final = logging.getLogger(__name__)
+_OLD_SUPERVISOR: Final = (
+    "its job supervisor is from an old release; JobD replaces it once the pool's jobs have ended"
+)
 
 
 class PoolOffered(msgspec.Struct, frozen=True):
@@ -237,9 +242,23 @@ class PoolLink(SupervisorLink):
         )
         if self._secret_problem:
             return replace(room, problem="secret", detail=self._secret_problem)
+        if self._is_finishing:
+            return replace(room, problem="unusable", detail=_OLD_SUPERVISOR)
         if status is None:
             return replace(room, problem="connecting", detail="its holder is connecting to it")
         return replace(room, problem=status.problem, detail=status.detail, version=status.version)
+
+    @property
+    def _is_finishing(self) -> bool:
+        return self._welcome is not None and not self._welcome.may_start_attempts
+
+    @handles(Ack)
+    def acknowledge(self, message: Ack, context: Context) -> Effects:
+        """Let the supervisor forget an attempt, and replace one that has only had to finish."""
+        super().acknowledge(message, context)
+        if self._is_finishing and self._ready and not self._held:
+            return self.link_lost(LinkLost(), context)
+        return None
 
     # -- attempts that wait
 

@@ -34,7 +34,7 @@ class EnvFile(NamedTuple):
 
 def read_env_file(file: Path) -> dict[str, str]:
     """Return a file's variables. Raises InvalidInput, which never quotes the file's contents."""
-    from dotenv.parser import parse_stream  # environments of earlier releases lack it
+    from dotenv.parser import parse_stream  # most commands never need it
 
     variables = {}
     for name, value, original, is_invalid in parse_stream(io.StringIO(_text(file), newline=None)):

@@ -525,7 +525,7 @@ async def _announce(
         "metrics": metrics,
         "pid": os.getpid(),
         "node": directory.node_id,
-        "knows_seats": True,  # for job supervisors, which notice a rollback by its absence
+        "knows_seats": True,  # or the previous release's job supervisors would stop their jobs
     }
     if node.keys is not None:
         found["cluster"] = f"{node.keys.own.public.hex()}@{found['cluster']}"

@@ -109,7 +109,7 @@ def _check_place(volume: Volume, source: Path, container: Container) -> None:
 
 
 def _is_private(source: Path, container: Container) -> bool:
-    if not container.data:  # the node is from an earlier release
+    if not container.data:
         return False
     data, *elsewhere = _private_paths(container)
     if any(map(source.is_relative_to, elsewhere)):

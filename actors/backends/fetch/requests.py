@@ -78,15 +78,6 @@ class _Hop(NamedTuple):
     body: bytes | AsyncIterator[bytes] | None
 
 
-async def request(wanted: Request, allowed: Allowed) -> Response:
-    """Return a response with its whole body. Raises InvalidInput.
-
-    A job supervisor of 0.1.0 imports this function at its first request, perhaps after an upgrade.
-    """
-    async with open_request(msgspec.structs.replace(wanted, stream=False), allowed) as (whole, _):
-        return whole
-
-
 @asynccontextmanager
 async def open_request(
     wanted: Request, allowed: Allowed, upload: AsyncIterator[bytes] | None = None

@@ -1,7 +1,7 @@
 """`python -m actors.backends.job_supervisor --data DIR`: run a data directory's job supervisor.
 
 It runs commands by default, and containers with `--engine HOST --node ID`. `--runner MODULE:CLASS`
-names any other runner. A running 0.1.0 node asks for the JavaScript runner with `--scripts`.
+names any other runner.
 
 The node starts this process, which immediately leaves the node's session and process group so that
 signals for the node don't reach it. It exits by itself when it holds no more attempts.
@@ -21,7 +21,6 @@ import sys
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Final
 
 from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.commands.projects import ProjectCommands
@@ -39,8 +38,6 @@ from actors.backends.machine.process_title import set_title
 from actors.garbage import share_arenas
 from actors.system.prctl import SET_CHILD_SUBREAPER, SET_NO_NEW_PRIVS, prctl
 
-_SCRIPTS: Final = "actors.backends.job_supervisor.scripts.runner:Scripts"
-
 
 def main() -> int:
     """Leave the node, then serve; 0 at the end, also when another supervisor serves already."""
@@ -51,7 +48,6 @@ def main() -> int:
     parser.add_argument("--engine")
     parser.add_argument("--node", default="")
     parser.add_argument("--runner")
-    parser.add_argument("--scripts", dest="runner", action="store_const", const=_SCRIPTS)
     options = parser.parse_args()
     data: Path = options.data.resolve()
     if options.open_files is not None:

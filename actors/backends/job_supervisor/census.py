@@ -31,13 +31,6 @@ def has_live_node(spool: Path) -> bool:
     )
 
 
-def has_node_without_seats(spool: Path) -> bool:
-    """Return whether a spool's node is of release 0.4.0 or earlier, which sees only seat 0."""
-    notes = (read_proc(f"{directory}/run/node.json") for directory in spool.parents[:2])
-    note = next(filter(None, notes), None)
-    return note is not None and b'"knows_seats"' not in note
-
-
 def directory_inode(pid: int) -> int | None:
     """Return the inode of the directory that a job supervisor serves, even if it was removed."""
     for descriptor, path in _open_files(Path(f"/proc/{pid}")).items():
@@ -45,14 +38,6 @@ def directory_inode(pid: int) -> int | None:
             with suppress(FileNotFoundError):
                 return (descriptor / "..").stat().st_ino
     return None
-
-
-def knows_attempt(pid: int, attempt: str) -> bool:
-    """Return whether a job supervisor's journal mentions an attempt, even if it was removed."""
-    return any(
-        path.name.startswith(".journal.") and attempt.encode() in read_proc(str(descriptor))
-        for descriptor, path in _open_files(Path(f"/proc/{pid}")).items()
-    )
 
 
 def _open_files(process: Path) -> dict[Path, Path]:

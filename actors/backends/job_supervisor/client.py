@@ -31,9 +31,9 @@ from actors.backends.job_supervisor.predecessors import predecessors_of, record_
 from actors.backends.job_supervisor.spool import seat_of
 from actors.core.supervisor.machine_variables import authority_variables
 from actors.core.supervisor.supervisor_protocol import (
-    CAPABILITIES,
     EXEC_ACCEPTED,
     FRAME_BYTES,
+    SUPERVISOR_SCHEMA,
     VERSION,
     Exec,
     FrameReader,
@@ -134,8 +134,8 @@ class SupervisorClient(asyncio.Protocol):
     async def connect(self) -> Welcome:
         """Connect, starting a supervisor if the seat has none.
 
-        One that lacks a capability of this release, runs other or older code, or uses another
-        engine, is replaced if it holds nothing. Raises Unavailable when none comes up in time,
+        One that has another schema, runs other or older code, or uses another engine, is
+        replaced if it holds nothing. Raises Unavailable when none comes up in time,
         Conflict when it refuses this node (a newer incarnation was there, or it speaks another
         version).
         """
@@ -180,7 +180,7 @@ class SupervisorClient(asyncio.Protocol):
                 await asyncio.sleep(_RETRY_S)
 
     def _is_outdated(self, welcome: Welcome, pid: int) -> bool:
-        differs = not welcome.can.issuperset(CAPABILITIES) or welcome.engine != self._engine
+        differs = welcome.schema != SUPERVISOR_SCHEMA or welcome.engine != self._engine
         return differs or is_from_elsewhere(pid) or has_older_code(pid)
 
     async def _outwait(self, stop: Callable[[], list[int]]) -> None:

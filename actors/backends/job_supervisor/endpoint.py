@@ -1,7 +1,7 @@
 """Locate, bind and connect to the socket of a data directory's job supervisors.
 
 Each supervisor of a directory has a *seat*: its own socket, lock and journal. There is more than
-one only while an outdated supervisor finishes its attempts. Releases up to 0.4.0 know only seat 0.
+one only while an outdated supervisor finishes its attempts.
 """
 
 from __future__ import annotations

@@ -16,7 +16,6 @@ from actors.backends.job_supervisor.census import DELETED, has_live_node, superv
 from actors.backends.job_supervisor.endpoint import pool_directory
 from actors.backends.job_supervisor.predecessors import MAKE_WAY, home_of, sees_path, send_signal
 from actors.backends.job_supervisor.spool import directory_name
-from actors.backends.machine.proc import catches
 from actors.core.supervisor.supervisor_protocol import Held
 
 
@@ -28,7 +27,7 @@ def stop_supervisors_left_behind(data: Path) -> list[int]:
     left_behind = []
     for pid, spool in supervisor_spools().items():
         is_of_original = _is_in_original(spool, data, home) and sees_path(pid, home)
-        if is_of_original and catches(pid, MAKE_WAY) and not has_live_node(spool):
+        if is_of_original and not has_live_node(spool):
             left_behind.append(pid)
     # The jobs of a pool run elsewhere, and the next supervisor adopts them.
     is_of_pool = data == pool_directory(data.parent.parent, data.name)

@@ -1,7 +1,7 @@
 """Stop the jobs of an earlier node whose data directory was emptied or moved aside.
 
-A job supervisor is asked to stop its own jobs. If it is dead, or too old to understand the request,
-their processes get SIGTERM and `ORPHAN_GRACE_S` to exit. `containers/strays.py` stops containers.
+A job supervisor is asked to stop its own jobs. If it is dead, their processes get SIGTERM and
+`ORPHAN_GRACE_S` to exit. `containers/strays.py` stops containers.
 
 Invariants
 1. The jobs of a running node are never stopped.
@@ -11,7 +11,6 @@ Invariants
 from __future__ import annotations
 
 import os
-import re
 import signal
 import threading
 import time
@@ -24,18 +23,15 @@ from actors.backends.job_supervisor.census import DELETED, has_live_node, superv
 from actors.backends.job_supervisor.endpoint import run_directory
 from actors.backends.job_supervisor.process_tree import (
     SPOOL_VARIABLE,
-    descendants_of,
-    kill_all,
     survivors,
     variable_of_process,
 )
-from actors.backends.machine.proc import catches, lineage, mark_of_process, name_of, read_proc
+from actors.backends.machine.proc import lineage, mark_of_process, read_proc
 from actors.core.supervisor.attempt_mark import mark_of
 
-MAKE_WAY: Final = signal.SIGURG  # supervisors up to release 0.3.0 ignore it
+MAKE_WAY: Final = signal.SIGURG
 ORPHAN_GRACE_S: Final = 10.0  # the default of `kill_grace`, as the spec of the job is unknown
 _HOME: Final = "jobs.home"
-_LOGGED_HOME: Final = re.compile(rb'"message":"node \w+ serves \S+ \(data in ([^"]+)\)"')
 
 
 def record_home(data: Path) -> None:
@@ -56,41 +52,20 @@ class Predecessors:
         """Take the next step to stop them, and return the ids of those that remain. It blocks."""
         spools = supervisor_spools()
         awaited, jobs = [], []
-        left_to_strays = self.old_container_supervisors()
         for pid, spool in spools.items():
-            if pid in left_to_strays or not self._was_here(spool) or not sees_path(pid, self._data):
+            if not self._was_here(spool) or not sees_path(pid, self._data):
                 continue
-            is_removed = spool.name.endswith(DELETED)
-            if is_removed:  # it exits after its last job
-                awaited.append(pid)
-            if has_live_node(spool):
-                continue
-            if catches(pid, MAKE_WAY):
+            if not has_live_node(spool):
                 send_signal(pid, MAKE_WAY)
                 awaited.append(pid)
-            elif own := descendants_of(pid):
-                jobs += own
-                if not is_removed:  # or it could record a stopped job as a success
-                    kill_all([pid])
+            elif spool.name.endswith(DELETED):  # it exits after its last job
+                awaited.append(pid)
         found = survivors(lambda pid, _: self._is_job(pid) and not spools.keys() & lineage(pid))
         if found:
-            current = (
-                supervisor_spools().keys()
-            )  # this node may have started a supervisor meanwhile
-            jobs += [pid for pid in found if not current & lineage(pid)]
+            current = supervisor_spools().keys()  # this node may have started one meanwhile
+            jobs = [pid for pid in found if not current & lineage(pid)]
         with self._lock:
             return awaited + self._terminate(set(jobs))
-
-    def old_container_supervisors(self) -> dict[int, Path]:
-        """Return the spools of the container supervisors that ignore `MAKE_WAY`, by process id."""
-        spools = {}
-        for pid, spool in supervisor_spools().items():
-            if not name_of(pid).startswith("jobd: container") or catches(pid, MAKE_WAY):
-                continue
-            is_ours = self._was_here(spool) and sees_path(pid, self._data)
-            if is_ours and not has_live_node(spool):
-                spools[pid] = spool
-        return spools
 
     def _terminate(self, pids: set[int]) -> list[int]:
         now = time.monotonic()
@@ -119,8 +94,6 @@ class Predecessors:
         if mark in (None, mark_of_process(os.getpid())):
             return False
         origin = variable_of_process(pid, "JOBD_OUTPUT") or variable_of_process(pid, SPOOL_VARIABLE)
-        with suppress(OSError):  # the fork servers of release 0.3.0 have neither variable
-            origin = origin or str(Path(f"/proc/{pid}/cwd").readlink())
         path = Path(origin or "")
         spools = (each for each in (path, *path.parents) if each.name == "spool")
         is_from_here = any(
@@ -140,12 +113,8 @@ def predecessors_of(data: Path) -> Predecessors:
 
 
 def home_of(data: Path) -> Path:
-    """Return the path at which a directory was last used. Release 0.3.0 only logged it."""
-    run = run_directory(data)
-    if recorded := read_proc(str(run / _HOME)):
-        return Path(os.fsdecode(recorded))
-    logged = _LOGGED_HOME.findall(read_proc(f"{run}/node.log.1") + read_proc(f"{run}/node.log"))
-    return Path(os.fsdecode(logged[-1] if logged else b""))
+    """Return the path at which a directory was last used."""
+    return Path(os.fsdecode(read_proc(str(run_directory(data) / _HOME))))
 
 
 def sees_path(pid: int, path: Path) -> bool:

@@ -29,7 +29,6 @@ from msgspec.structs import replace
 
 from actors.backends.job_supervisor.attempt import NEVER, not_started
 from actors.backends.job_supervisor.attempts import Attempts
-from actors.backends.job_supervisor.census import has_node_without_seats
 from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.complaints import complain, complain_of
 from actors.backends.job_supervisor.peer import Peer
@@ -226,8 +225,6 @@ class Supervisor:
     def _look(self, now: float) -> None:
         """Terminate the attempts if the data directory has been gone for too long."""
         self._look_at = now + _LOOK_S
-        if self._seat and has_node_without_seats(self._spool.root):
-            self._has_successor = True
         if self._registry.owner is not None or not (self._has_successor or self._spool.is_removed):
             self._end_at, self._has_successor = NEVER, False
             return

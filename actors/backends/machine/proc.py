@@ -64,12 +64,6 @@ def lineage(pid: int) -> list[int]:
     return found
 
 
-def catches(pid: int, number: int) -> bool:
-    """Return whether a process has a handler for a signal."""
-    caught = read_proc(f"/proc/{pid}/status").partition(b"SigCgt:")[2].split()
-    return bool(caught and int(caught[0], 16) >> (number - 1) & 1)
-
-
 def mark_of_process(pid: int) -> int | None:
     """Return the mark that a process carries."""
     line = read_proc(f"/proc/{pid}/limits").partition(_LIMIT_LINE)[2].partition(b"\n")[0]

@@ -17,7 +17,7 @@ from actors.backends.python import hold_environment
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.preloading import needs_new_interpreter, renew
 from actors.backends.python.running import run
-from actors.core.python.preload import NONE, PRELOAD, trusted_packages
+from actors.core.python.preload import NONE, trusted_packages
 from actors.core.python.variables import WORKER
 
 # The modules that each attempt with a feature would otherwise load. Sockets use the codec.
@@ -31,7 +31,7 @@ _IMPORTS: Final = {
 
 
 def _load(what: Any, preload: bool) -> Run:
-    choice = what.get("preload", "")  # a job supervisor of release 0.2.0 doesn't send it
+    choice = what["preload"]
     trusted = trusted_packages(choice)
     if choice == NONE or needs_new_interpreter(what["code"], trusted):
         return partial(_run_anew, what)
@@ -41,8 +41,6 @@ def _load(what: Any, preload: bool) -> Run:
         module.preload(trusted, own_imports, has_setup=bool(what.get("setup")))
 
     def run_forked(call: Any) -> NoReturn:
-        if "preload" not in what and os.environ.get(PRELOAD) == NONE:
-            _run_anew(what, call)
         renew()
         _run(module, call)
 

@@ -32,6 +32,7 @@ from msgspec.structs import replace
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
     CAPABILITIES,
+    SUPERVISOR_SCHEMA,
     VERSION,
     Ack,
     Answer,
@@ -204,13 +205,13 @@ class AttemptRegistry:
             masks_secrets=True,
             capabilities=CAPABILITIES,
             engine=engine,
+            schema=SUPERVISOR_SCHEMA,
         )
         self._held: dict[str, _Holding] = {}
         self._abandoned: set[str] = set()
         self._node_id = ""
         self._incarnation = 0
         self._owner: Peer | None = None
-        self._owner_answers = False
         self._status: PoolStatus | None = None
         self._workers = GpuWorkers()
 
@@ -297,7 +298,6 @@ class AttemptRegistry:
                 Close(self._owner),
             ]
         self._node_id, self._incarnation, self._owner = hello.node_id, hello.incarnation, peer
-        self._owner_answers = hello.answers
         return [*effects, Send(peer, self._welcome)]
 
     def _let_go(self) -> Abandon:
@@ -310,8 +310,6 @@ class AttemptRegistry:
         return Abandon(abandoned)
 
     def _open_calls(self, peer: Peer) -> list[Effect]:
-        if not self._owner_answers:
-            return []
         return [Send(peer, call) for held in self._held.values() for call in held.calls.values()]
 
     def _start(self, peer: Peer, start: Start) -> list[Effect]:
@@ -397,7 +395,7 @@ class AttemptRegistry:
         """Pass an attempt's call to the node, or keep the call until a node connects."""
         held = self._held[call.attempt]
         call = held.calls[call.call] = replace(call, fence=held.fence)
-        return self._tell(call) if self._owner_answers else []
+        return self._tell(call)
 
     def ended(self, attempt: str, exit_record: ExitRecord) -> list[Effect]:
         """Note that all of an attempt's processes have ended, or that it could not be spawned."""

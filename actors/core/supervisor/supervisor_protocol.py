@@ -10,8 +10,7 @@ Rules
    socket.
 3. Every message to the supervisor may be repeated. The response then reports the current state.
 4. `Listing` may come in parts (`more`), so that no frame exceeds `FRAME_BYTES`.
-5. A `Call` is resent after each `Listing` until its `Answer` arrives. Calls go only to a node whose
-   `Hello` sets `answers`.
+5. A `Call` is resent after each `Listing` until its `Answer` arrives.
 6. `Configure`, `LetGo` and `PoolStatus` pass only between a node and the supervisor of a
    pool, so releases without pools never see them. The status is resent after each `Listing`.
 7. A connection may open with `Exec` instead of `Hello`. The supervisor returns `EXEC_ACCEPTED`, and
@@ -38,12 +37,13 @@ from actors.errors import InvalidInput, TooLarge
 from actors.limits import ENVELOPE_BYTES
 from actors.model.end_cause import CTRL_C_TEXT
 from actors.model.gpu import GpuWorker
+from actors.model.level import FLOOR
 from actors.model.notice import Notice
 from actors.model.used_image import UsedImage
 
 VERSION: Final = 1
-# What a job supervisor can do. One that lacks any of these is outdated, so a release that corrects
-# the supervisor adds one too, even if no job requires it.
+SUPERVISOR_SCHEMA: Final = FLOOR + 1  # the codec's `SCHEMA`, whose module would load every record
+# What a job supervisor can do, for those that send no `Welcome.schema`. The list no longer grows.
 CAPABILITIES: Final = (
     "secrets",
     "gpu",
@@ -166,8 +166,8 @@ class Held(msgspec.Struct, frozen=True, array_like=True):
 class Hello(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """The node process introduces itself. `incarnation` is durable, and grows with each start.
 
-    The node may be from an earlier release than the supervisor, and then doesn't know `Call`.
-    `environment` has the variables that new jobs inherit. A node or supervisor of 0.3.0 lacks it.
+    `environment` has the variables that new jobs inherit. Earlier supervisors send a `Call` only
+    if the node `answers`.
     """
 
     version: int
@@ -289,8 +289,8 @@ class Exec(msgspec.Struct, frozen=True, array_like=True, tag=True):
 class Welcome(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """The supervisor introduces itself. Each supervisor process has a new `instance`.
 
-    A supervisor keeps running through an upgrade, so it may be from another release, and lists its
-    capabilities. `engine` is the address of its container engine, if it uses one.
+    A supervisor keeps running through an upgrade, so it may be from another release, and names its
+    `schema`. `engine` is the address of its container engine, if it uses one.
     """
 
     version: int
@@ -301,6 +301,12 @@ class Welcome(msgspec.Struct, frozen=True, array_like=True, tag=True):
     masks_secrets: bool = False  # how releases without `capabilities` say `secrets`
     capabilities: tuple[str, ...] = ()
     engine: str = ""
+    schema: int = 0
+
+    @property
+    def may_start_attempts(self) -> bool:
+        """Whether it can run every launch. Otherwise it only finishes those that it holds."""
+        return self.schema >= FLOOR if self.schema else self.can.issuperset(CAPABILITIES)
 
     @property
     def can(self) -> frozenset[str]:

@@ -11,11 +11,9 @@ from actors.backends.disk_users.engine import open_store
 from tests.integration.containers.engines import Docker, Engine
 from tests.integration.containers.jobs import IMAGE, ended, lines, submit
 from tests.integration.containers.kills import (
-    kill_node_and_supervisor,
     kill_supervisor,
     running_job,
 )
-from tests.integration.containers.variants import variant
 from tests.integration.node_process import running
 
 
@@ -67,11 +65,9 @@ def test_a_stopped_container_is_no_success_when_its_directory_returns(engine, tm
         assert "another node" in str(job)
 
 
-@pytest.mark.parametrize(
-    ("suffix", "is_running"), [("", True), variant("", False), (".folder", False)]
-)
-def test_a_forgotten_attempt_makes_way_and_keeps_its_files(engine, node, suffix, is_running):
-    """A restored cluster repeats attempt numbers. Release 0.3.0 recorded no path in its labels."""
+@pytest.mark.parametrize("suffix", ["", ".folder"])
+def test_a_forgotten_attempt_makes_way_and_keeps_its_files(engine, node, suffix):
+    """A restored cluster repeats attempt numbers."""
     (member,) = node.call("GET", "/nodes")["items"]
     node.call("POST", f"/nodes/{member['id']}/cordon")
     job_id = submit(node, "ls; touch new; exit 3", artifacts=["new"])
@@ -83,10 +79,7 @@ def test_a_forgotten_attempt_makes_way_and_keeps_its_files(engine, node, suffix,
 
     unrelated = leave("another")
     left = leave(job_id, f"--name={name}{suffix}", f"-v{name}.volume-work:/w")
-    if is_running:  # a job supervisor looks for such containers when it starts
-        kill_node_and_supervisor(node)
-    else:
-        engine.docker("stop", "--time=30", left)
+    engine.docker("stop", "--time=30", left)
     node.call("POST", f"/nodes/{member['id']}/uncordon")
     job = node.ended(job_id)
     assert (job["exit_code"], lines(node, job)) == (3, [])

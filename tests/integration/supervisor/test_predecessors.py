@@ -18,19 +18,8 @@ from actors.core.supervisor.supervisor_protocol import Kill, Start
 from tests.integration.node_process import running, until
 from tests.integration.supervisor.node import Node, attempt, is_alive, serves, shell
 
-# Like release 0.3.0, it has no handler for the request to make way.
-DEAF = """
-import pathlib, signal, sys
-from actors.backends.job_supervisor import __main__, supervisor
-supervisor.MAKE_WAY = signal.SIGWINCH
-__main__.serve(pathlib.Path(sys.argv[1]))
-"""
-
 
 async def leave_job(data: Path, supervisor: str) -> tuple[Node, int]:
-    if supervisor == "deaf":
-        await asyncio.to_thread(subprocess.run, ["setsid", "-f", sys.executable, "-c", DEAF, data])
-        await asyncio.to_thread(until, lambda: serves(data))
     old = await Node(data).connect()
     script = "trap 'sleep 0.3; touch saved; exit' TERM; sleep 60 & touch ready; wait"
     # With the usual id, a process that another test left behind would count as part of this job.
@@ -38,16 +27,12 @@ async def leave_job(data: Path, supervisor: str) -> tuple[Node, int]:
     pid = await old.start(shell(script, cwd=str(data.parent), kill_grace_ms=30_000), name)
     await asyncio.to_thread(until, (data.parent / "ready").exists)
     await (old.end() if supervisor == "killed" else old.client.close())
-    if supervisor == "deaf":  # that release only logged its path
-        (data / "run" / "jobs.home").unlink()
-        line = f'{{"seq":2,"message":"node n1 serves http://127.0.0.1:1 (data in {data})"}}'
-        (data / "run" / "node.log").write_text(line)
     return old, pid
 
 
 @pytest.mark.parametrize(
     ("supervisor", "is_moved"),
-    [("killed", False), ("killed", True), ("alive", True), ("deaf", False), ("deaf", True)],
+    [("killed", False), ("killed", True), ("alive", True)],
 )
 def test_the_old_job_stops_first(tmp_path: Path, supervisor: str, is_moved: bool) -> None:
     data = tmp_path / "data"
@@ -71,7 +56,7 @@ def test_a_job_that_starts_during_the_search_continues(tmp_path: Path, monkeypat
     async def scenario() -> None:
         before = find()
         _, pid = await leave_job(data, "alive")
-        outdated = [before, before]  # for the search's first two looks
+        outdated = [before]  # for the search's first look
         monkeypatch.setattr(
             predecessors, "supervisor_spools", lambda: outdated.pop() if outdated else find()
         )

@@ -43,11 +43,11 @@ from actors.backends.job_supervisor import __main__
 assert __main__.__file__.startswith(sys.argv[1]), __main__.__file__
 __main__.serve(Path(sys.argv[2]))
 """
-SERVE_AS_0_1_0 = """
+SERVE_AS_0_9_0 = """
 import sys
 from pathlib import Path
-from actors.core.supervisor import supervisor_protocol
-supervisor_protocol.CAPABILITIES = ("secrets", "gpu", "checkpoint", "calls")
+from actors.core.supervisor import attempt_registry
+attempt_registry.SUPERVISOR_SCHEMA = 0
 from actors.backends.job_supervisor import __main__
 __main__.serve(Path(sys.argv[1]))
 """
@@ -113,13 +113,13 @@ def test_one_that_holds_nothing_is_replaced(
     run(scenario, tmp_path / "data")
 
 
-def test_an_idle_supervisor_of_0_1_0_is_replaced(tmp_path):
+def test_an_idle_supervisor_with_all_capabilities_but_no_schema_is_replaced(tmp_path):
     """Otherwise an upgraded node would keep the faults of that release until a reboot."""
 
     async def scenario(node):
         assert node.welcome.pid != old.pid
 
-    old = subprocess.Popen([sys.executable, "-I", "-c", SERVE_AS_0_1_0, str(tmp_path)])
+    old = subprocess.Popen([sys.executable, "-I", "-c", SERVE_AS_0_9_0, str(tmp_path)])
     try:
         until(lambda: serves(tmp_path), WAIT_S)
         run(scenario, tmp_path)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
 import os
 import signal
 import subprocess
@@ -27,14 +26,13 @@ from tests.integration.supervisor.node import (
     shell,
     start_before_the_upgrade,
     text_of,
-    wait_gone,
 )
 
 SERVE_AS_OUTDATED = """
 import sys
 from pathlib import Path
-from actors.core.supervisor import supervisor_protocol
-supervisor_protocol.CAPABILITIES = ("secrets", "exec")
+from actors.core.supervisor import attempt_registry
+attempt_registry.SUPERVISOR_SCHEMA, attempt_registry.CAPABILITIES = 0, ("secrets", "exec")
 from actors.backends.job_supervisor import __main__
 __main__.serve(Path(sys.argv[1]), linger_s=2)
 """
@@ -153,18 +151,5 @@ def test_the_death_of_the_old_supervisor_costs_only_its_own_attempts(upgrade):
         assert (await node.run(shell("exit 5"), "later")).code == 5
         upgrade.finish()
         assert (await node.ended("new")).code == 3
-
-    upgrade.run(scenario)
-
-
-def test_a_rollback_stops_the_attempts_that_the_older_node_cannot_see(upgrade):
-    """It reports them as lost, and their retries must not run beside them."""
-
-    async def scenario(node):
-        unseen = await node.start(upgrade.waits, "new")
-        await node.client.close()
-        (upgrade.data / "run/node.json").write_text(json.dumps({"pid": os.getpid()}))
-        await asyncio.to_thread(wait_gone, unseen)
-        assert read_exit(upgrade.data / "spool", attempt("j")) is None
 
     upgrade.run(scenario)

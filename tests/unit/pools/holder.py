@@ -95,6 +95,10 @@ class Supervisor:
         self.exits += 1
         self._registry = _registry(f"s{self.exits}")
 
+    def claim_to_be(self, **fields):
+        """Introduce itself like a supervisor of another release on the next link."""
+        self._registry._welcome = msgspec.structs.replace(self._registry._welcome, **fields)
+
     def break_link(self):
         self._registry.disconnected(self.links)
         self._tell(LinkLost())

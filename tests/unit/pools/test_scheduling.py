@@ -7,8 +7,9 @@ import sys
 import pytest
 
 from actors.core.scheduling.pool_report import report_pools
-from actors.core.supervisor.supervisor_protocol import NOT_STARTED_IN_TIME
+from actors.core.supervisor.supervisor_protocol import NOT_STARTED_IN_TIME, SUPERVISOR_SCHEMA
 from actors.model import keys
+from actors.model.codec import SCHEMA
 from actors.model.gpu import GpuRequest
 from actors.model.resources import Resources
 from actors.model.spec import Placement, Retry
@@ -52,6 +53,36 @@ def test_ahead_limits_the_waiting_attempts_and_slots_limits_all():
     node.pool.end(first(jobs[2]), "spawn")
     node.settle()
     assert list(node.pool.launches) == [first(jobs[0]), first(jobs[1]), first(jobs[3])]
+
+
+def test_a_supervisor_names_the_schema_of_its_release():
+    assert SUPERVISOR_SCHEMA == SCHEMA
+
+
+def test_a_supervisor_of_the_previous_release_gets_new_attempts():
+    node = Holder()
+    node.pool.claim_to_be(schema=0)
+    node.restart()
+    assert first(node.submit()) in node.pool.launches
+
+
+def test_an_old_supervisor_only_finishes_its_attempts():
+    node = Holder()
+    running = node.submit()
+    node.pool.start(first(running))
+    node.pool.claim_to_be(schema=0, capabilities=("secrets",))
+    node.restart()
+    waiting = node.submit()
+    assert list(node.pool.launches) == [first(running)]
+    assert "from an old release" in str(node.reasons(waiting))
+
+    node.pool.claim_to_be(
+        schema=SUPERVISOR_SCHEMA
+    )  # the port replaces an idle one when it connects
+    node.pool.end(first(running))
+    node.settle()
+    assert node.given.job(running).state == "succeeded"
+    assert list(node.pool.launches) == [first(waiting)]
 
 
 def test_priorities_hold_for_attempts_that_are_not_handed_over_yet():

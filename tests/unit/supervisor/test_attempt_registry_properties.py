@@ -58,7 +58,6 @@ class Shell(RuleBasedStateMachine):
         self.spawns: dict[str, int] = {}
         self.told_exit: dict[str, ExitRecord] = {}
         self.sent: list[tuple[int, SupervisorFrame]] = []
-        self.answering: set[int] = set()  # peers that know calls
         self.calls: dict[tuple[str, int], int] = {}  # open ones, and the fence of their attempt
         self.last_call = 0
 
@@ -103,8 +102,6 @@ class Shell(RuleBasedStateMachine):
         if isinstance(send.frame, Exited):
             record = self.spool[send.frame.attempt]
             assert record == send.frame.exit, "told an exit that is not on disk"
-        if isinstance(send.frame, Call):
-            assert send.peer in self.answering, "an older node can't read it"
         if not isinstance(send.frame, Refused):
             assert send.peer == self.machine.owner
 
@@ -120,15 +117,13 @@ class Shell(RuleBasedStateMachine):
 
     # -- nodes
 
-    @rule(reboot=st.booleans(), stale=st.booleans(), knows_calls=st.booleans())
-    def connect(self, reboot: bool, stale: bool, knows_calls: bool) -> None:
+    @rule(reboot=st.booleans(), stale=st.booleans())
+    def connect(self, reboot: bool, stale: bool) -> None:
         self.incarnation += reboot
         peer, self.next_peer = self.next_peer, self.next_peer + 1
         incarnation = self.incarnation - stale
         self.peers[peer] = incarnation
-        if knows_calls:
-            self.answering.add(peer)
-        answers = self.receive(peer, Hello(VERSION, "n", incarnation, knows_calls))
+        answers = self.receive(peer, Hello(VERSION, "n", incarnation))
         if incarnation < self.newest:
             assert isinstance(answers[0], Refused)
             assert self.machine.owner != peer
@@ -191,7 +186,7 @@ class Shell(RuleBasedStateMachine):
             assert answers[0] == self.machine.listing()
             calls = [call for call in answers[1:] if isinstance(call, Call)]
             repeated = {(call.attempt, call.call): call.fence for call in calls}
-            assert repeated == (self.calls if peer in self.answering else {})
+            assert repeated == self.calls
 
     # -- processes
 

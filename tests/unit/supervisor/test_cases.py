@@ -69,10 +69,6 @@ def waits(registry):
         "only once": ([START, spawns, calls, ANSWER, ANSWER], ""),
         "and not after the exit": ([START, spawns, calls, ends, ANSWER], ""),
         "an open call is listed": ([START, spawns, calls, ListHeld()], "Listing Call"),
-        "not to a node that answers none": (
-            [START, spawns, calls, Hello(VERSION, "n", 2), ListHeld()],
-            "Listing",
-        ),
         "a wait is told once": ([START, waits, waits], ""),
         "and not after the exit either": ([START, ends, waits], ""),
     }

@@ -1,16 +1,11 @@
 """The job supervisor answers a script's HTTP request even if it can't send it."""
 
-import asyncio
 import json
 import queue
 import sys
 
-from actors.backends.fetch.requests import Request, request
-from actors.backends.fetch.session import Allowed
 from actors.backends.javascript.messages import Call
 from actors.backends.job_supervisor.scripts.requests import Requests
-from actors.core.security.url_policy import parse_networks
-from tests.unit.http.facade import facade
 
 
 def test_a_request_fails_if_an_upgrade_has_made_the_http_client_unloadable(monkeypatch):
@@ -31,10 +26,3 @@ def test_a_request_fails_after_an_unexpected_exception(monkeypatch, capsys):
     Requests(lambda call: call()).take(call, {}, (), lambda *answer: answers.put(answer))
     assert b"internal error (TypeError)" in answers.get(timeout=30)[1]
     assert "in _send" in capsys.readouterr().err
-
-
-def test_a_job_supervisor_of_the_first_release_gets_a_whole_response():
-    allowed = Allowed(parse_networks(["127.0.0.1/32"]), "egress")
-    with facade() as served:
-        response = asyncio.run(request(Request(f"{served.url}/healthz", stream=True), allowed))
-    assert (response.status, response.is_streamed, bool(response.body)) == (200, False, True)

@@ -100,7 +100,7 @@
     }
   };
 
-  // Scripts for version 0.1.0 may rely on this call, which the standard doesn't make. A property
+  // Saved scripts may rely on this call, which the standard doesn't make. A property
   // with a setter is left alone, because the setter adds a listener.
   const callPlainHandler = (target, event) => {
     const name = `on${event.type}`;

@@ -31,10 +31,6 @@
     if (answer.is_streamed) answer.source = source;
     answer.warnings?.forEach(note);
     answer.notices?.forEach((fields) => notice(...fields));
-    // A job supervisor of 0.1.0 has none of the later fields, and it follows every redirect.
-    answer.redirected ??= answer.url !== request.url;
-    if (answer.redirected && request.redirect !== "follow")
-      throw new TypeError(`${request.url} redirects to ${answer.url}`);
     return answer;
   };
 

@@ -33,6 +33,7 @@ from actors.backends.python.environments.choice import (
 )
 from actors.core.supervisor.launch import Isolation, Packages, Python, Volume
 from actors.core.supervisor.log_record import PROGRESS, STDERR
+from actors.core.supervisor.supervisor_protocol import SUPERVISOR_SCHEMA
 from actors.limits import PYTHON_INSTALL_S
 from actors.model.notice import Notice
 
@@ -97,7 +98,7 @@ class Installations:
             then(environment)
 
         try:
-            environment = environment_of(needs, folder, __file__)
+            environment = environment_of(needs, folder, f"{__file__} {SUPERVISOR_SCHEMA}")
             if environment is not None and not environment.use():
                 folder.mkdir(mode=0o700, parents=True, exist_ok=True)
                 if user is not None:

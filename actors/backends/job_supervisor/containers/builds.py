@@ -107,7 +107,7 @@ class Builds:
                 removed = self._removed_build(name)
                 image = self._build_once(request)
                 replacement = _replacement(removed, self.records.of_name(name) or BuildRecord())
-            if build.job:  # a node of an earlier release doesn't say
+            if build.job:
                 self.records.note_use(build.job, image.id)
             self._kept.use(image.id, (self.records.of_name(name) or BuildRecord()).bases.values())
             return image, replacement

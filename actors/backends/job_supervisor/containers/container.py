@@ -274,7 +274,7 @@ class Container:
             raise _LostError(
                 "the job supervisor or the container engine died while the container was starting"
             )
-        self._strays.stop(self.attempt.key, lambda: self.is_given_up)
+        self._strays.stop(lambda: self.is_given_up)
         if not self._is_new:  # an earlier try may have left parts of it
             self._engine.clear(self.attempt.key)
         self._is_new = False  # there may be one from now on

@@ -145,7 +145,7 @@ class JobFolder:
             )
         with self._handle.image_folder(image, directory, self._top) as source:
             notices = update_from_image(self._top, source, image.id, directory, self._check)
-        self._marker.write_text(image.id)  # for the nodes of earlier releases
+        self._marker.write_text(image.id)
         self._sent = read_sent(self._top.parent)
         for notice in notices:
             self._warn(notice)

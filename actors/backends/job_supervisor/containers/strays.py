@@ -1,11 +1,8 @@
-"""Stop an earlier node's containers if their job supervisor is dead, or too old to make way.
+"""Stop an earlier node's containers if their job supervisor is dead.
 
 They aren't removed, because their files may be the only copy of a job's work. They are marked
 first, because a program that saves its state on SIGTERM often exits with 0, and the earlier node
 may return.
-
-Release 0.3.0 recorded no path in a container's labels. If its supervisor doesn't reveal the path,
-such a container is stopped only when it has no node, and this node is about to run the same task.
 """
 
 from __future__ import annotations
@@ -14,16 +11,13 @@ import os
 import signal
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.census import (
-    DELETED,
     directory_inode,
-    has_live_node,
-    knows_attempt,
     supervisor_spools,
 )
 from actors.backends.job_supervisor.containers.engine import (
@@ -33,7 +27,7 @@ from actors.backends.job_supervisor.containers.engine import (
     Engine,
     EngineAwayError,
 )
-from actors.backends.job_supervisor.predecessors import ORPHAN_GRACE_S, predecessors_of
+from actors.backends.job_supervisor.predecessors import ORPHAN_GRACE_S
 from actors.backends.machine.proc import name_of
 
 _AGAIN_S: Final = 0.2
@@ -54,19 +48,14 @@ class Strays:
         self._data = data
         self._kill_at: dict[str, float] = {}
         self._lock = threading.Lock()
-        self._suspects: set[str] | None = None  # tasks whose containers have no recorded path
+        self._are_gone = False
 
-    def stop(self, attempt: str = "", is_given_up: Callable[[], bool] = lambda: False) -> None:
-        """Return when no stray is in an attempt's way. Raises EngineAwayError, OSError."""
-        task = _task_of(attempt)
-        while (self._suspects is None or task in self._suspects) and not is_given_up():
-            old = predecessors_of(self._data).old_container_supervisors()
+    def stop(self, is_given_up: Callable[[], bool] = lambda: False) -> None:
+        """Return when no stray is left. Raises EngineAwayError, OSError."""
+        while not (self._are_gone or is_given_up()):
             found = self._engine.foreign_containers()
-            strays = [each for each in found if self._is_stray(found[each], old, task)]
-            # Without its spool, a supervisor exits after its last job, which may not run yet.
-            if not strays and not any(spool.name.endswith(DELETED) for spool in old.values()):
-                pathless = (labels for labels in found.values() if HOME_LABEL not in labels)
-                self._suspects = {_task_of(labels.get(ATTEMPT_LABEL, "")) for labels in pathless}
+            if not (strays := [each for each in found if self._is_stray(found[each])]):
+                self._are_gone = True
                 return
             for container in strays:
                 self._terminate(container, found[container])
@@ -86,21 +75,11 @@ class Strays:
             # containerd responds only after the exit.
             self._engine.ask_to_stop(container, "TERM", ORPHAN_GRACE_S)
 
-    def _is_stray(self, labels: dict[str, str], old_supervisors: Iterable[int], task: str) -> bool:
-        if (attempt := labels.get(ATTEMPT_LABEL)) is None:
+    def _is_stray(self, labels: dict[str, str]) -> bool:
+        if ATTEMPT_LABEL not in labels or labels.get(HOME_LABEL) != home_label(self._data):
             return False
-        owners = {
-            pid: spool
-            for pid, spool in supervisor_spools().items()
+        return not any(
+            labels[OWNER_LABEL].endswith(f".{directory_inode(pid)}")
+            for pid in supervisor_spools()
             if pid != os.getpid() and name_of(pid).startswith("jobd: container")
-            if labels[OWNER_LABEL].endswith(f".{directory_inode(pid)}")
-        }
-        if any(pid in owners and knows_attempt(pid, attempt) for pid in old_supervisors):
-            return True
-        if HOME_LABEL in labels:
-            return labels[HOME_LABEL] == home_label(self._data) and not owners
-        return _task_of(attempt) == task and not any(map(has_live_node, owners.values()))
-
-
-def _task_of(attempt: str) -> str:
-    return attempt.rpartition("/")[0]
+        )

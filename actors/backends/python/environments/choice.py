@@ -141,7 +141,8 @@ class Environment(NamedTuple):
 def environment_of(needs: Needs, folder: Path, installation: str = "") -> Environment | None:
     """Return a job's environment, or None if this interpreter will do. Raises ValueError.
 
-    An environment with links to JobD lasts only as long as that `installation`.
+    An environment with links to JobD lasts only as long as that `installation`, which names
+    its path and its release.
     """
     is_own = is_own_version(needs.versions)
     preferred = preferred_versions(needs.variables.get(PROJECT_PYTHON, ""), needs.versions)

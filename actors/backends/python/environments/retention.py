@@ -93,8 +93,6 @@ def exclusively(path: Path) -> Iterator[None]:
     """Hold the locks of all users of an environment or of the cache. Raises InUse."""
     if path.name == CACHE:
         files = [*path.parent.glob("*.lock"), path / LOCK]
-    elif _has_process(path):
-        raise InUse
     else:
         files = [path.with_suffix(".lock"), path / READY]
     with _locked(files):
@@ -151,12 +149,3 @@ def _sizes(top: Path) -> _Sizes:
                 status = os.lstat(f"{folder}/{name}")
                 sizes[status.st_ino] = status.st_size
     return sizes
-
-
-def _has_process(path: Path) -> bool:
-    """Return whether the interpreter runs. Jobs of release 0.2.0 hold no lock."""
-    for file in Path("/proc").glob("[0-9]*/cmdline"):
-        with suppress(OSError):
-            if file.read_bytes().startswith(bytes(path / "bin/python")):
-                return True
-    return False
