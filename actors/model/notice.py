@@ -37,6 +37,17 @@ class NoticeGroup(NamedTuple):
     where: tuple[str, ...] = ()
     total: int = 1
 
+    @property
+    def placed(self) -> Notice:
+        """The first notice, with the places of all in its text."""
+        if not self.where:
+            return self.first
+        place, *others = self.where
+        if unnamed := self.total - len(self.where):
+            others.append(f"{unnamed:,} more")
+        likewise = f" (likewise {', '.join(others)})" if others else ""
+        return self.first._replace(text=f"{place}: {self.first.text}{likewise}")
 
-# A cluster with an older node stores a notice's message. Read either form with `stored_notice`.
+
+# Some records hold only a notice's message. Read either form with `stored_notice`.
 StoredNotice: TypeAlias = Notice | str

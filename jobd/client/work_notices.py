@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from actors.model.notice import Notice
+from actors.model.notice import Notice, NoticeGroup
 from jobd.notices import log_notice
 
 
@@ -28,12 +28,5 @@ def log_notices(work: object, about: str) -> None:
 
 
 def _placed(listed: Mapping[str, Any]) -> Notice:
-    text = listed["text"]
-    if listed["where"]:
-        first, *others = listed["where"]
-        if unnamed := listed["count"] - len(listed["where"]):
-            others.append(f"{unnamed:,} more")
-        text = f"{first}: {text}"
-        if others:
-            text += f" (likewise {', '.join(others)})"
-    return Notice(listed["code"], text, listed["remedy"])
+    first = Notice(listed["code"], listed["text"], listed["remedy"])
+    return NoticeGroup(first, where=tuple(listed["where"]), total=listed["count"]).placed

@@ -17,7 +17,7 @@ from actors.core.job.display.notices import job_notices, with_remedy
 from actors.core.job.notice_groups import by_code, ignoring, listed, within
 from actors.core.store.level import level_of
 from actors.core.store.view import View
-from actors.core.text.stored_notices import notices_in_detail, stored_notice
+from actors.core.text.stored_notices import stored_notice
 from actors.model import keys
 from actors.model.added_keys import own_codes
 from actors.model.codec import encode
@@ -38,7 +38,7 @@ def run_notices(view: View, run_id: str, run: Run, steps: Mapping[str, Step]) ->
             continue
         ignored = plan.graph.nodes[name].spec.job.get("ignore") or () if plan else ()
         of_work += ignoring(ignored, found)
-        # A step's record repeats some notices of its job or its sub-run, for the released fields.
+        # A step's record repeats some notices of its job or its sub-run.
         codes = {group.first.code for group in found}
         for group in ignoring(ignored, map(_group, step.warnings)):
             if group.first.code not in codes:
@@ -76,8 +76,6 @@ def _of_one(view: View, step: Step) -> Iterable[NoticeGroup]:
         return job_notices(view, step.job, job.record, reads_tasks=True)
     if step.run and (run := view.get(keys.run(step.run))):
         return _of_sub_run(view, step.run, run.record)
-    if step.state == "succeeded" and (step.job or step.run):  # only the history has its work
-        return [NoticeGroup(with_remedy(notice)) for notice in notices_in_detail(step.detail)]
     return ()
 
 

@@ -61,7 +61,7 @@ from actors.core.job.waiting import retry
 from actors.core.job.waiting.poll import after_check, is_unmet_check
 from actors.core.job.work import Work, brief, load, part_of, put
 from actors.core.metrics.series import continued
-from actors.core.python.durable import REPLAY, WARNING
+from actors.core.python.durable import REPLAY
 from actors.core.records.content import Change, combined
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.level import level_of
@@ -425,11 +425,10 @@ def _with_children(view: View, job_id: str, job: Job) -> tuple[Job | Task, Child
 
 
 def _warned(view: View, job: Job, notices: tuple[Notice, ...]) -> Job | Task:
-    """Add notices to a job's last attempt, and their sentences to the released field `detail`."""
+    """Add notices to a job's last attempt."""
     *earlier, newest = job.last
     newest = replace(newest, notices=(*newest.notices, *_storable_notices(view, notices)))
-    sentences = (f"{WARNING}{notice.message}" for notice in notices)
-    return _noted(replace(job, last=(*earlier, newest)), *sentences)
+    return replace(job, last=(*earlier, newest))
 
 
 def _cached(

@@ -31,7 +31,7 @@ CODES: Final[dict[str, str]] = {
         "former path."
     ),
     "moved_tag": "The image's tag got another image between the job's submission and its start.",
-    "other": "A node of an older release reported a warning without a code.",
+    "other": "An earlier release has stored a warning without a code.",
     "outdated_image": (
         "The job ran the node's copy of a `latest` image, although the registry has a newer image."
     ),

@@ -11,7 +11,7 @@ RECORDED_CALLS: Final = "JOBD_RECORDED_CALLS"  # how many calls the earlier atte
 TIMEOUT_IS_FINAL: Final = "JOBD_TIMEOUT_IS_FINAL"  # set if a timeout would end the job
 TIMED_OUT: Final = "timed-out"  # a file beside $JOBD_OUTPUT that appears before such a timeout
 REPLAY: Final = "replay"  # the reason of an attempt that didn't repeat those calls
-WARNING: Final = "warning: "  # begins a note in the log or the detail of a job
+WARNING: Final = "warning: "  # begins a note in the log of a job
 
 
 def suspension(number: int) -> str:

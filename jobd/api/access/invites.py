@@ -18,7 +18,7 @@ from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, NoQuery, ReadQuery
 from jobd.api.views.access_views import InvitePage, InviteView, NewInvite
-from jobd.api.views.notice_views import NoticeView
+from jobd.api.views.notice_views import NoticeView, messages_of
 
 if TYPE_CHECKING:
     from actors.model.token import Token
@@ -192,6 +192,6 @@ def _reply(handout: Handout, made: Invited, *notices: NoticeView) -> Reply:
     if made.invite is None:
         return once(made.written, NewInvite(made.id, None, None))
     expires_at, line = stamp(made.invite.expires_ms), handout.line(made.invite)
-    warnings = [each.notice.message for each in notices]
+    warnings = messages_of(notices)
     new = NewInvite(made.id, made.invite.text(), expires_at, warnings, line, list(notices))
     return once(made.written, new)

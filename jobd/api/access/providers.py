@@ -23,7 +23,7 @@ from jobd.api.gateway.sso import missing_extra
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.views.notice_views import NoticeView
+from jobd.api.views.notice_views import NoticeView, messages_of
 from jobd.api.views.page import Page
 from jobd.discovery import is_loopback
 
@@ -129,7 +129,7 @@ async def put_provider(call: Call[ChangeQuery, ProviderBody]) -> Reply:
 
 
 def _view(name: str, provider: Provider, notices: list[NoticeView]) -> ProviderView:
-    return ProviderView(name, _spec(provider), [each.notice.message for each in notices], notices)
+    return ProviderView(name, _spec(provider), messages_of(notices), notices)
 
 
 @ROUTES.add("DELETE", "/sso/providers/{name}", "admin", "Delete an identity provider", status=204)

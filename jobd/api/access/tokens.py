@@ -20,6 +20,7 @@ from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.views.access_views import Dependents, DependentsPage, Minted, TokenPage, TokenView
+from jobd.api.views.notice_views import messages_of
 
 ROUTES: Final = Routes()
 
@@ -99,7 +100,7 @@ async def create_token(call: Call[ChangeQuery, TokenBody]) -> Reply:
         body.name, scopes, expires_ms, only=only, request=call.request_key("create_token")
     )
     notices = grant_notices(call.gateway.view, only)
-    value = Minted(minted.token_id, minted.text, [each.notice.message for each in notices], notices)
+    value = Minted(minted.token_id, minted.text, messages_of(notices), notices)
     return once(minted.written, value, etag=minted.written.revision)
 
 

@@ -16,12 +16,10 @@ from actors.core.broadcast.strategies import BUILT_IN, Combined, combine
 from actors.core.records import content
 from actors.core.store.view import View
 from actors.errors import InvalidInput, TooLarge
-from actors.model import keys
 from actors.model.broadcast import BROADCAST_TERMINAL, Broadcast
 from jobd.api.base.stamp import stamp
-from jobd.api.view_builders.jobs import warning_of
 from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastView, NodeResult
-from jobd.api.views.notice_views import NoticeView
+from jobd.api.views.notice_views import NoticeView, messages_of
 
 
 def broadcast_view(view: View, group_id: str, record: Broadcast) -> BroadcastView:
@@ -50,6 +48,7 @@ def broadcast_detail(view: View, group_id: str, record: Broadcast) -> BroadcastD
     if strategy == "merge" or (strategy in BUILT_IN and not digest):
         with suppress(InvalidInput, TooLarge):  # its end will say so
             so_far = combine(strategy, members.outputs(view, record))
+    notices = list(map(NoticeView.of, broadcast_notices(view, record)))
     return BroadcastDetail(
         **asdict(broadcast_view(view, group_id, record)),
         partial_result=None if digest else so_far.value,
@@ -60,8 +59,8 @@ def broadcast_detail(view: View, group_id: str, record: Broadcast) -> BroadcastD
         failed=nodes["failed"],
         missing=nodes["missing"],
         pending=nodes["pending"],
-        warnings=_warnings(view, record),
-        notices=list(map(NoticeView.of, broadcast_notices(view, record))),
+        warnings=messages_of(notices),
+        notices=notices,
     )
 
 
@@ -77,14 +76,3 @@ def _nodes(view: View, record: Broadcast) -> Iterator[NodeResult]:
                 output, omitted = members.read_output(view, member.job), False
                 room -= size
         yield NodeResult(member.node, member.name, member.job or None, *status, output, omitted)
-
-
-def _warnings(view: View, record: Broadcast) -> list[str]:
-    nodes_by_warning: dict[str, list[str]] = {}
-    for member in record.members:
-        job = view.get(keys.job(member.job))
-        if job is None:
-            continue
-        if warning := warning_of(view, member.job, job.record, reads_tasks=False):
-            nodes_by_warning.setdefault(warning, []).append(member.name)
-    return [f"on {', '.join(sorted(nodes))}: {text}" for text, nodes in nodes_by_warning.items()]

@@ -19,7 +19,7 @@ from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery
 from jobd.api.triggers.source_warnings import source_warnings
 from jobd.api.triggers.triggers import name_of
-from jobd.api.views.notice_views import NoticeView
+from jobd.api.views.notice_views import NoticeView, messages_of
 
 ROUTES: Final = Routes()
 
@@ -65,8 +65,8 @@ async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
         notices.append(advice)
     template = call.gateway.view.get(keys.template(name))
     ignore = template.record.ignore if template else ()
-    messages = tuple(notice.message for notice in notices)
     views = tuple(NoticeView(*notice, ignored=notice.code in ignore) for notice in notices)
+    messages = tuple(messages_of(views))
     registered = Registered(name, finished, messages, views, runs_on(call.gateway.view, key))
     return Reply(registered, revision=revision)
 

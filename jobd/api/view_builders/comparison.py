@@ -32,7 +32,7 @@ from actors.model.labels import SWEEP_ID, SWEPT
 from actors.model.notice import Notice
 from actors.model.origin import Origin
 from jobd.api.views.comparison_views import ComparedJob, Comparison
-from jobd.api.views.notice_views import NoticeView
+from jobd.api.views.notice_views import NoticeView, messages_of
 
 _SWEPT: Final = f"labels.{SWEPT}"
 _COMMAND: Final = ("cmd", "shell", "command", "args")
@@ -101,7 +101,8 @@ def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Co
     is_clear = winner and winner is next(row for row in rows if row.id == winner.id)
     best = winner.id if winner and is_clear else None
     marked_by = chosen if any(row.mark for row in rows) else None
-    messages, views = [each.message for each in notices], [NoticeView(*each) for each in notices]
+    views = [NoticeView(*each) for each in notices]
+    messages = messages_of(views)
     return Comparison(items, differing, results, messages, _main(results), best, marked_by, views)
 
 

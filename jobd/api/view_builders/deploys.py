@@ -22,7 +22,7 @@ from actors.model.deploy import Deploy
 from actors.model.notice import Notice, NoticeGroup
 from jobd.api.base.stamp import stamp
 from jobd.api.views.deploy_views import DeployView, VersionView
-from jobd.api.views.notice_views import NoticeView
+from jobd.api.views.notice_views import NoticeView, messages_of
 
 
 def version_view(version: Version, undone: tuple[int, ...] = ()) -> VersionView:
@@ -65,7 +65,7 @@ def deploy_view(view: View, app: str, rooms: Iterable[NodeRoom]) -> DeployView |
         unchecked=unchecked,
         job=job or None,
         problem=problem or None,
-        warnings=[each.notice.message for each in notices],
+        warnings=messages_of(notices),
         notices=notices,
         discarded=deploy.discarded or None,
         runs_on=[place] if place else [],

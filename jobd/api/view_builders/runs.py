@@ -28,7 +28,7 @@ from actors.model.run import RUN_TERMINAL, STEP_TERMINAL, Run, RunSummary, Step,
 from actors.model.target import Target
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.view_builders.health import health_view
-from jobd.api.views.notice_views import NoticeView
+from jobd.api.views.notice_views import NoticeView, messages_of
 from jobd.api.views.run_views import (
     PipelineDetail,
     PipelineView,
@@ -115,6 +115,7 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
         for told in summary.steps
     ]
     steps = {told.name: told.step for told in summary.steps if told.step}
+    notices = list(map(NoticeView.of, run_notices(view, summary.id, run, steps)))
     has_failures = run.state in RUN_TERMINAL and run.state != "succeeded"
     return RunDetail(
         **_run(view, summary.id, run, summary.revision, _count(graph)),
@@ -127,8 +128,8 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
         commits=run.commits,
         checkpoints=steps_with_checkpoints(view, summary.id) if has_failures else [],
         outdated=is_outdated(view, run),
-        warnings=list(map(message_of, run.warnings)),
-        notices=list(map(NoticeView.of, run_notices(view, summary.id, run, steps))),
+        warnings=messages_of(notices),
+        notices=notices,
     )
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 import msgspec
 
 from actors.model.notice import Notice, NoticeGroup
@@ -30,3 +32,11 @@ class NoticeView(msgspec.Struct, frozen=True):
     def notice(self) -> Notice:
         """The warning itself."""
         return Notice(self.code, self.text, self.remedy)
+
+
+def messages_of(notices: Iterable[NoticeView]) -> list[str]:
+    """Return the text that a response has in `warnings`, beside its `notices`."""
+    groups = (
+        NoticeGroup(each.notice, where=tuple(each.where), total=each.count) for each in notices
+    )
+    return [group.placed.message for group in groups]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from actors.core.text.stored_notices import without_warnings
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import (
@@ -56,14 +55,8 @@ def _step_state(step: _Item) -> str:
     return "needs_approval" if is_asking else step["state"]
 
 
-def _detail(work: _Item) -> str:
-    """Return the detail of a step or a run. The screen lists their notices by themselves."""
-    detail: str = work["detail"]
-    return without_warnings(detail) if work["state"].startswith("succeeded") else detail
-
-
 def _step_detail(step: _Item) -> str:
-    notes = [gate_note(step) or _detail(step) or step.get("waits_for")]
+    notes = [gate_note(step) or step["detail"] or step.get("waits_for")]
     items = step["items"]
     has_own_count = step["detail"] and step["state"] in ("succeeded", "failed")
     if items and not has_own_count:
@@ -157,7 +150,7 @@ def graph_screen(run: _Item) -> list[str]:
 
 def _heading(run: _Item) -> list[str]:
     gates = [joined(gate["step"], gate["description"], by=": ") for gate in run.get("gates", ())]
-    causes = [cause for cause in (_detail(run), *gates) if cause]
+    causes = [cause for cause in (run["detail"], *gates) if cause]
     first = summary(_run_state(run), run["pipeline"], f"({short(run['id'])}) {_standing(run)}")
     return [*first, *prose(f"  {cause}" for cause in causes)]
 

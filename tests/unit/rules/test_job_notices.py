@@ -10,7 +10,6 @@ import msgspec
 import pytest
 
 from actors import limits
-from actors.backends.job_supervisor.containers.tags import replaced_by_pull
 from actors.core.dag.wait import skip_lost_events
 from actors.core.history.history import EndedJob
 from actors.core.job import Ending
@@ -22,10 +21,9 @@ from actors.core.job.kept_files.artifacts import Collected, with_artifacts
 from actors.core.job.kept_files.skipped_caches import volume_advice
 from actors.core.job.kept_files.stray_files import stray_notice
 from actors.core.job.stopping.stop_reasons import DRAINED
-from actors.core.notice_codes import CODES, RETIRED, SECTIONS, jobs
+from actors.core.notice_codes import CODES, SECTIONS, jobs
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import SHUTDOWN, ExitRecord
-from actors.core.text import stored_notices
 from actors.errors import NodeUnreachable
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -33,12 +31,10 @@ from actors.model.file_set import FileSet
 from actors.model.job import FreshStart, Output, StartedOver
 from actors.model.job_files import ArtifactRecord
 from actors.model.leftovers import Leftovers, SkippedCache
-from actors.model.notice import NOTICES_SCHEMA, Notice
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 from actors.model.used_image import UsedImage
 from jobd.api.history.past_jobs import past_job_view
-from jobd.api.views.job_views import JobDetail
-from jobd.client.work_notices import notices_of, shown_notices
 from tests.docs.pages import ROOT
 from tests.support.seeds import chosen_seeds
 from tests.unit.cli.jobs import worker
@@ -87,38 +83,28 @@ def idles_on_its_gpu(node, attempt):
     node.end(attempt, SUCCESS)
 
 
-# Each row ends an attempt as its slot would. The sentences are those that 0.7.0 stores.
+def with_sentence(code, field):
+    """A job supervisor reports these notices twice, because a record has a field for the text."""
+    notice = Notice(code, "text", "remedy")
+    return ends(notices=(notice,), **field(notice.message))
+
+
+# Each row ends an attempt as its slot would.
 FINISHED = {
-    "abandoned_children": ends(
-        detail="warning: the function returned before these children had finished, so they were "
-        "cancelled: mail; call result() or cancel() on each call"
-    ),
+    **{
+        code: with_sentence(code, lambda text: {"used_image": UsedImage("sha256:1", warning=text)})
+        for code in ("moved_tag", "outdated_image", "replaced_image")
+    },
+    **{  # see test_after_attempt.py
+        code: ends(notices=(Notice(code, "text", "remedy"),))
+        for code in ("abandoned_children", "mixed_datasets")
+    },
     "fresh_start": has_record(fresh_start=FreshStart(0, 2, "cloud", "pc", False)),
     "left_usual_node": has_record(move_warning="the job names /srv, but ran on node cloud"),
-    "mixed_datasets": ends(
-        detail="warning: its children got different contents of the dataset corpus; to prevent "
-        "that, list the dataset in the function's own `files`"
+    "moved_environment": with_sentence(
+        "moved_environment", lambda text: {"left": Leftovers(warnings=(text,))}
     ),
-    "moved_environment": leaves(
-        "the job's folder has a new path, so its virtual environment '.venv' may fail, or silently "
-        "use the machine's Python; delete it at the start of the job, or use --project instead"
-    ),
-    "moved_tag": ends(
-        used_image=UsedImage(
-            "sha256:1",
-            warning="the image mine was built, pulled or tagged after the job was submitted, so "
-            "it may have other code; a job keeps its code if you use `build` or a digest",
-        )
-    ),
-    "other": leaves("a sentence that no table knows"),
-    "outdated_image": ends(
-        used_image=UsedImage(
-            "sha256:1",
-            warning="the registry has a newer mine than the copy that this job uses; to get it, "
-            "set `pull: always`, or add `--pull always` to `jobctl run`",
-        )
-    ),
-    "replaced_image": ends(used_image=UsedImage("sha256:1", warning=replaced_by_pull("a").message)),
+    "other": leaves("a sentence that an earlier release has stored"),
     "skipped_links": collects(links=("latest",)),
     "stranded_artifacts": leaves(leftovers.stranded_notice("j", 1, ["model.pt"])),
     "truncated_output": ends(output=Output(b"2", 1, ignores_json=True)),
@@ -295,19 +281,6 @@ def test_a_notice_about_a_runs_values(served, jobctl, code, is_ignored):
     (check_silenced if is_ignored else check_shown)(served, jobctl, work, code)
 
 
-@pytest.mark.parametrize(("code", "kind"), cases(FINISHED, ["job", "item"]))
-def test_a_cluster_with_an_older_node_has_the_same_codes_and_released_fields(served, code, kind):
-    def fields(schema):
-        set_level(served, schema)
-        work = KINDS[kind](served, JOB)
-        finish(served, FINISHED[code])
-        body = served.api("GET", work.path).json
-        steps = [step["warnings"] for step in body.get("graph", ())]
-        return [body.get(field) for field in ("notices", "warning", "file_warnings")], steps
-
-    assert fields(NOTICES_SCHEMA - 1) == fields(SCHEMA)
-
-
 def test_a_pipelines_ignore_covers_its_jobs_and_a_steps_only_its_own(served):
     for on_step, of_pipeline, expected in (
         (["unused_gpu"], [], [(False, ["step b"]), (True, ["step a"])]),
@@ -391,26 +364,6 @@ def test_an_attempt_that_continues_earlier_work_inherits_its_notices(served, mor
     assert [notice["code"] for notice in listed(served, work)] == codes
 
 
-def with_sentence(code, field):
-    """A job supervisor reports these notices twice, because older nodes read only the sentence."""
-    notice = Notice(code, "text", "remedy")
-    return ends(notices=(notice,), **field(notice.message))
-
-
-# These replace the rows that have the sentences of an older job supervisor.
-TODAYS = FINISHED | {
-    "moved_environment": with_sentence(
-        "moved_environment", lambda text: {"left": Leftovers(warnings=(text,))}
-    ),
-    **{
-        code: with_sentence(code, lambda text: {"used_image": UsedImage("sha256:1", warning=text)})
-        for code in ("moved_tag", "outdated_image", "replaced_image")
-    },
-}
-OF_DURABLE_FUNCTIONS = ("abandoned_children", "mixed_datasets")  # see test_after_attempt.py
-WITH_CODES = sorted(TODAYS.keys() - {"other", *OF_DURABLE_FUNCTIONS})
-
-
 def notices_everywhere(served, code, kind):
     """Provoke a notice, and return the lists of its work, of the history and of a cache hit."""
     node, earlier_jobs = served.node, dict(served.node.state.scan(keys.JOBS))
@@ -425,7 +378,7 @@ def notices_everywhere(served, code, kind):
         served.do(lambda: UNFINISHED[code](node, node.start(work.id)))
         return [listed(served, work)]
     work = KINDS[kind](served, job | ({"cache": "1h"} if kind == "job" else {}))
-    finish(served, TODAYS[code])
+    finish(served, FINISHED[code])
     if kind != "job":
         return [listed(served, work)]
     records = (node.state.get(key(work.id)).record for key in (keys.job, keys.spec))
@@ -437,23 +390,15 @@ def notices_everywhere(served, code, kind):
 @pytest.mark.parametrize(
     ("code", "kind"),
     [
-        *cases(WITH_CODES, list(KINDS)[1:]),
-        *product([*WITH_CODES, *UNFINISHED], ["job"]),
+        *cases(FINISHED, list(KINDS)[1:]),
+        *product([*FINISHED, *UNFINISHED], ["job"]),
         *product(OF_STEPS, ["step"]),
     ],
 )
-def test_no_new_warning_needs_the_table_of_phrases(served, monkeypatch, code, kind):
-    usual = notices_everywhere(served, code, kind)
-    assert [notice["code"] for notice in usual[0]] == [code]
-    monkeypatch.setattr(stored_notices, "_CODES_BY_WORDS", {})
-    assert notices_everywhere(served, code, kind) == usual
-
-
-def read_by_both(response, view=JobDetail):
-    """Return the notices in a response, on which jobctl and the library have to agree."""
-    notices = shown_notices(response)
-    assert notices_of(msgspec.convert(response, view)) == notices
-    return notices
+def test_a_notice_keeps_its_code_in_the_history_and_in_the_cache(served, code, kind):
+    own, *others = notices_everywhere(served, code, kind)
+    assert [notice["code"] for notice in own] == [code]
+    assert {each["code"] for notices in msgspec.to_builtins(others) for each in notices} <= {code}
 
 
 def test_the_name_of_a_file_does_not_choose_a_code(served):
@@ -544,13 +489,11 @@ def _literal_codes(path: Path):
 
 
 @pytest.mark.slow
-def test_each_code_is_explained_once_and_none_exists_only_as_a_phrase():
+def test_each_code_is_explained_once():
     sources = [path for package in ("actors", "jobd") for path in (ROOT / package).rglob("*.py")]
     written = {code for path in sources for code in _literal_codes(path)}
     unexplained = sorted(written - CODES - {""})
     assert not unexplained, f"Explain {unexplained} in a module of actors/core/notice_codes."
-    only_phrases = set(stored_notices._CODES_BY_WORDS.values()) - written - RETIRED
-    assert not only_phrases, f"store a Notice for {sorted(only_phrases)}, not only a sentence"
     repeated = [code for code in CODES if sum(code in each for each in SECTIONS.values()) > 1]
     assert not repeated, f"Explain {repeated} in only one module of actors/core/notice_codes."
 

@@ -28,7 +28,7 @@ from actors.core.job.stopping.stop_reasons import (
 from actors.core.job.waiting.priority import rank_of
 from actors.core.job.waiting.retry import may_retry
 from actors.core.job.work import is_costly_run, load, waits_since_ms
-from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS, TIMEOUT_IS_FINAL, WARNING
+from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS, TIMEOUT_IS_FINAL
 from actors.core.python.failures import split_reason
 from actors.core.python.variables import LOCAL_PROJECTS, PROJECT, PROJECT_ORIGIN
 from actors.core.spec.job_types import JOB_TYPES, JobType
@@ -430,6 +430,5 @@ def _with_output(
         output = replace(output, ignores_json=True)
     detail = "; ".join(filter(None, (detail, failed.detail)))
     if notice := ignored_line_notice(spec):
-        detail = "; ".join(filter(None, (detail, f"{WARNING}{notice.message}")))
         failed = replace(failed, notices=(*failed.notices, notice))
     return replace(failed, outcome="succeeded", detail=detail, output=output, data=data)

@@ -16,7 +16,7 @@ from actors.core.job.files.workspace_turns import failure_notice
 from actors.core.job.notice_groups import by_code, ignoring, listed, within
 from actors.core.job.output import output_notice, truncation_notice
 from actors.core.store.view import View
-from actors.core.text.stored_notices import notices_in_detail, stored_notice
+from actors.core.text.stored_notices import stored_notice
 from actors.core.text.unmatched import CHECK_THE_PATH, unmatched_note
 from actors.model import keys
 from actors.model.added_keys import own_codes
@@ -24,7 +24,7 @@ from actors.model.cache import CACHED
 from actors.model.job import TERMINAL, Job, Task
 from actors.model.notice import Notice, NoticeGroup
 
-# The released fields of the API have these texts without a remedy, and keep their contents.
+# Records hold these texts without a remedy.
 _REMEDIES: Final = {
     "fresh_start": "to lose less work, set `checkpoint.copy_every` or a longer `checkpoint.wait`",
     "left_usual_node": "check its result, and set `placement.node` if it must stay on one machine",
@@ -58,20 +58,6 @@ def job_notices(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> list
     return listed(groups)
 
 
-def record_notices(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> list[Notice]:
-    """Return the notices that the API's released field `warning` has too."""
-    reads_outputs = job.state in TERMINAL and (reads_tasks or job.tasks == 1)
-    notices = (
-        output_notice(view, job_id, job) if reads_outputs else None,
-        unused_gpu_notice(view, job_id, job),
-        Notice("left_usual_node", job.move_warning) if job.move_warning else None,
-        *checkpoint_notices(view, job_id, job),
-        copy_notice(view, job_id, job),
-        _image_notice(job),
-    )
-    return [notice for notice in notices if notice]
-
-
 def artifact_notices(view: View, job_id: str) -> list[Notice]:
     """Return the notices that matter to another job which uses this job's artifacts."""
     job = view.get(keys.job(job_id))
@@ -90,7 +76,16 @@ def with_remedy(notice: Notice) -> Notice:
 
 
 def _of_job(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> Iterator[Notice]:
-    for notice in record_notices(view, job_id, job, reads_tasks=False):
+    is_single_and_over = job.state in TERMINAL and job.tasks == 1
+    recorded = (
+        output_notice(view, job_id, job) if is_single_and_over else None,
+        unused_gpu_notice(view, job_id, job),
+        Notice("left_usual_node", job.move_warning) if job.move_warning else None,
+        *checkpoint_notices(view, job_id, job),
+        copy_notice(view, job_id, job),
+        _image_notice(job),
+    )
+    for notice in filter(None, recorded):
         if notice.code == "fresh_start" and (earlier := where_earlier(view, job_id, job)):
             yield notice._replace(text=f"{notice.text}; {earlier}")
         else:
@@ -131,13 +126,12 @@ def _of_attempts(view: View, job_id: str, index: int, record: Job | Task) -> lis
     """Return the notices that the attempts of a task have left in its record."""
     notices = list(record.last[-1].notices) if record.last else []
     if record.left:
-        of_folders = [stored_notice(each, notices) for each in record.left.warnings]
+        known = [notice for attempt in record.last for notice in attempt.notices]
+        of_folders = [stored_notice(each, known) for each in record.left.warnings]
         notices = _with_others(notices, of_folders)
     if record.state != "succeeded":
         return list(_without_success(view, job_id, index, record, notices))
-    if not record.detail:
-        return notices
-    return _with_others(notices, list(notices_in_detail(record.detail)))
+    return notices
 
 
 def _without_success(
@@ -161,6 +155,6 @@ def _image_notice(record: Job | Task) -> Notice | None:
 
 
 def _with_others(notices: list[Notice], others: list[Notice]) -> list[Notice]:
-    """Add the notices with new codes. A released field may repeat what a record says."""
+    """Add the notices with new codes."""
     codes = {notice.code for notice in notices}
     return [*notices, *(notice for notice in others if notice.code not in codes)]

@@ -20,7 +20,6 @@ from actors.core.job.usual_node.ties import may_be_tied
 from actors.core.job.waiting.permits import in_use
 from actors.core.job.waiting.poll import is_unmet_check
 from actors.core.store.view import View
-from actors.core.text.stored_notices import without_warnings
 from actors.model import keys
 from actors.model.end_cause import EndCause
 from actors.model.ids import short_id
@@ -80,8 +79,6 @@ def handed_to(pool: str) -> str:
 
 def _finished(job: Job) -> str:
     why = job.detail
-    if why and job.state == "succeeded":
-        why = without_warnings(why)
     if job.state == "failed":
         why = failure_text(job) or job.reason.replace("_", " ")
     return f"{job.state}: {' '.join(why.split())}" if why and why != job.state else job.state

@@ -126,9 +126,10 @@ def with_artifacts(ending: Ending, collected: Collected) -> Ending:
         notices.append(notice)
     if links := ", ".join(collected.links):
         notices.append(Notice("skipped_links", f"symbolic links were not uploaded: {links}"))
+    if is_success:
+        return replace(ending, notices=(*ending.notices, *notices))
+    # The next attempt would inherit the notices of a failure.
     detail = "; ".join(filter(None, (ending.detail, *(notice.text for notice in notices))))
-    if is_success:  # the next attempt would inherit the notices of a failure
-        ending = replace(ending, notices=(*ending.notices, *notices))
     return replace(ending, detail=detail)
 
 
