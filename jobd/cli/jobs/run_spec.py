@@ -56,7 +56,7 @@ def spec_to_run(
         if options["build"]:
             source = Path(options["build"]).resolve().name
         command = words or argv or [source.rpartition("/")[2].partition(":")[0]]
-        name = guessed = name_of(command, is_resumable=options["resumable"])
+        name = guessed = name_of(command)
     with holding_file_notes() as notes:
         spec = spec_of(name, words, argv, request, options)
     # A guessed name, such as `python`, could replace an unrelated schedule.

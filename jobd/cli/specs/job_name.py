@@ -16,16 +16,13 @@ _SCRIPT: Final = rf"(?:[^=]*/)?([\w.-]+\.(?:{'|'.join(SCRIPT_SUFFIXES)}))"
 _TAKES_VALUE: Final = r"-[A-Za-z]*[CfIoW]|--(directory|(make|just)?file|include-dir)"
 
 
-def name_of(words: Sequence[str], *, is_resumable: bool = False) -> str:
-    """Return a name for a command without one: its script's or its program's.
-
-    A resumable job takes the name of its make target. Released scripts find other jobs as `make`.
-    """
+def name_of(words: Sequence[str]) -> str:
+    """Return a name for a command without one: its script's, its target's or its program's."""
     first, *rest = " ".join(words).split() or [""]
     program = first.rpartition("/")[2]
     if re.fullmatch(_INTERPRETER, program):
         program = _script_in(rest) or program
-    elif is_resumable and program in ("make", "gmake", "just"):
+    elif program in ("make", "gmake", "just"):
         program = _target_in(rest) or program
     name = re.sub(r"[^a-z0-9._-]+", "-", program.lower()).strip("-._")
     return name[:63] or "run"

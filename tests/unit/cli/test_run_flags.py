@@ -184,7 +184,6 @@ def test_conflicting_flags_create_nothing(served, jobctl, line, cause):
         ("torchrun --nproc-per-node 2 train.py", "train.py"),
         ("bash -lc cat a.sh", "bash"),
         ("cat train.py", "cat"),
-        ("make train", "make"),
     ],
 )
 def test_a_job_is_named_after_its_script(command, name):
@@ -200,7 +199,7 @@ def test_a_job_is_named_after_its_script(command, name):
     ],
 )
 def test_a_resumable_job_is_named_after_its_target(command, name):
-    assert name_of([command], is_resumable=True) == name
+    assert name_of([command]) == name
 
 
 @pytest.mark.slow
