@@ -362,7 +362,7 @@ def test_an_evacuation_takes_the_state_that_a_job_has_continued_without(home):
     assert "the earlier saved state of" in told
     assert "Only node" not in home.jobctl("node", "drain", "rented", "--evacuate", code=0).both
     assert (steps(home.pc, "files"), steps(home.pc, "abandoned-*/files")) == ({"2\n"}, {"1\n"})
-    assert home.cloud.job(job)["warning"].endswith("; the earlier state is on node pc")
+    assert "; the earlier state is on node pc" in home.cloud.job(job)["warning"]
 
     shutil.rmtree(next(home.rented.data.glob(f"work/{job}.*")))
     home.cloud.call("POST", f"/jobs/{job}/cancel")

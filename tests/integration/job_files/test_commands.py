@@ -40,7 +40,7 @@ def test_a_command_runs_among_its_files_and_leaves_only_its_artifacts(node, trai
     (result,) = node.call("GET", f"/jobs/{trained}/results")["items"]
     assert (result["files"], result["size_bytes"]) == (2, len(LARGE) + 2)
     assert result["unmatched"] == ["*.png"]
-    assert node.job(trained)["detail"] == "no artifact matches *.png"
+    assert node.job(trained)["notices"][0]["text"] == "no artifact matches *.png"
     assert kept_files(node, trained, "path=no") == {"no": b""}
 
 

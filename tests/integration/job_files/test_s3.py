@@ -80,7 +80,7 @@ def test_a_model_goes_from_the_bucket_through_two_jobs_and_back(node, s3):
         artifacts=[*upload("model/", "run-7/"), "notes"],
     )
     model = {"weights.bin": WEIGHTS, "sub/ä b+%20?.txt": b"x\n", "empty": b""}
-    assert node.ended(train)["detail"] == "symbolic links were not uploaded: model/link"
+    assert node.ended(train)["notices"][0]["text"] == "symbolic links were not uploaded: model/link"
     assert objects(s3, "run-7/") == model, "they are there as soon as the job has finished"
     assert set(artifacts(node, succeeded(node, train))) == {"notes", *(f"model/{p}" for p in model)}
 

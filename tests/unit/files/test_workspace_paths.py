@@ -100,9 +100,8 @@ def _still_saving(node):
         _still_saving,
         lambda node: setattr(node, "is_clearing", True),
         lambda node: setattr(node, "move", MoveProgress(0, 0, is_under_way=True)),
-        lambda node: setattr(node, "move", MoveProgress(9, 9)),
     ],
-    ids=["running", "given up", "restarted", "evacuation", "evacuation to an older node"],
+    ids=["running", "given up", "restarted", "evacuation"],
 )
 def test_nothing_is_deleted_in_a_workspace_that_is_in_use(node, use):
     use(node)

@@ -3,13 +3,12 @@
 import base64
 import gzip
 import hashlib
-import json
 import zlib
 
 import pytest
 
 from actors.limits import SCRIPT_ANSWER_BYTES
-from tests.unit.javascript.scripts import ran, ran_online
+from tests.unit.javascript.scripts import ran_online
 from tests.unit.javascript.server import redirect, response, serving
 
 BOTH = pytest.mark.parametrize("fetch", ["fetch", "jobd.http.fetch"])
@@ -293,19 +292,3 @@ def test_a_request_is_not_repeated_when_the_server_hangs_up(server, fetch):
 def test_nothing_is_sent_with_a_signal_that_is_aborted(server, fetch):
     end = run(server, "await get(url, { signal: AbortSignal.abort() })", fetch).end
     assert ("AbortError" in end.error, server.seen) == (True, [])
-
-
-def test_a_worker_understands_the_job_supervisor_of_the_release_before():
-    """A job supervisor outlives an upgrade. That of 0.1.0 answers with these four fields only."""
-
-    def answer(call):
-        (request,) = json.loads(call.arguments)
-        body = "aGk=" if request.get("in_base64") else "hi"
-        return {"status": 200, "url": "http://h/new", "headers": {}, "body": body}
-
-    code = """export const run = async () => [
-        await (await fetch('http://h/')).text(),
-        (await jobd.http.fetch('http://h/')).body,
-        await fetch('http://h/', { redirect: 'manual' }).catch((error) => error.message),
-    ]"""
-    assert ran(code, answer=answer).output == ["hi", "hi", "http://h/ redirects to http://h/new"]

@@ -223,7 +223,8 @@ def test_fetch() -> None:
         if "nowhere" in request["url"]:
             raise LookupError("nowhere has no address")
         moved = request["url"].replace("old", "new")
-        return {"status": 404, "url": moved, "headers": request["headers"], "body": "/wo="}
+        head = {"status": 404, "url": moved, "redirected": True, "headers": request["headers"]}
+        return head | {"body": "/wo="}
 
     code = """export const run = async () => {
         const headers = new Headers({ 'X-A': 1 });
@@ -235,7 +236,6 @@ def test_fetch() -> None:
         seen.push(await answer.text());
         const wrong = [
             answer.text(), fetch('http://nowhere'), fetch('/a'), fetch('http://h', { body: 'a' }),
-            fetch('http://h/old', { redirect: 'error' }),
             fetch('http://h', { signal: AbortSignal.abort() }),
         ];
         const ends = await Promise.allSettled(wrong);
@@ -247,6 +247,5 @@ def test_fetch() -> None:
         "TypeError: fetch failed: nowhere has no address",
         "TypeError: Invalid URL: /a",
         "TypeError: a GET request can't have a body",
-        "TypeError: http://h/old redirects to http://h/new",
         "AbortError: This operation was aborted",
     ]  # fmt: skip

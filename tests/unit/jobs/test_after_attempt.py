@@ -298,7 +298,6 @@ def test_when_a_durable_function_is_suspended(records, fields, state):
 def test_when_a_durable_function_is_warned_of_abandoned_children(ending, child, is_warned):
     ended = job_after(ending, child | call(job=OTHER), durable=True)
     assert [each.code for each in ended.last[-1].notices] == ["abandoned_children"] * is_warned
-    assert ("warning: the function returned before these children" in ended.detail) is is_warned
 
 
 def test_a_durable_function_is_warned_of_mixed_datasets():
@@ -308,7 +307,7 @@ def test_a_durable_function_is_warned_of_mixed_datasets():
         children |= job(id_=id_, child_inputs=inputs) | call(number, job=id_)
     ended = job_after(SUCCESS, children, durable=True)
     (notice,) = ended.last[-1].notices
-    assert (notice.code, ended.detail) == ("mixed_datasets", f"warning: {notice.message}")
+    assert (notice.code, ended.detail) == ("mixed_datasets", "")
 
 
 DURABLE = job("running", durable=True, requeues=2) | open_attempt()

@@ -120,10 +120,11 @@ def test_descendants_get_the_contents_that_the_function_lists_or_it_gets_a_warni
     flows, seen = Flows(), []
     read = flows.child(lambda own: seen.append(flows.spec(own).files[0].set), **READS)
     steps = (read, lambda _: flows.change(B), flows.child(read, durable=True))
-    detail = flows.job(flows.run(*steps, **FLOW, **listed)).detail
+    notices = flows.job(flows.run(*steps, **FLOW, **listed)).last[-1].notices
+    said = " ".join(notice.message for notice in notices)
     assert seen == wanted
-    assert ("different contents of the dataset d" in detail) == (not listed)
-    assert ("list the dataset in the function's own `files`" in detail) == (not listed)
+    assert ("different contents of the dataset d" in said) == (not listed)
+    assert ("list the dataset in the function's own `files`" in said) == (not listed)
     assert flows.miss(**listed)
 
 

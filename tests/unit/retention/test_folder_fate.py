@@ -331,8 +331,9 @@ def test_the_ending_after_collecting(before, result, outcome, reason, detail):
 
 
 def test_a_success_names_what_was_not_collected_or_uploaded():
-    detail = with_artifacts(SUCCESS, Collected(PARTLY_MATCHED, links=("latest",))).detail
-    assert "plots" in detail and "latest" in detail
+    ending = with_artifacts(SUCCESS, Collected(PARTLY_MATCHED, links=("latest",)))
+    unmatched, links = ending.notices
+    assert "plots" in unmatched.text and "latest" in links.text
     assert with_artifacts(SUCCESS, Collected()) == SUCCESS
 
 

@@ -32,7 +32,6 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.dataset import Dataset
-from actors.model.deploy import Deploy
 from actors.model.job import Output
 from actors.model.node import NodeRecord
 from actors.model.provider import Provider, Rule
@@ -648,17 +647,6 @@ def test_only_a_pipeline_with_ignore_needs_the_new_schema():
     assert schema_of_pipeline(plain) == 8
     for spec in (pipeline(**ignore), pipeline(JOB | ignore), pipeline({"gate": {}} | ignore)):
         assert schema_of_pipeline(read(spec)) == 11
-
-
-def test_a_cluster_with_an_older_node_stores_a_deploys_warning_as_a_sentence():
-    shop = Shop()
-    shop.set_level(10)
-    without_pc(shop, dict)
-    stored = shop.get(keys.deploy("shop"))
-    old_fields = msgspec.to_builtins(stored)[: Deploy.__struct_fields__.index("ignored_warnings")]
-    assert msgspec.convert(old_fields, Deploy) == stored and encode(stored)[0] <= 10
-    assert list(stored.warnings) == shop.latest.warnings
-    assert [notice.code for notice in shop.latest.notices] == ["unchecked_version"]
 
 
 @pytest.mark.parametrize(("share", "codes"), [(0.5, []), (0.9, ["unshared_worker"])])

@@ -71,5 +71,4 @@ def test_a_script_is_written_back_as_it_was_given(keys):
 def test_a_script_as_0_3_0_stored_it_succeeds_with_a_warning(keys, warns):
     spec = job_from_mapping({"name": "a", "type": "container", **keys}, now_ms=0)
     ended = ending(ExitRecord(reason="exit", code=0), spec, None)
-    assert ("#!" in ended.detail) == warns
     assert [notice.code for notice in ended.notices] == (["ignored_shebang"] if warns else [])
