@@ -19,7 +19,7 @@ from actors.errors import InvalidInput, TooLarge
 from actors.model.broadcast import BROADCAST_TERMINAL, Broadcast
 from jobd.api.base.stamp import stamp
 from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastView, NodeResult
-from jobd.api.views.notice_views import NoticeView, messages_of
+from jobd.api.views.notice_views import NoticeView, job_messages_of
 
 
 def broadcast_view(view: View, group_id: str, record: Broadcast) -> BroadcastView:
@@ -59,7 +59,7 @@ def broadcast_detail(view: View, group_id: str, record: Broadcast) -> BroadcastD
         failed=nodes["failed"],
         missing=nodes["missing"],
         pending=nodes["pending"],
-        warnings=messages_of(notices),
+        warnings=job_messages_of(notices),
         notices=notices,
     )
 

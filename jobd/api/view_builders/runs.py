@@ -128,7 +128,7 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
         commits=run.commits,
         checkpoints=steps_with_checkpoints(view, summary.id) if has_failures else [],
         outdated=is_outdated(view, run),
-        warnings=messages_of(notices),
+        warnings=messages_of(each for each in notices if not each.where),
         notices=notices,
     )
 

@@ -55,7 +55,7 @@ class BroadcastProgress(BroadcastView, frozen=True):
 class BroadcastDetail(BroadcastProgress, frozen=True):
     """A broadcast and its nodes. `conflicts` lists the paths where `merge` found differences.
 
-    `notices` are the warnings of its jobs. `warnings` has the same as text.
+    `notices` are the warnings of its jobs. `warnings` has only some of them, as text.
     """
 
     result: Any

@@ -3,10 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Final
 
 import msgspec
 
 from actors.model.notice import Notice, NoticeGroup
+
+# The codes whose text a job has in `warning`, and a broadcast in `warnings`.
+_AS_TEXT: Final = frozenset(
+    (
+        *("fresh_start", "uncopied_checkpoint", "unmoved_checkpoint", "unsaved_interruptions"),
+        *("moved_tag", "outdated_image", "replaced_image"),
+        *("left_usual_node", "truncated_output", "unused_gpu"),
+    )
+)
 
 
 class NoticeView(msgspec.Struct, frozen=True):
@@ -40,3 +50,8 @@ def messages_of(notices: Iterable[NoticeView]) -> list[str]:
         NoticeGroup(each.notice, where=tuple(each.where), total=each.count) for each in notices
     )
     return [group.placed.message for group in groups]
+
+
+def job_messages_of(notices: Iterable[NoticeView]) -> list[str]:
+    """Do the same for the notices of jobs, of which only some have such a text."""
+    return messages_of(each for each in notices if each.code in _AS_TEXT)

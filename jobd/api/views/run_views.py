@@ -132,7 +132,7 @@ class RunDetail(RunView, frozen=True, kw_only=True):
     `checkpoints` lists the steps of a finished run that a rerun can resume. `outdated` is true if
     the pipeline has a newer definition than the run. `commits` has the commit of each Git URL#REF.
     `notices` are the warnings of the run, of its steps, and of their jobs and sub-runs.
-    `warnings` has the same as text.
+    `warnings` has only those about its inputs and outputs, as text.
     """
 
     inputs: dict[str, Any]

@@ -127,9 +127,8 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
     jobctl exits with the job's exit code. Press Ctrl-C to cancel the job. Press it again to exit
     without waiting for the job to stop.
 
-    Without --name, the job is named after its script or program, and a --resumable job after its
-    make target. To create a schedule or a trigger with --cron, --every or --on-event, add -d and
-    --name.
+    Without --name, the job is named after its script, its make target or its program. To create a
+    schedule or a trigger with --cron, --every or --on-event, add -d and --name.
     """
     session, request = ctx.ensure_object(Session), take_request(ctx, options)
     if not (request.detach or request.stays or request.sweeps):
