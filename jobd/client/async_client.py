@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import AsyncGenerator, Callable, Iterable
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Literal, Self, TypeVar, overload
 
@@ -156,7 +156,11 @@ class AsyncClient(Api[Awaited]):
             routed, place = await retry.route_async(asked)
             send = self._http.send if is_url(place) else self._send
             try:
-                return self._nodes.answered(asked, await send(routed, place, retry), place)
+                answer = await send(routed, place, retry)
+                if question := self._nodes.question(asked, answer, place):
+                    with suppress(JobdError):
+                        self._nodes.old.read(await send(question, place, retry))
+                return self._nodes.answered(asked, answer, place)
             except JobdError as error:
                 await asyncio.sleep(retry.after(error, place))
 
@@ -283,7 +287,8 @@ class AsyncClient(Api[Awaited]):
                 self._nodes.met(address)
                 if (greeting := self._nodes.greeting(address)) is not None:
                     timeout_s = self._runner.patience.timeout_s
-                    self._nodes.met(address, await connection.ask(greeting, timeout_s))
+                    answer = await connection.ask(greeting, timeout_s)
+                    self._nodes.greeted(address, greeting, answer)
         return connection
 
     def _is_good(self, connection: AsyncConnection) -> bool:

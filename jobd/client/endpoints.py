@@ -15,7 +15,7 @@ from functools import cached_property
 from typing import Any, Final, Literal, TypeAlias
 
 from actors import limits
-from jobd.api.base.exchange import PATH_PARAMETER, ClientRequest
+from jobd.api.base.exchange import CLIENT_VERSION, PATH_PARAMETER, VERSION_HEADER, ClientRequest
 from jobd.client.job_context import headers_of
 from jobd.client.operation import Operation, json_body, mint_key, query_pairs
 from jobd.system.machine import MACHINE_HEADER, this_machine
@@ -82,6 +82,7 @@ class Endpoint:
             raise TypeError(f"a value must be bytes, not {type(body).__name__}: encode it first")
         route = self.method, self.path, self.media_type
         headers = headers_of(os.environ)
+        headers[VERSION_HEADER] = CLIENT_VERSION
         if self.saves:
             headers[MACHINE_HEADER] = this_machine()
         return ClientRequest(name, params, query_pairs(query), headers, body, *route)

@@ -22,6 +22,7 @@ from jobd.api.base.local_listeners import LISTENERS_HEADER
 from jobd.client.endpoints import Ops
 from jobd.client.job_context import worker_token
 from jobd.client.local_network import LocalNetwork
+from jobd.client.old_node import OldNodes
 from jobd.client.operation import Operation, json_body
 from jobd.client.troubles import Troubles, unused_url_part
 from jobd.discovery.choice import GIVEN, Found
@@ -35,6 +36,7 @@ class Nodes:
 
     def __init__(self, locate: Callable[[], Found], troubles: Troubles | None = None) -> None:
         self.troubles = troubles or Troubles()
+        self.old = OldNodes(self.troubles)
         self.found = locate()
         self.local = LocalNetwork(self.found)
         self._follows_calls = bool(self.found.token) and self.found.token == worker_token()
@@ -87,7 +89,7 @@ class Nodes:
         return self.roots.get(url, url)
 
     def greeting(self, place: str) -> ClientRequest | None:
-        """Return the request with which to begin at a node, if any. Give its response to `met`.
+        """Return the request with which to begin at a node, if any. `greeted` takes the response.
 
         HTTP has no handshake. Without a greeting, a client whose first request broke off couldn't
         know that there is a node to wait for.
@@ -110,6 +112,17 @@ class Nodes:
                 with suppress(JobdError, ValueError, LookupError, TypeError):  # it lists no nodes
                     self._others = tuple(others_of(json_body(answer)["items"], place))
             self._list_places()
+
+    def greeted(self, place: str, greeting: ClientRequest, answer: Any) -> None:
+        """Take the response to a greeting."""
+        self.met(place, answer)
+        if greeting.operation:
+            self.old.must_ask(greeting, answer, place)
+
+    def question(self, asked: Operation[Any], answer: Any, place: str) -> Operation[Any] | None:
+        """Return the request that tells a node's release, if its first response hasn't."""
+        must_ask = self.old.must_ask(asked.request, answer, place)
+        return Ops.list_nodes() if must_ask and self.token else None
 
     def failed(self, place: str) -> None:
         """Switch to the next node, unless another thread has done so already."""

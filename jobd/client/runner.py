@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Generator, Iterator
-from contextlib import AbstractContextManager, closing
+from contextlib import AbstractContextManager, closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -43,7 +43,11 @@ class Runner:
         while True:
             routed, place = retry.route(asked)
             try:
-                return self.nodes.answered(asked, self.send(routed, place, retry), place)
+                answer = self.send(routed, place, retry)
+                if question := self.nodes.question(asked, answer, place):
+                    with suppress(JobdError):
+                        self.nodes.old.read(self.send(question, place, retry))
+                return self.nodes.answered(asked, answer, place)
             except JobdError as error:
                 time.sleep(retry.after(error, place))
 
@@ -92,7 +96,8 @@ class Runner:
         if (greeting := self.nodes.greeting(place)) is not None:
             try:
                 with self._connection(place, retry) as connection:
-                    self.nodes.met(place, connection.ask(greeting, retry.try_s(place)))
+                    answer = connection.ask(greeting, retry.try_s(place))
+                self.nodes.greeted(place, greeting, answer)
             except ActorUnavailable as error:
                 error.maybe_executed = False  # the caller's own request hasn't been sent
                 self.nodes.reached |= bool(error.status)  # a proxy has a node to wait for

@@ -24,7 +24,9 @@ from actors import limits
 from actors.core.security.audit import AuditDraft
 from actors.errors import Busy, InvalidInput, Unauthenticated
 from actors.model.certificate import RECOVERY_PROOF
+from jobd import __version__
 from jobd.api.base.audit import SUBJECT_CHARS
+from jobd.api.base.exchange import VERSION_HEADER
 from jobd.api.base.failure import no_valid_token
 from jobd.api.base.local_network import listeners_header
 from jobd.api.gateway.gateway import Gateway
@@ -77,6 +79,7 @@ class Guard:
         response.headers.update(self._rates.headers(exchange.requests_left))
         if "X-JobD-Revision" not in response.headers:
             response.headers["X-JobD-Revision"] = str(self._gateway.view.revision)
+        response.headers[VERSION_HEADER] = __version__
         if exchange.principal is not LOCAL:
             response.headers.update(listeners_header(self._gateway.view))
         stale_ms = self._gateway.cluster.stale_ms

@@ -75,6 +75,7 @@ _HEADERS: Final[dict[str, tuple[str, dict[str, Any]]]] = {
     "X-JobD-Revision": ("The revision of the state that the response reflects", _COUNT),
     "X-JobD-Stale": ("Milliseconds since this node lost contact with a quorum", _COUNT),
     "X-JobD-Start-Offset": ("The oldest offset that the partition still stores", _COUNT),
+    "X-JobD-Version": ("The version of JobD that the node runs", {"type": "string"}),
     "X-Request-ID": ("The request's id, which also appears in the node's log", {"type": "string"}),
 }
 _SENT: Final[dict[str, tuple[str, dict[str, Any]]]] = {
@@ -261,7 +262,8 @@ def _answers(route: Route, refs: dict[Any, Any]) -> dict[str, Any]:
     """Return the successes of a route by status."""
     headers = ["X-Request-ID"]
     if route.scope != "public":
-        headers += ["X-JobD-Revision", "X-JobD-Stale", "RateLimit", "RateLimit-Policy"]
+        headers += ["X-JobD-Revision", "X-JobD-Stale", "X-JobD-Version"]
+        headers += ["RateLimit", "RateLimit-Policy"]
     if route.etag:
         headers.append("ETag")
     if route.repeatable:

@@ -29,6 +29,7 @@ from actors.core.security.invite_text import NodeInvite
 from actors.core.security.url_policy import parse_networks
 from actors.core.store.state import State
 from actors.core.text.starting_over import CLEAR_DATA
+from actors.core.upgrade import gate
 from actors.errors import (
     ConfigError,
     Conflict,
@@ -68,7 +69,7 @@ from jobd.system.socket_activation import take_activated_socket
 from jobd.tls import FIXED_NAME
 from jobd.upgrade.launch import Launch
 from jobd.upgrade.machine import LocalMachine
-from jobd.upgrade.takeover import check_formats
+from jobd.upgrade.takeover import check_formats, check_previous
 
 _log: Final = logging.getLogger(__name__)
 _LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
@@ -110,6 +111,8 @@ def run(config: Config, options: Options) -> None:
     if options.launch is not None and options.launch.checks_only:
         check_formats(options.launch.formats, FORMATS)
         return
+    if options.launch is not None:
+        check_previous(options.launch.state)
     service_pid = os.getpid() if options.launch is None else os.getppid()
     options = options._replace(port_80=take_activated_socket(service_pid))
     sys.setswitchinterval(_SWITCH_INTERVAL_S)
@@ -286,6 +289,8 @@ async def _serve(
     """
     gc.disable()  # recovery makes a million objects and no garbage
     node = Node(config, directory, machine, options.config_file)
+    if options.launch is not None and options.launch.state.trial is not None:
+        gate.check_upgrade(node.state, directory.node_id)
     for future in (node.fatal, node.arrived):
         future.add_done_callback(lambda _: stopping.set())
     runners: list[Any] = []

@@ -30,7 +30,12 @@ from jobd.service.apparmor import load_profile, remove_profile
 from jobd.service.diagnosis import diagnose
 from jobd.service.enrolment import enrol, has_joined, has_served
 from jobd.service.layout import Layout
-from jobd.service.local_node import drained_by_uninstall, running_node, why_not_ready
+from jobd.service.local_node import (
+    check_other_members,
+    drained_by_uninstall,
+    running_node,
+    why_not_ready,
+)
 from jobd.service.packages import install_packages
 from jobd.service.plan import Plan, make_plan
 from jobd.service.remote_upgrades import replaced_release, settle
@@ -100,6 +105,7 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
     )
     if options.restore:
         check_restore(plan, options.restore)
+    check_other_members(plan.data)
     if options.dry_run:
         for file in plan.files:
             say(f"==> {file.path} {_WOULD_WRITE[file.change]} <==\n{file.text}")
@@ -220,7 +226,7 @@ def _start(layout: Layout, systemd: Systemd, data: Path, say: Say) -> Client:
     say("Waiting for the node...")
     deadline = time.monotonic() + _READY_S
     while (reason := why_not_ready(data)) or (node := running_node(data)) is None:
-        seen = _say_link_trouble(data, seen, say)
+        seen = _say_obstacles(data, seen, say)
         remedy = f"Read its log with `{systemd.journal_command}`, or run `jobd doctor`."
         if not systemd.is_running():
             remedy += f" Its configuration is in {layout.config}."
@@ -229,7 +235,7 @@ def _start(layout: Layout, systemd: Systemd, data: Path, say: Say) -> Client:
             cause = f"the node is not ready after {_READY_S:g} s: {reason}"
             raise Unavailable(cause, remedy=f"The service keeps trying. {remedy}")
         time.sleep(_LOOK_S)
-    _say_link_trouble(data, seen, say)
+    _say_obstacles(data, seen, say)
     client, node_id = node
     if drained_by_uninstall(data).exists():
         client.call(Ops.uncordon_node(node_id))
@@ -237,11 +243,11 @@ def _start(layout: Layout, systemd: Systemd, data: Path, say: Say) -> Client:
     return client
 
 
-def _say_link_trouble(data: Path, seen: int, say: Say) -> int:
-    """Repeat the node's new warnings about reaching its cluster, and return the last `seq`."""
+def _say_obstacles(data: Path, seen: int, say: Say) -> int:
+    """Repeat the node's new warnings about what it waits for, and return the last `seq`."""
     for line in read_own_log(data / "run", seen, _LINES_PER_LOOK):
         seen = line.seq
-        if line.logger.endswith(".link_trouble"):
+        if line.logger.endswith((".link_trouble", ".gate")):
             say(f"Warning: {line.message}.")
     return seen
 

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 
+from actors.core.upgrade import skipping
 from actors.errors import ActorUnavailable, JobdError
 from jobd.cli.base.client import Client
+from jobd.cli.base.skipped_release import skipping_nodes
+from jobd.client.retry import without_waiting
 from jobd.discovery import is_alive, node_in
 from jobd.discovery.choice import Given, discover
 from jobd.node.telemetry.own_log import read_own_log
@@ -20,6 +24,21 @@ def running_node(data: Path) -> tuple[Client, str] | None:
         return Client(lambda: discover(Given(data=str(data)), {})), node.note["node"]
     except ActorUnavailable:  # a node that has just joined closes its ports to load a snapshot
         return None
+
+
+def check_other_members(data: Path) -> None:
+    """Raise Conflict if the running node would have to wait for older members after its upgrade.
+
+    A node that is stopped or can't be asked is upgraded, and its gate names those members.
+    """
+    names: list[str] = []
+    with suppress(JobdError), without_waiting():
+        if node := running_node(data):
+            client, node_id = node
+            client.nodes.old.excuse(client.nodes.current)
+            names = skipping_nodes(client, but=node_id)
+    if names:
+        raise skipping.refusal(names)
 
 
 def why_not_ready(data: Path) -> str:

@@ -4,7 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from actors.core.upgrade import skipping
 from actors.errors import DataDirectory
+from actors.model.level import FLOOR
+from jobd.upgrade.state import State
+
+
+def check_previous(state: State) -> None:
+    """Raise Conflict for a trial that would return to a release before the previous one.
+
+    The level can't rise during a trial, so the gate would stay closed.
+    """
+    if state.trial is not None and state.current.schema < FLOOR:
+        raise skipping.refusal()
 
 
 def check_formats(previous: Mapping[str, int], own: Mapping[str, int]) -> None:

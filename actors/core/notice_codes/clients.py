@@ -78,6 +78,10 @@ CODES: Final[dict[str, str]] = {
         "The node that responds can't reach a majority of the voters, so its responses may be out "
         "of date."
     ),
+    "node_too_old": (
+        "The node is more than one release behind your client, so commands may fail or ignore "
+        "what you ask for. You can still back it up and upgrade it."
+    ),
     "one_job_of_sweep": "You used a sweep's name for the results of a single job.",
     "other_secret_key": (
         "A Django task runs with another `SECRET_KEY` than the site that enqueued it."

@@ -84,7 +84,8 @@ def not_yet(view: View, txn: Txn) -> Conflict | None:
     too_old = "run an older version that doesn't support this feature"
     if names := sorted(record.name for record in older_members(view, _needed(txn)).values()):
         return Conflict(
-            f"some nodes in the cluster {too_old}: {', '.join(names)}", remedy=upgrade_remedy(names)
+            f"some nodes in the cluster {too_old}: {', '.join(names)}",
+            remedy=_upgrade_remedy(names),
         )
     return Conflict(
         f"the cluster has not yet confirmed that none of its nodes {too_old}",
@@ -92,7 +93,7 @@ def not_yet(view: View, txn: Txn) -> Conflict | None:
     )
 
 
-def upgrade_remedy(names: list[str]) -> str:
+def _upgrade_remedy(names: list[str]) -> str:
     """Return the remedy for the members that hold the level back."""
     name = names[0] if len(names) == 1 else "NODE"
     return (

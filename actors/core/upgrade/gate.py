@@ -14,9 +14,10 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from actors.core.store.level import level_of, older_members, upgrade_remedy
+from actors.core.store.level import level_of, older_members
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
+from actors.core.upgrade import skipping
 from actors.errors import Unavailable
 from actors.model import keys
 from actors.model.codec import encode
@@ -39,11 +40,29 @@ def waits_for(names: list[str]) -> str:
     return f"the upgrade of {', '.join(names)}" if names else "the cluster schema version to rise"
 
 
+def remedy(names: list[str]) -> str:
+    """Return what opens a gate that these members keep closed."""
+    name = names[0] if len(names) == 1 else "NODE"
+    return f"{skipping.steps(names)}; `jobctl cluster remove {name}` gives up a node that is gone"
+
+
+def remedies(view: View) -> dict[str, str]:
+    """Return the remedy, by id, for each member that keeps the gate closed."""
+    older = {} if is_open(view) else older_members(view, FLOOR)
+    return {member: remedy([record.name]) for member, record in older.items()}
+
+
+def check_upgrade(view: View, node: str) -> None:
+    """Raise Conflict if a node that is upgraded to this release would have to wait at its gate."""
+    if not is_open(view) and (names := awaited(view, node)):
+        raise skipping.refusal(names)
+
+
 def refusal(names: list[str]) -> Unavailable:
     """Return the error for a request that a closed gate keeps out."""
     return Unavailable(
         f"the cluster takes no work yet, because it waits for {waits_for(names)}",
-        remedy=upgrade_remedy(names) if names else "`jobctl node list` shows which nodes are up",
+        remedy=remedy(names) if names else "`jobctl node list` shows which nodes are up",
     )
 
 

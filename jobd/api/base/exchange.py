@@ -13,6 +13,8 @@ from actors.errors import InvalidInput, NotFound
 
 PREFIX: Final = "/api/v1"
 BASE_HEADER: Final = "JobD-Base"  # the digest by which a node knows a submitted spec
+VERSION_HEADER: Final = "X-JobD-Version"  # of a client in its requests, and of a node in responses
+CLIENT_VERSION: Final = "0.10.0"  # reading `jobd.__version__` would cost jobctl 20 ms
 PATH_PARAMETER: Final = re.compile(r"{(\w+)(:[^}]*)?}")  # with a pattern, it may contain slashes
 
 

@@ -147,7 +147,8 @@ class Cluster:
                 heard_ms=self._contact.heard_ms(node_id),
             )
             nodes.append(other)
-        awaited, behind = holding_back(self._state), steps.left_behind(self._state)
+        awaited = holding_back(self._state)
+        behind = gate.remedies(self._state) | steps.left_behind(self._state)
         return [outdated(n, behind.get(n.id)) if n.id in awaited else n for n in nodes]
 
     def home_of(self, key: str) -> str:

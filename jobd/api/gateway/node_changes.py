@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from actors.core.cluster.node_state import end_change
 from actors.core.files import references
 from actors.core.store.txn import Txn
+from actors.core.upgrade import gate
 from actors.errors import Conflict, JobdError
 from actors.model import keys
 from actors.model.node import EndedChange
@@ -50,7 +51,11 @@ class NodeChanges:
         return self._own.machine.status()
 
     async def offer_release(self, target: NodeView) -> tuple[str, str]:
-        """Return the digests of a file set with this node's release, and of the archive."""
+        """Return the digests of a file set with this node's release, and of the archive.
+
+        Raises Conflict.
+        """
+        gate.check_upgrade(self._state, self._node)
         return await releases.offer(self._own.files, self._own.release, self._node, target)
 
     async def begin(self, change: Change, file_set: str = "") -> Progress | None:

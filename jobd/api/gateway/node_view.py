@@ -118,13 +118,13 @@ def other_view(
     )
 
 
-def outdated(node: NodeView, left_behind: str | None) -> NodeView:
+def outdated(node: NodeView, obstacle: str | None) -> NodeView:
     """Return the view of a node with the condition that the cluster's level waits for it.
 
-    `left_behind` says why the node can't follow a restored cluster.
+    `obstacle` says what to do if the node is too old for the usual remedy.
     """
-    if left_behind:
-        remedy = left_behind
+    if obstacle:
+        remedy = obstacle
     elif node.state == "up":
         remote = f"run `jobctl node upgrade {node.name}`"
         remedy = remote if node.remote_upgrades else "upgrade it on its machine"

@@ -51,7 +51,7 @@ def upgrade(
 ) -> None:
     """Upgrade a node without logging in to its machine.
 
-    FILE is a release, such as jobd-0.3.0.zip. Without it, the node gets the release of the node
+    FILE is a release, such as jobd-0.10.0.zip. Without it, the node gets the release of the node
     that jobctl contacts. Running jobs continue. If the new release doesn't rejoin the cluster, the
     node returns to the previous one and the exit code is 1.
 
@@ -60,14 +60,19 @@ def upgrade(
     node = _Node(session, reference)
     body: dict[str, Any] = {"extras": extras}
     if file is not None:
+        from actors.core.upgrade import skipping
+        from actors.model.level import FLOOR
+        from jobd.cli.base.skipped_release import skipping_nodes
         from jobd.cli.base.transfers import transferring
         from jobd.client.transfers import SetUploads
-        from jobd.files.release_file import upload_release
+        from jobd.files.release_file import release_of, upload_release
 
         machine = node.when_reachable(node.machine)
         if refusal := machine["refusal"]:  # before the upload, which may take long
             remedy = "Upgrade it on its machine, or run `jobd install --remote-upgrades` there."
             raise Failure(refusal, remedy=remedy, exit_code=failure.CREDENTIAL)
+        if release_of(file).schema > FLOOR and (names := skipping_nodes(session.client)):
+            raise skipping.refusal(names)
         with transferring(file.name) as progress:
             body["release"] = upload_release(SetUploads(session.client.persist), file, progress)
     node.change("upgrade", Ops.upgrade_node(node.id, body=body), form)

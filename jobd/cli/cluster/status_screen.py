@@ -132,9 +132,9 @@ def _attention(attention: Attention) -> list[str]:
 
 
 def _has_steps(item: _Item) -> bool:
-    """The commands that recover a trigger's records, or a list of work, are too long for a row."""
+    """Commands for a trigger's records or an upgrade, and lists of work, don't fit in a row."""
     has_commands = item["kind"] in ("trigger", "definition") and "`jobctl " in item["detail"]
-    return bool(has_commands or item["problem"] == KEEPS_ITS_WORK)
+    return bool(has_commands or item["problem"] in (KEEPS_ITS_WORK, "outdated"))
 
 
 def _subject(item: _Item) -> str:

@@ -36,8 +36,10 @@ from actors.runtime.messages.address import node_of
 from actors.runtime.messages.effects import ReplyTo
 from actors.runtime.messages.signals import StreamClosed
 from actors.runtime.messages.trace import CURRENT
+from jobd import __version__
 from jobd.api.base.audit import SUBJECT_CHARS, Origin
 from jobd.api.base.body_limits import body_too_large
+from jobd.api.base.exchange import VERSION_HEADER
 from jobd.api.base.local_network import listeners_header
 from jobd.api.base.message import ApiItem, ApiReply, ApiRequest
 from jobd.api.base.problem import problem_of
@@ -210,11 +212,12 @@ class ApiDoor(LoopActor):
         return ApiReply(problem.status, headers, msgspec.json.encode(problem))
 
     def _place(self, revision: int | None) -> dict[str, str]:
-        """Return the headers that give a response's revision, and how stale it may be."""
+        """Return the headers that give the version, and a response's revision and staleness."""
         shown = self._gateway.view.revision if revision is None else revision
         stale_ms = self._gateway.cluster.stale_ms
         stale = {"X-JobD-Stale": str(stale_ms)} if stale_ms else {}
-        return {"X-JobD-Revision": str(shown)} | stale | listeners_header(self._gateway.view)
+        own = {"X-JobD-Revision": str(shown), VERSION_HEADER: __version__}
+        return own | stale | listeners_header(self._gateway.view)
 
 
 def _caller(context: Context) -> Principal:

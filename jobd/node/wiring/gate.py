@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
@@ -14,6 +15,7 @@ from actors.core.upgrade import gate
 from actors.errors import DataDirectory, JobdError
 from actors.runtime.engine.engine import Engine
 
+_log: Final = logging.getLogger(__name__)
 _UNHELD: Final = frozenset(
     {
         # The store, and the node's disks.
@@ -61,6 +63,7 @@ class Gate:
         self._node = node
         self._fail = fail
         self._root = root
+        self._named: list[str] = []
         self.opened = asyncio.Event()
         host.supervision.hold(root, but=_UNHELD)
         self.follow_level()
@@ -75,6 +78,9 @@ class Gate:
         if gate.is_open(self._view):
             self.opened.set()
             self._host.supervision.release(self._root)
+        elif (names := self._awaited) and names != self._named:
+            self._named = names
+            _log.warning("%s: %s", gate.refusal(names).message, gate.remedy(names))
 
     @property
     def waits_for(self) -> str:

@@ -180,7 +180,7 @@ def _install(
 
 
 def _rehearse(folder: Path, version: str, options: argparse.Namespace) -> None:
-    """Raise InstallError if `jobd install` would reject the settings or the invite."""
+    """Raise InstallError if `jobd install` would reject the settings, invite or cluster."""
     words, invite = _node_options(options), options.join or ""
     if os.path.isfile(invite):  # noqa: PTH113 - Path may raise
         words, invite = [*words, f"--join={invite}"], ""
@@ -188,7 +188,7 @@ def _rehearse(folder: Path, version: str, options: argparse.Namespace) -> None:
         words.append("--join=-")
     run(
         [program(folder, "jobd"), "install", "--dry-run", *words],
-        failure=f"JobD {version} can't run a node with these settings",
+        failure=f"JobD {version} can't run this machine's node",
         remedy="The commands and the service are unchanged.",
         environment=without_python_settings(),
         stdin=invite,

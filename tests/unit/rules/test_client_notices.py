@@ -205,6 +205,7 @@ ROWS = {
     "newline_in_secret": Scene(JOBCTL),
     "no_gpu_to_pause": Elsewhere(PYTHON, "integration/client/test_actor_handles.py"),
     "no_majority": Elsewhere(BOTH, "unit/cluster/test_streams_without_quorum.py"),
+    "node_too_old": Elsewhere(BOTH, "environments/upgrade/test_skipping.py"),
     "other_secret_key": Elsewhere(PYTHON, "integration/python/test_deployed.py"),
     "records_removed": Elsewhere(BOTH, "integration/groups/test_consumers.py"),
     "redirected_terminal": Elsewhere(JOBCTL, "integration/tunnels/test_shells.py"),
