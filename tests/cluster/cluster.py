@@ -190,7 +190,11 @@ class Cluster:
 
     @contextmanager
     def worker(
-        self, name: str, *args: str, environment: Mapping[str, str] | None = None
+        self,
+        name: str,
+        *args: str,
+        environment: Mapping[str, str] | None = None,
+        python: Path | None = None,
     ) -> Iterator[ClusterNode]:
         """Join a worker on loopback, and end it afterwards."""
         first = self.nodes[0]
@@ -202,6 +206,8 @@ class Cluster:
             "JOBD_CFG_CLUSTER__ROLE": "worker",
             **(environment or {}),
         }
+        if python is not None:
+            worker.use_python(python)
         try:
             worker.launch()
             until(worker.ready, _READY_S)

@@ -28,11 +28,16 @@ def wheel_of_checkout(scratch: Path, checkout: Path = CHECKOUT) -> Path:
     return build_wheel(Path(sys.executable), source)
 
 
-@cache
-def _built() -> bytes:
+def pack_checkout(checkout: Path, folder: Path) -> Path:
     with TemporaryDirectory() as scratch:
         index = default_index(Path(uv.find_uv_bin()), Path(sys.executable))
-        return pack(CHECKOUT, wheel_of_checkout(Path(scratch)), index, Path(scratch)).read_bytes()
+        return pack(checkout, wheel_of_checkout(Path(scratch), checkout), index, folder)
+
+
+@cache
+def _built() -> bytes:
+    with TemporaryDirectory() as folder:
+        return pack_checkout(CHECKOUT, Path(folder)).read_bytes()
 
 
 def members_of(content: bytes) -> Members:

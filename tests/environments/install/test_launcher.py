@@ -19,6 +19,7 @@ from actors.model.codec import SCHEMA
 from jobd.upgrade.state import Setup, State, begun, on_trial
 from jobd.upgrade.state_file import read_state, releases_folder, write_state
 from tests.environments.install.archives import archive, environment
+from tests.environments.install.unprivileged import unprivileged
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Jobctl
 
@@ -33,14 +34,8 @@ if json.loads(os.environ["JOBD_LAUNCH"])["state"]["trial"]:
 
 @pytest.fixture
 def as_user():
-    """Root's node accepts no upgrades, so all its processes enter one namespace as another user."""
-    if os.geteuid() != 0:
-        yield ()
-        return
-    command = ["unshare", "--map-user=1000", "--map-group=1000", "sh", "-c", "echo; read _"]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
-        holder.stdout.readline()
-        yield ("nsenter", "--target", str(holder.pid), "--user", "--preserve-credentials")
+    with unprivileged() as words:
+        yield words
 
 
 class Pc(NodeProcess):

@@ -16,8 +16,11 @@ from pathlib import Path
 
 import uv
 
+from actors.model.codec import SCHEMA
 from jobd.system.user_folders import cache_folder
 from tests.docs.pages import ROOT
+from tests.environments.install.archives import pack_checkout
+from tests.integration.node_process import until
 from tests.support.parts import need
 
 COMMITS = {
@@ -47,6 +50,13 @@ def checkout_of(version):
             _extract(commit, place)
             _install(place)
     return place
+
+
+def archive_of(version):
+    """Return a release's archive, with a stand-in for the UI's files."""
+    checkout = checkout_of(version)
+    built = checkout / f"dist/jobd-{version}.zip"
+    return built if built.exists() else pack_checkout(checkout, built.parent)
 
 
 def _extract(commit, place):
@@ -101,6 +111,17 @@ class Installation:
         fresh = self._link.with_suffix(".new")
         fresh.symlink_to(checkout)
         fresh.replace(self._link)
+
+    def upgrade(self, *nodes):
+        """Stop all nodes of a cluster, and start them with this checkout. A voter comes first."""
+        for node in reversed(nodes):
+            node.stop()
+        self.install(ROOT)
+        for node in nodes:
+            node.launch()
+        for node in nodes:
+            until(node.is_ready, 120)
+        until(lambda: nodes[0].call("GET", "/cluster")["level"] == SCHEMA)
 
     def complete(self):
         """Add the extra `wasm`, and copy uv in, because an isolated job can't see the checkout."""

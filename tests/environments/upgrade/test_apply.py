@@ -1,35 +1,18 @@
-"""`apply` across the release in which the node began to replace and mark definitions."""
+"""Definitions that were saved before the node began to replace and mark them."""
 
 from __future__ import annotations
-
-import json
 
 import pytest
 import yaml
 
-from actors.model.codec import SCHEMA
-from tests.docs.pages import ROOT
+from tests.environments.upgrade.applied import SPECS, changes
 from tests.environments.upgrade.releases import Installation, checkout_of
-from tests.integration.node_process import NodeProcess, until
+from tests.integration.node_process import NodeProcess
 from tests.support.jobctl import Jobctl
-from tests.unit.cli.applied_folder import CRON, EVENT, PAUSED, job, pipeline, webhook
+from tests.unit.cli.applied_folder import CRON, EVENT, job
 
 pytestmark = pytest.mark.timeout(900)  # a test may have to install the release first
 PRUNE = ("--prune", "--yes")
-SPECS = (
-    job("cron", CRON) | {"files": ["data.txt"]},
-    job("every", {"every": "9h"}),
-    job("paused", PAUSED),
-    job("saved", "manual") | {"files": ["data.txt"]},
-    job("event", EVENT),
-    job("stream", {"stream": {"topic": "t"}}),
-    job("server", {"serve": {"idle": "1m"}}),
-    job("later", {"delay": "100d"}),
-    pipeline("flow", CRON),
-    pipeline("called", webhook("flow")),
-    {"name": "emitter", "emit": "got:it"} | webhook("in"),
-    {"name": "hook", "on": "x", "pipeline": "flow"},
-)
 
 
 class Site:
@@ -54,10 +37,7 @@ class Site:
         (self.folder / f"{name}.yaml").unlink()
 
     def upgrade(self):
-        self.node.stop()
-        self.installation.install(ROOT)
-        self.node.start()
-        until(lambda: self.node.call("GET", "/cluster")["level"] == SCHEMA)
+        self.installation.upgrade(self.node)
 
     def revisions(self):
         paths = ("/schedules", "/pipelines", "/kv/applied")
@@ -74,17 +54,12 @@ def site(tmp_path, request):
         site.node.end()
 
 
-def changes(jobctl, *flags):
-    items = json.loads(jobctl("apply", "-f", ".", "-o", "json", *flags, code=0).out)["items"]
-    return {item["id"]: item["result"] for item in items if item["result"] != "unchanged"}
-
-
-def test_a_folder_of_0_6_0_is_unchanged_and_both_clients_can_manage_it(site):
+def test_a_folder_of_0_6_0_is_unchanged_and_can_be_managed(site):
     assert len(changes(site.old)) == len(SPECS)
     site.upgrade()
     revisions = site.revisions()
     site.new("diff", "-f", ".", code=0)
-    assert changes(site.new, *PRUNE) == changes(site.old, *PRUNE) == {}
+    assert changes(site.new, *PRUNE) == {}
     assert site.revisions() == revisions
 
     site.write(job("cron", EVENT), job("paused", CRON), job("added", CRON))
@@ -96,30 +71,6 @@ def test_a_folder_of_0_6_0_is_unchanged_and_both_clients_can_manage_it(site):
     }
     assert site.node.call("GET", "/schedules/paused")["state"] == "paused"
 
-    site.write(job("cron", CRON))
-    site.delete("added")
-    assert changes(site.old, *PRUNE) == {"schedule/cron": "created", "schedule/added": "deleted"}
-    assert changes(site.new, *PRUNE) == {}
-
-
-def test_this_jobctl_applies_to_a_node_of_0_6_0(site):
-    assert len(changes(site.new)) == len(SPECS)
-    assert changes(site.new) == changes(site.old) == {}
-    site.new("diff", "-f", ".", code=0)
-    site.write(job("cron", {"cron": "@hourly"}))
-    site.delete("event")
-    assert changes(site.new, *PRUNE) == {"schedule/cron": "changed", "trigger/event": "deleted"}
-
-    site.write(job("cron", EVENT))
-    assert "`jobctl schedule delete cron`" in site.new("apply", "-f", ".", code=76).err
-    site.new("schedule", "delete", "cron", code=0)
-    assert changes(site.new) == {"trigger/cron": "created"}
-
-
-def test_other_files_for_one_run_ask_for_an_upgrade(site):
-    site.old("apply", "-f", "saved.yaml", code=0)
-    assert "Upgrade the node" in site.new("start", "saved", "--send", "data.txt", code=76).err
-
 
 @pytest.mark.parametrize("site", ["0.7.0"], indirect=True)
 def test_an_edit_is_noticed_in_a_definition_that_0_7_0_has_saved_and_printed(site):
@@ -129,15 +80,12 @@ def test_an_edit_is_noticed_in_a_definition_that_0_7_0_has_saved_and_printed(sit
     script.write_text("echo old")
     site.old("job", "create", "a", "--set=trigger=manual", "--send=run.sh", "sh run.sh", code=0)
     frozen.write_text(site.old("get", "a", "--spec", code=0).text)
-    for is_upgraded in (False, True):
-        if is_upgraded:
-            site.upgrade()
-        script.write_text("echo old")
-        assert "warning" not in site.new("start", "a", "--wait", code=0).err
-        script.write_text("echo new")
-        started = site.new("start", "a", "--follow", code=0)
-        assert started.text == "old\n" and "yours differ: run.sh" in started.err
-        assert "[stored_copy_differs]" in site.new("diff", "-f", frozen).err
+    site.upgrade()
+    assert "warning" not in site.new("start", "a", "--wait", code=0).err
+    script.write_text("echo new")
+    started = site.new("start", "a", "--follow", code=0)
+    assert started.text == "old\n" and "yours differ: run.sh" in started.err
+    assert "[stored_copy_differs]" in site.new("diff", "-f", frozen).err
     printed.write_text(site.new("get", "a", "--spec", code=0).text)
     site.new("apply", "-f", printed, code=0)
-    assert site.old("start", "a", "--follow", code=0).text == "new\n"
+    assert site.new("start", "a", "--follow", code=0).text == "new\n"

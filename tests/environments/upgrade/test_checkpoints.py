@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from tests.cluster.cluster import Cluster
-from tests.docs.pages import ROOT
 from tests.environments.upgrade.releases import Installation, checkout_of
 from tests.integration.job_files.conftest import artifacts, kept_files, succeeded
 from tests.integration.job_files.folder_scenarios import RESUMABLE, WAITS, hold
@@ -26,9 +25,8 @@ def test_checkpoints_outlast_an_upgrade(tmp_path):
         hold(node, held)
         until(lambda: node.logs(running))
         supervisor = node.supervisor_pid()
-        node.stop()
-        installation.install(ROOT)
-        new = node.start().submit(shell=TRAINING, checkpoint=RESUMABLE, artifacts=["*.pt"])
+        installation.upgrade(node)
+        new = node.submit(shell=TRAINING, checkpoint=RESUMABLE, artifacts=["*.pt"])
         for job_id in (running, new):
             hold(node, job_id)
         assert node.supervisor_pid() == supervisor
@@ -57,9 +55,7 @@ def test_checkpoints_of_a_release_move_to_another_node(tmp_path):
         held, running = (node.submit(shell=script, checkpoint={}) for _ in range(2))
         hold(node, held)
         until(lambda: node.logs(running))
-        node.stop()
-        installation.install(ROOT)
-        node.start()
+        installation.upgrade(node)
         with cluster.worker("new") as worker:
             node.call("POST", f"/nodes/{node.job(running)['node']}/drain", {"mode": "requeue"})
             node.call("POST", f"/jobs/{held}/release")

@@ -1,4 +1,4 @@
-"""After an upgrade from 0.4.0, and again after a recovery from the PC, everything is as it was.
+"""A stopped cluster of 0.4.0 opens whole, and is whole again after a recovery from the PC.
 
 The two share one cluster, because filling it takes most of the time.
 """
@@ -15,9 +15,8 @@ import pytest
 
 import jobd
 from actors.model import keys
-from actors.model.codec import RECORD_TYPES, SCHEMA
+from actors.model.codec import RECORD_TYPES
 from jobd.node.wiring.stores import open_store
-from tests.docs.pages import ROOT
 from tests.environments.upgrade.api_state import read_all, unexplained
 from tests.environments.upgrade.releases import Installation, checkout_of
 from tests.integration.access.conftest import public_node
@@ -98,7 +97,8 @@ class Site:
         self.cloud = self._own(public_node(place / "cloud", "--label=zone=eu"))
         self.cloud.environment[ALLOWED] = "127.0.0.1/32"
         self.cloud.start()
-        self.key = self.at(self.cloud)("backup", "key", code=0).text.strip()
+        old_jobctl = self.at(self.cloud, self.release / ".venv/bin/jobctl")
+        self.key = old_jobctl("backup", "key", code=0).text.strip()
         invite = self.cloud.call("POST", "/invites/nodes", {})["invite"]
         self.pc = self._own(NodeProcess(place / "pc", "--name=pc", "--slots=8", f"--join={invite}"))
         self.pc.environment |= {
@@ -107,15 +107,15 @@ class Site:
             "JOBD_CFG_EXECUTION__POOLS__LAB__RAY__ADDRESS": ray.url,
         }
         self.pc.start()
-        self.at(self.cloud)("node", "cordon", "cloud", code=0)
+        old_jobctl("node", "cordon", "cloud", code=0)
 
     def _own(self, node):
         node.use_python(self.python.python)
         self.stack.callback(node.end)
         return node
 
-    def at(self, node):
-        return Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, self.place)
+    def at(self, node, *program):
+        return Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, self.place, program)
 
     def sending(self, name):
         """Return the keys of a job whose code no node has run yet."""
@@ -156,16 +156,12 @@ class Site:
         call("PUT", "/cluster/keys/robot", {"key": "ab" * 32})
         issuer = self.receiver.url.replace("http", "https")
         call("PUT", "/sso/providers/ci", {"issuer": issuer, "audience": "ci", "rules": []})
-        self.at(cloud)("job", "retry", ids["crashed"], "--resume", code=0)
+        self.at(cloud, programs / "jobctl")("job", "retry", ids["crashed"], "--resume", code=0)
         until(lambda: call("GET", "/jobs?name=crashed&state=succeeded")["items"])
         return ids
 
     def upgrade(self):
-        self.python.install(ROOT)
-        for node in (self.cloud, self.pc):
-            node.stop()
-            node.start()
-        until(lambda: self.cloud.call("GET", "/cluster")["level"] == SCHEMA)
+        self.python.upgrade(self.cloud, self.pc)
         until(lambda: self.cloud.call("GET", "/hooks/large")["health"])
 
     def add_newer_kinds(self):

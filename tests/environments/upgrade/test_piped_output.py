@@ -1,9 +1,8 @@
-"""Programs read the same output from jobctl as from that of 0.6.0, apart from new fields."""
+"""Programs read the same output from jobctl as from that of the previous release."""
 
 from __future__ import annotations
 
 import json
-import re
 import subprocess
 import sys
 import threading
@@ -16,22 +15,12 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
+from actors.core.upgrade.skipping import PREVIOUS
 from tests.environments.upgrade.releases import checkout_of
 from tests.integration.screens.busy_node import busy_node
 from tests.integration.screens.commands import SCREENS
 
 FORMS = ("", " -o wide", " -o json", " -o yaml", " -o name")
-RELEASED = [line for line in (*SCREENS, "top") if line != "definitions"]
-NEW_COLUMNS = {"pipeline list": "STATE"}
-NEW_FIELDS = ("runs", "started_by", "paused", "next_at")  # of a definition
-NEW_OF_JOBS = (
-    "has_saved",
-    "notices ",
-    "output_deleted ",
-    "output_kept ",
-    "result_limits ",
-    "skipped_caches ",
-)
 # One process runs all commands, each with a file as its stdout, at a time that stands still.
 DRIVER = """
 import contextlib, json, shlex, sys, tempfile, time
@@ -46,8 +35,6 @@ for line in lines:
         except SystemExit as end:
             out.seek(0)
             results[line] = end.code, out.read()
-        except KeyError:
-            results[line] = "crashed", ""
 json.dump(results | {"has rich": "rich" in sys.modules}, sys.stdout)
 """
 
@@ -92,9 +79,9 @@ def repeating_proxy(node):
 def outputs(tmp_path_factory):
     """The results of the release's jobctl, and those of today's."""
     folder = tmp_path_factory.mktemp("piped")
-    pythons = (checkout_of("0.6.0") / ".venv/bin/python", sys.executable)
+    pythons = (checkout_of(PREVIOUS) / ".venv/bin/python", sys.executable)
     with busy_node(folder) as node, repeating_proxy(node) as url:
-        lines = [line + form for line in RELEASED for form in FORMS]
+        lines = [line + form for line in (*SCREENS, "top") for form in FORMS]
         order = json.dumps([time.time() + 600, lines]).encode()
         environment = {"HOME": str(folder), "JOBD_URL": url, "JOBD_TOKEN": node.token}
         options = {"input": order, "env": environment, "cwd": folder}
@@ -104,46 +91,19 @@ def outputs(tmp_path_factory):
         ]
 
 
-def without_column(table, title):
-    """Since 0.7.0, `job compare` names the changed files in place of their digest."""
-    start, end = re.search(rf"\b{title} +", table).span()
-    return "\n".join(row[:start] + row[end:] for row in table.splitlines())
-
-
-def rows_of(text):
-    """The old jobctl prints the new node's fields, which its own release didn't have."""
-    return [row for row in text.splitlines() if not row.startswith(NEW_OF_JOBS)]
-
-
-def without_additions(line, old, new):
-    old_rows, rows = rows_of(old), rows_of(new)
-    title = NEW_COLUMNS.get(line)
-    if title and rows[0].endswith(title):
-        return [row[: rows[0].index(title)].rstrip() for row in rows]
-    added = set(NEW_FIELDS) - {row.partition(" ")[0] for row in old_rows}
-    return [row for row in rows if row.partition(" ")[0] not in added]
-
-
-@pytest.mark.parametrize("line", [line for line in RELEASED if line != "top"])
+@pytest.mark.parametrize("line", SCREENS)
 def test_a_command_keeps_its_output_and_exit_code(outputs, line):
     released, current = outputs
     assert released[line][1]
     for form in FORMS:
-        (old_code, old), (code, new) = released[line + form], current[line + form]
-        if line + form == "gpu list -o name":
-            assert (old_code, new) == ("crashed", "gpu/GPU-4090\n")
-            continue
-        assert code == old_code != "crashed", form
-        if line.startswith("job compare") and form in ("", " -o wide"):
-            old, new = without_column(old, "files"), without_column(new, "files")
-        assert without_additions(line, old, new) == rows_of(old), form
+        assert current[line + form] == released[line + form], form
 
 
 def test_the_snapshot_of_top_keeps_its_layout(outputs):
-    """Its first line has the uptime, and 0.6.0 padded the ends of its lines."""
-    old, new = ([row.rstrip() for row in results["top"][1].splitlines()] for results in outputs)
+    """Its first line has the uptime."""
+    old, new = (results["top"][1].splitlines() for results in outputs)
     assert new[1:] == old[1:] and len(old) > 10
 
 
 def test_no_command_loads_rich(outputs):
-    assert [results["has rich"] for results in outputs] == [True, False]
+    assert not outputs[1]["has rich"]

@@ -1,26 +1,30 @@
-"""Three nodes of each earlier release are upgraded one after the other, under load."""
+"""Three nodes of the previous release are upgraded one after the other, under load.
+
+The first of them is rolled back on the way.
+"""
 
 from __future__ import annotations
 
 import os
-import subprocess
 from contextlib import contextmanager
 
 import pytest
 
 import jobd
 from actors.core.spec.job_types import JOB_TYPES
+from actors.core.upgrade.skipping import PREVIOUS
 from actors.model.codec import SCHEMA
+from actors.model.level import FLOOR
 from tests.cluster.checks import check_all
 from tests.cluster.clients import Clients
 from tests.cluster.cluster import DEFAULTS, Cluster
 from tests.cluster.network import Direct
 from tests.cluster.trace import Trace
 from tests.docs.pages import ROOT
-from tests.environments.upgrade.releases import COMMITS, Installation, checkout_of
+from tests.environments.upgrade.releases import Installation, checkout_of
 from tests.integration.hooks.receiver import receiving
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
-from tests.integration.node_process import Refused, until
+from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
 
 # Each job prints a line, waits for the gate, prints another line, and has the output 7.
@@ -45,17 +49,13 @@ def run():
     print("after")
     return 7
 """
-CLIENT = """
-import sys
-from jobd.client import Client
-with Client(sys.argv[1], token=sys.argv[2]) as client:
-    job = client.submit({"name": "old", "type": "command", "cmd": "true"})
-    print(client.wait(job).state)
-"""
-PROVIDER = {"issuer": "https://id.invalid", "audience": "ci", "rules": []}
+UNMATCHED = {"cmd": "true", "artifacts": ["model"]}  # it fails only with the new defaults
+SAVED = ("before", "between")
+SLOTS = 12
 NARROW = {"name": "shop", "only": ["pipeline/p"]}
 SETTINGS = DEFAULTS | {
     "JOBD_CFG_EXECUTION__JS__EGRESS": "127.0.0.1/32",
+    "JOBD_CFG_EXECUTION__JS__WORKERS": "4",
     "JOBD_CFG_CLUSTER__FAILURE_TIMEOUT_MS": "60000",  # a restart on a busy machine is no loss
 }
 
@@ -79,10 +79,10 @@ class PatientClients(Clients):
 class Upgrade:
     """A cluster of a release, and the steps of the test."""
 
-    def __init__(self, version, place, receiver):
-        self.version, self.release, self.receiver = version, checkout_of(version), receiver
+    def __init__(self, place, receiver):
+        self.release, self.receiver = checkout_of(PREVIOUS), receiver
         places = (place / f"n{number}" for number in (1, 2, 3))
-        self.cluster = Cluster(places, "--slots=8", environment=SETTINGS, network=Direct())
+        self.cluster = Cluster(places, f"--slots={SLOTS}", environment=SETTINGS, network=Direct())
         self.nodes = self.cluster.nodes
         self.installations = {}
         for node in self.nodes:
@@ -96,15 +96,14 @@ class Upgrade:
         )
 
     def start_jobs(self, node, *, waiting):
-        """Start a job of each type that the release has on a node, and return their ids."""
+        """Start a job of each type on a node, and return their ids."""
         gate = {"GATE": str(self.gate if waiting else self.open_gate)}
         url = f"{self.receiver.url}/{'gate' if waiting else 'open'}"
         specs = [
             {"shell": COMMAND, "environment": gate},
             {"type": "js", "code": SCRIPT, "input": url},
+            {"type": "python", "code": FUNCTION, "function": "run", "environment": gate},
         ]
-        if self.version != "0.1.0":
-            specs += [{"type": "python", "code": FUNCTION, "function": "run", "environment": gate}]
         jobs = [node.submit(placement={"node": node.name}, timeout="20m", **each) for each in specs]
         for job in jobs:
             until(lambda job=job: node.logs(job) or node.job(job)["state"] == "failed")
@@ -116,10 +115,10 @@ class Upgrade:
             assert node.call("GET", f"/jobs/{job}/output") == 7
             assert "".join(each["text"] for each in node.logs(job)).split() == ["before", "after"]
 
-    def replace(self, node):
+    def replace(self, node, checkout=ROOT):
         """Only the first node has jobs that outlive it, so the others can return as forks."""
         node.stop()
-        self.installations[node].install(ROOT)
+        self.installations[node].install(checkout)
         if node is not self.nodes[0]:
             node.prefix = ()
             del node.environment["PYTHONSAFEPATH"]
@@ -139,13 +138,8 @@ class Upgrade:
             source = {"job": job}
         assert artifacts(self.nodes[-1], job) == {"route": b"n1\nn2\nn3\nn1\n"}
 
-    def use_old_clients(self, node):
-        programs = self.release / ".venv" / "bin"
-        environment = os.environ | {"JOBD_URL": node.url, "JOBD_TOKEN": node.token}
-        jobctl = Jobctl(environment, program=[programs / "jobctl"])
-        assert jobctl("run", "--", "echo", "old", code=0).text == "old\n"
-        client = [programs / "python", "-I", "-c", CLIENT, node.at["cluster"], node.token]
-        assert subprocess.check_output(client, env=environment, text=True) == "succeeded\n"
+    def outcome_of_saved(self, node, name):
+        return node.ended(node.call("POST", f"/triggers/{name}/fire", {})["id"])["state"]
 
     def use_a_narrow_token(self):
         """Start a pipeline that the old release has stored, with the old `jobctl`."""
@@ -156,21 +150,20 @@ class Upgrade:
         jobctl("pipeline", "trigger", "p", "--wait", code=0)
 
 
-# CI has time for six releases. Other files upgrade clusters of these two.
-ONLY_IN_SEEDS = () if "JOBD_TEST_SEEDS" in os.environ else ("0.4.0", "0.6.0")
-ROLLED = [each for each in COMMITS if each not in ONLY_IN_SEEDS]
-
-
-@pytest.fixture(params=ROLLED)
-def upgrade(request, tmp_path):
+@pytest.fixture
+def upgrade(tmp_path):
     with receiving() as receiver:
-        made = Upgrade(request.param, tmp_path, receiver)
+        made = Upgrade(tmp_path, receiver)
         try:
             made.cluster.start()
             yield made
         finally:
             made.gate.touch()
             made.cluster.end()
+
+
+def save(node, name):
+    node.submit(name=name, trigger="manual", **UNMATCHED)
 
 
 def supervisors(node):
@@ -180,33 +173,44 @@ def supervisors(node):
 
 @pytest.mark.timeout(900)
 def test_a_cluster_keeps_working_and_loses_nothing(upgrade, tmp_path):
-    cluster, nodes, old = upgrade.cluster, upgrade.nodes, upgrade.version
+    cluster, nodes, old = upgrade.cluster, upgrade.nodes, PREVIOUS
     first, last = nodes[0], nodes[-1]
     until(lambda: upgrade.versions() == [old] * 3)
     first.call("PUT", "/streams/steps", {"partitions": 1})
     step = {"type": "command", "cmd": "true"}
     first.call("PUT", "/pipelines/p", {"name": "p", "jobs": {"a": step}})
+    save(first, "before")
     trace, ledger = Trace(), tmp_path / "ledger"
     clients = PatientClients(cluster, trace, ledger, pace=0.05).start()
     waiting = upgrade.start_jobs(first, waiting=True)
     held = supervisors(first)
 
+    with clients.busy():
+        upgrade.replace(first)
+    waiting += upgrade.start_jobs(first, waiting=True)
+    save(first, "between")
+    with clients.busy():
+        upgrade.replace(first, upgrade.release)
+    until(lambda: upgrade.versions() == [old] * 3)
+    upgrade.check_jobs(first, upgrade.start_jobs(first, waiting=False))
+    assert upgrade.outcome_of_saved(first, "between") == "succeeded"
+
     for count, node in enumerate(nodes, 1):
+        assert node.call("GET", "/cluster")["level"] == FLOOR
         with clients.busy():
             upgrade.replace(node)
         expected = [jobd.__version__] * count + [old] * (3 - count)
         until(lambda expected=expected: upgrade.versions() == expected)
         upgrade.check_jobs(node, upgrade.start_jobs(node, waiting=False))
         last.call("POST", "/streams/steps/records", {"records": [{"data": count}]})
-        if node is not last and old in ("0.1.0", "0.2.0"):
-            for request in (("POST", "/tokens", NARROW), ("PUT", "/sso/providers/ci", PROVIDER)):
-                with pytest.raises(Refused, match=r"409 .* older version .*n3"):
-                    node.call(*request)
-        if old != "0.1.0":
-            upgrade.pass_files_around()
+        upgrade.pass_files_around()
+        if node is not last:  # the older nodes would let this job succeed
+            succeeded(node, node.submit(placement={"node": node.name}, **UNMATCHED))
     until(lambda: {node.call("GET", "/cluster")["level"] for node in nodes} == {SCHEMA})
-    upgrade.use_old_clients(last)
     upgrade.use_a_narrow_token()
+    for name in SAVED:
+        assert upgrade.outcome_of_saved(last, name) == "succeeded"
+    assert last.ended(last.submit(**UNMATCHED))["state"] == "failed"
 
     assert held & supervisors(first), "the old supervisors stay for their jobs"
     upgrade.gate.touch()
@@ -217,7 +221,7 @@ def test_a_cluster_keeps_working_and_loses_nothing(upgrade, tmp_path):
     assert [record["data"] for record in records] == [1, 2, 3]
 
     # The old supervisors are idle now, so they are replaced by the next restart at the latest.
-    until(lambda: first.call("GET", "/status")["slots_free"] == 8)
+    until(lambda: first.call("GET", "/status")["slots_free"] == SLOTS)
     upgrade.replace(first)
     upgrade.check_jobs(first, upgrade.start_jobs(first, waiting=False))
     assert not held & supervisors(first)

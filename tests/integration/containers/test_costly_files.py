@@ -15,6 +15,7 @@ from itertools import product
 import pytest
 
 from actors.core.spec.job_types import JOB_TYPES
+from actors.core.upgrade.skipping import PREVIOUS
 from jobd.client import Client
 from jobd.dev.free_port import free_port
 from tests.docs.pages import ROOT
@@ -59,15 +60,13 @@ CASES = list(dict.fromkeys(crossed([case for case in _EVERY if case.is_accepted]
 
 
 def kept_by_last_release(case):
-    is_new = case.sending in ("--workspace", "--build")
-    is_lost_in_worker = case.has_worker and (case.path != PATHS[0] or case.ending == "crashed")
-    return not (is_new or is_lost_in_worker)
+    return not (case.has_worker and (case.path != PATHS[0] or case.ending == "crashed"))
 
 
 # The cases of each release on which the jobs run. The stage `seeds` upgrades from the last one.
 RELEASES = {"current": CASES}
 if chosen_seeds():
-    RELEASES["0.7.0"] = [case for case in CASES if kept_by_last_release(case)][::6]
+    RELEASES[PREVIOUS] = [case for case in CASES if kept_by_last_release(case)][::6]
 
 
 class Home:
