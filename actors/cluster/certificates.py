@@ -11,7 +11,6 @@ import msgspec
 from actors.core.security import authority
 from actors.core.security.authority import Signer
 from actors.core.security.recovery import seal_link_key
-from actors.core.store.level import level_of
 from actors.core.store.view import Change, View
 from actors.errors import JobdError
 from actors.model import keys
@@ -72,10 +71,6 @@ class Certificates(StoreActor):
     def decide(self) -> Iterator[Effect]:
         """Store this node's request, and do the work of the CA."""
         view, own, now_ms = self.view, self._own, self.clock.now_ms()
-        if level_of(view) < authority.LEVEL:
-            if own.serves_tls and (older := self._older_nodes()):
-                self._warn(f"this node gets no certificate until these nodes are upgraded: {older}")
-            return
         if own.request is not None or not own.serves_tls:
             asked = authority.ask(view, self._node, own.request, now_ms)
             yield from self.submit(keys.certificate(self._node), asked)
@@ -115,12 +110,6 @@ class Certificates(StoreActor):
                 self._warn(f"the certificate of node {node} can't be signed: {error.message}")
             else:
                 yield from self.submit(keys.certificate(node), signed)
-
-    def _older_nodes(self) -> str:
-        records = (
-            e.record for key, e in self.view.scan(keys.NODES) if keys.last(key) != self._node
-        )
-        return ", ".join(sorted(each.name for each in records if each.level < authority.LEVEL))
 
     def _warn(self, line: str) -> None:
         if line not in self._logged:

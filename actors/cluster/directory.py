@@ -53,7 +53,6 @@ _TEXT_CHARS: Final = 256  # of a class or a method; also how many methods
 _ENTRY_CHARS: Final = 8_192  # of all of them
 _LISTING_CHARS: Final = 512 * 1024  # a listing ends early, so that it can be sent
 _ADDRESS_CHARS: Final = 512
-_ONLY_HERE: Final = " on this node; other nodes are searched once all of them run JobD 0.8 or later"
 
 
 def expose_directory(vocabulary: Vocabulary) -> None:
@@ -70,13 +69,13 @@ def expose_directory(vocabulary: Vocabulary) -> None:
 class Directory(LoopActor):
     """Named actors by (namespace, name).
 
-    `others()` returns the other nodes, or None while one of them may be too old to be asked.
+    `others()` returns the other nodes.
     `presence` says whether a process is a client of this node.
     """
 
     def __init__(
         self,
-        others: Callable[[], Nodes | None],
+        others: Callable[[], Nodes],
         presence: Callable[[Locate], Presence] = lambda _: "unknown",
     ) -> None:
         self._others = others
@@ -116,15 +115,12 @@ class Directory(LoopActor):
         is_name = NAME_RE.fullmatch(message.name) and NAME_RE.fullmatch(message.namespace)
         if context.principal is None or not is_name:
             return [Fail(context.reply, no_such_name(message))]
-        others = self._others()
-        if others is None:
-            return [Fail(context.reply, no_such_name(message, _ONLY_HERE))]
-        return self._searches.begin(message, context.reply, others)
+        return self._searches.begin(message, context.reply, self._others())
 
     @handles(FindProcess)
     def find_process(self, message: FindProcess, context: Context) -> Effects:
         """Find the node of a process that isn't connected here."""
-        return self._searches.begin(message, context.reply, self._others() or {})
+        return self._searches.begin(message, context.reply, self._others())
 
     @handles(Locate)
     def locate(self, message: Locate, context: Context) -> Effects:

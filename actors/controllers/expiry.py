@@ -21,11 +21,9 @@ from actors.core.job.files.copies import drop_superseded
 from actors.core.retention.artifacts import expire, expiry_of, trimming
 from actors.core.retention.keep import end_keep, keep_ends_ms
 from actors.core.retention.uptime import HOUR_MS, add_hours
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import Change, Entry, View
 from actors.model import keys
-from actors.model.keeping import KEEPING_SCHEMA
 from actors.runtime import Effect, Effects
 
 _COUNT_AGED_S: Final = 3600.0
@@ -76,7 +74,7 @@ class ExpiryHome(Home):
             self._hour_ms = awake_ms
         elif hours := (awake_ms - self._hour_ms) // HOUR_MS:
             self._hour_ms += hours * HOUR_MS
-            if level_of(self.view) >= KEEPING_SCHEMA and self._peers.keeps_time:
+            if self._peers.keeps_time:
                 txn = add_hours(self.view, node, hours, self.clock.now_ms())
                 yield from self.submit(keys.uptime(node), txn)
 

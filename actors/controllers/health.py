@@ -28,13 +28,12 @@ from actors.core.health.usual_nodes import put_usual, refreshed
 from actors.core.health.work_index import SubjectWork, WorkIndex
 from actors.core.ownership.homes import ranks
 from actors.core.placement import DISK_FULL, NodeRoom
-from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Result, merged
 from actors.core.store.view import Change, walk
 from actors.core.timing.due import DueIndex
 from actors.model import keys
-from actors.model.health import HEALTH_SCHEMA, HealthRecord
+from actors.model.health import HealthRecord
 from actors.model.keys import Key
 from actors.model.run import Run
 from actors.runtime import After, Context, Effect, Effects, handles
@@ -144,8 +143,6 @@ class HealthWatch(StoreActor):
 
     def _other_changed(self, change: Change) -> None:
         key = change.key
-        if key == keys.LEVEL:  # more subjects may have health now
-            self.rescan()
         if keys.is_under(key, keys.DELETIONS) and self._due.get(LOSSES) is None:
             now_ms, deletion = self.clock.now_ms(), self.view.get(key)
             at_ms = now_ms if deletion is None else min(deletion.record.at_ms, now_ms)
@@ -200,7 +197,7 @@ class HealthWatch(StoreActor):
         peers = self._peers
         voters = ranks(self.view, peers.voters(), keys.HEALTH)
         first = min(voters, key=self._is_impaired, default=None)
-        return first == peers.node and peers.in_contact and level_of(self.view) >= HEALTH_SCHEMA
+        return first == peers.node and peers.in_contact
 
     def _is_impaired(self, node: str) -> bool:
         own = self._conditions() if node == self._peers.node else ()

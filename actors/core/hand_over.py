@@ -25,13 +25,11 @@ from actors.core.ownership.homes import RANK_MS, ranks
 from actors.core.placement import Candidate
 from actors.core.scheduling.waiting import WaitingWork, as_placed
 from actors.core.store.extension import ViewAfter
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, as_read, at, holds, with_checks
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import TERMINAL
 
-HAND_OVER_SCHEMA: Final = 11  # of the first nodes that know HandOver
 HAND_OVER_S: Final = RANK_MS / 1000
 
 
@@ -45,9 +43,7 @@ def ended_step_of(view: View, job_id: str, finish: Txn) -> str:
 
 
 def receiver_for(view: View, peers: Peers, run_id: str) -> str:
-    """Return the owner of a run, or "" if it is suspected or some node is too old."""
-    if level_of(view) < HAND_OVER_SCHEMA:
-        return ""
+    """Return the owner of a run, or "" if it is suspected."""
     owner = ranks(view, peers.voters(), keys.run(run_id))[0]
     return owner if owner in peers.alive() else ""
 

@@ -18,8 +18,6 @@ from actors.model import keys
 from actors.model.ids import is_id
 from actors.model.job import TERMINAL
 
-TUNNEL_LEVEL: Final = 6  # the cluster schema version from which all nodes know these messages
-
 
 class Port(msgspec.Struct, frozen=True, tag=True):
     """A TCP port on which the job listens. For a container, this is the port inside it."""

@@ -27,11 +27,12 @@ from actors.core.cluster import node_state, session
 from actors.core.cluster.peers import Peers
 from actors.core.cluster.pool_lease import node_of
 from actors.core.job.attempt.launch import late_ending
-from actors.core.store.level import level_of, raise_level
+from actors.core.store.level import raise_level
 from actors.core.store.txn import Committed, Conflict, Txn
 from actors.core.store.view import Change, View
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Ack, ExitRecord, Held, Kill
+from actors.core.upgrade.gate import is_open
 from actors.errors import JobdError
 from actors.execution.attempt.attempt_secrets import AttemptSecrets
 from actors.execution.results.run_log import Archive, Archived
@@ -44,9 +45,8 @@ from actors.execution.supervisor_link import (
 )
 from actors.files.keeper import RunFileTask
 from actors.model import keys
-from actors.model.node import WINDOWS_DRIVE_SCHEMA, NodeProfile, NodeRecord
+from actors.model.node import NodeProfile, NodeRecord
 from actors.model.spec import KILL_GRACE_MS, pool_executor
-from actors.model.usual_node import SAVING_SCHEMA
 from actors.runtime import (
     After,
     Answered,
@@ -66,8 +66,6 @@ from actors.store.store_actor import StoreActor
 _RETRY_S = 1.0
 _STARTING_S = 300.0  # how long after the node its container engine and GPU driver may start
 _LONGEST_TIMER_S = 60.0
-_PROFILE_SCHEMA = 5
-_DEVICES_SCHEMA = 7
 
 
 class ClaimsAllowed(msgspec.Struct, frozen=True):
@@ -488,21 +486,15 @@ class NodeAgent(StoreActor):
     def _put_record(self) -> Iterator[Effect]:
         """Put the node's record if it has changed, most often by its addresses.
 
-        A node that is still starting keeps its previous profile.
+        A node that is still starting, or whose gate is closed, keeps its previous profile.
         """
         said, now_ms = self._describe(), self.clock.now_ms()
-        if "command" in self._compared and level_of(self.view) >= _PROFILE_SCHEMA:
+        if "command" in self._compared and is_open(self.view):
             job_types = [each for each in self._compared if each in self._job_types]
             if (profile := self._profile(job_types)) is not None:
                 places = {name: pool.place for name, pool in self._pools.items()}
-                devices = profile.devices if level_of(self.view) >= _DEVICES_SCHEMA else ()
-                profile = msgspec.structs.replace(profile, pools=places, devices=devices)
-                if level_of(self.view) < WINDOWS_DRIVE_SCHEMA:
-                    profile = msgspec.structs.replace(profile, is_on_windows_drive=False)
-                if level_of(self.view) < SAVING_SCHEMA:
-                    profile = msgspec.structs.replace(profile, machine="")
-                else:
-                    profile = msgspec.structs.replace(profile, has_no_vote=self._peers.is_worker())
+                is_worker = self._peers.is_worker()
+                profile = msgspec.structs.replace(profile, pools=places, has_no_vote=is_worker)
                 if self.clock.monotonic_s() - self._started_s < _STARTING_S:
                     profile = node_state.starting_profile(self.view, self._node, profile)
             said = msgspec.structs.replace(said, profile=profile)

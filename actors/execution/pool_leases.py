@@ -12,13 +12,11 @@ from typing import ClassVar, Final
 import msgspec
 
 from actors.core.cluster.pool_lease import Standing, next_move
-from actors.core.store.level import level_of
 from actors.core.store.view import Change, View
 from actors.model import keys
 from actors.runtime import After, Context, Effect, Effects, handles
 from actors.store.store_actor import StoreActor
 
-_LEASE_SCHEMA: Final = 5
 _LOOK_S: Final = 1.0  # a pool's problems are not in the store, so nothing announces them
 
 
@@ -52,8 +50,6 @@ class PoolLeases(StoreActor):
 
     def decide(self) -> Iterator[Effect]:
         """Submit each move whose cause has lasted long enough."""
-        if level_of(self.view) < _LEASE_SCHEMA:
-            return
         leased = (keys.last(key) for key, _ in self.view.scan(keys.POOLS))
         known, self._since, now_s = self._since, {}, self.clock.monotonic_s()
         pauses_s = [_LOOK_S] if self._pools else []

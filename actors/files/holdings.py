@@ -23,12 +23,11 @@ from actors.core.files.originals import is_cache
 from actors.core.files.port import ChunkStore, ChunkUsage
 from actors.core.retention.future_work import backup_worker, is_backed_up_by
 from actors.core.retention.room import DeletionRules
-from actors.core.store.level import too_new
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.text.sizes import size_text
 from actors.core.worth import Result, Worth, for_room, in_order, worth_of
-from actors.errors import AskTimeout, Busy, Conflict, ReadOnly, TooLarge
+from actors.errors import AskTimeout, Busy, ReadOnly, TooLarge
 from actors.files.threads import FileThreads
 from actors.model.keeping import Reason
 from actors.runtime import LoopHost
@@ -124,10 +123,8 @@ class Holdings:
         return digest in self._changing
 
     def check_recordable(self, digest: str) -> None:
-        """Raise before a transfer if its set couldn't be recorded afterwards: Busy, Conflict."""
-        txn = holders.hold(self._view, Summary(digest, 0, 0), self._peers.node, self._now_ms())
-        if txn and (error := too_new(self._view, txn)):
-            raise error
+        """Raise before a transfer if its set couldn't be recorded afterwards: Busy."""
+        holders.hold(self._view, Summary(digest, 0, 0), self._peers.node, self._now_ms())
 
     # -- changes
 
@@ -231,13 +228,7 @@ class Holdings:
             txn = decide(self._now_ms())
             if txn is None:
                 return False
-            try:
-                result = await self._host.ask(addresses.REPLICA, SubmitTxn(txn), timeout_s=None)
-            except Conflict:  # the cluster's schema version is too low
-                if too_new(self._view, txn):
-                    raise
-                await asyncio.sleep(limits.LEVEL_WAIT_S / limits.RULES_RETRIES)
-                continue
+            result = await self._host.ask(addresses.REPLICA, SubmitTxn(txn), timeout_s=None)
             if isinstance(result, Committed):
                 return True
             await asyncio.sleep(tries * _PAUSE_S)

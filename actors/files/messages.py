@@ -6,8 +6,6 @@ from typing import ClassVar, Final
 
 import msgspec
 
-TAKE_SET_SCHEMA: Final = 11  # of the first nodes that know TakeSet and AskFileRoom
-
 
 class ReadChunks(msgspec.Struct, frozen=True):
     """Answered with ChunkData of about `most_bytes`, or fails if the first chunk isn't there.

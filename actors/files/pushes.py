@@ -28,7 +28,6 @@ from actors.folders.packing import Packed
 from actors.model import keys
 from actors.runtime import Clock
 
-JOIN_SCHEMA: Final = 8  # of the nodes that know JoinSets
 _CHECK_WAIT_S: Final = 3.0
 
 

@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta
 
-from actors.model.key_facts import Requires
 from actors.model.origin import Origin
-
-APP_SCHEMA: Final = 8
-VERSIONS_SCHEMA: Final = 9
 
 _Index = Annotated[int, Meta(ge=0)]
 
@@ -85,4 +81,4 @@ class AppCall(msgspec.Struct, frozen=True, array_like=True, gc=False):
     version: int = 0  # 0 until the spec has been filled in
     revision: int = 0  # of the app's record, which also changes with its token
     first_version: int = 0  # for which it was queued
-    expires_ms: Annotated[int, Requires(10)] = 0  # if the caller has chosen it
+    expires_ms: int = 0  # if the caller has chosen it

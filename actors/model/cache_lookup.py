@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
-
-LATE_LOOKUP_SCHEMA: Final = 8  # of a lookup in a job's record
 
 
 class CacheLookup(msgspec.Struct, frozen=True, array_like=True):

@@ -7,7 +7,6 @@ from typing import Final
 import msgspec
 
 SUSPENDED: Final = "suspended"  # the reason of an attempt that ended to wait for a call
-CHILDREN_SCHEMA: Final = 7  # from which the options and inputs of children are recorded
 
 
 class CallRecord(msgspec.Struct, frozen=True, array_like=True, gc=False):

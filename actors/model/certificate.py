@@ -10,7 +10,6 @@ import msgspec
 from actors.model.secret import SealKey
 
 RECOVERY_PROOF: Final = "jobd-recovery-proof-"  # begins a credential made with the recovery key
-LOCAL_SCHEMA: Final = 7  # of a request with local addresses
 
 
 def fingerprint_of(certificate: bytes) -> bytes:

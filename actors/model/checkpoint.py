@@ -2,16 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
 
 from actors.model.leftovers import LeftFiles
-
-CUSTODY_SCHEMA: Final = 7
-MOVES_SCHEMA: Final = 8
-PARTIAL_SCHEMA: Final = 9
-FOLDERS_SCHEMA: Final = 11
 
 TasksByNode = dict[str, tuple[int, ...]]  # the tasks are sorted
 

@@ -1,9 +1,9 @@
 """Serialize records as one schema version byte followed by a msgpack array.
 
 Fields are only appended, so an older node reads the fields it knows and a newer node fills in
-defaults. The schema byte is the version of the newest field that differs from its default, because
-a node that doesn't know that field would lose it when rewriting the record. No node writes a record
-above the cluster schema version (`actors/core/store/level.py`).
+defaults. The schema byte is `FLOOR`, or higher if the record uses a newer field, because a node
+that doesn't know that field would lose it when rewriting the record. No node writes a record above
+the cluster schema version (`actors/core/store/level.py`). Old values have lower bytes.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from actors.model.job_files import ArtifactRecord
 from actors.model.join_token import JoinToken
 from actors.model.keeping import Deletion, Keep, Uptime
 from actors.model.leader import Leader
-from actors.model.level import Level
+from actors.model.level import FLOOR, Level
 from actors.model.login import Login
 from actors.model.module import Module
 from actors.model.node import NodeRecord
@@ -41,7 +41,7 @@ from actors.model.pipeline import Definition, Pipeline
 from actors.model.pool import PoolLease
 from actors.model.provider import Provider
 from actors.model.receipt import Receipt
-from actors.model.record_needs import NEEDS
+from actors.model.record_needs import NEEDS, schema_of_spec
 from actors.model.registration import Registration
 from actors.model.restore import Restore
 from actors.model.retention import RetentionPolicy
@@ -50,7 +50,6 @@ from actors.model.schedule import Schedule
 from actors.model.secret import SealKey, Secret
 from actors.model.session import Session
 from actors.model.spec import JobSpec
-from actors.model.spec_needs import schema_of_spec
 from actors.model.token import RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import TriggerRecord
@@ -145,12 +144,7 @@ def encode(record: Any) -> bytes:
         record = without_added_keys(record)
         return _SCHEMA_BYTE[schema_of_spec(record)] + _ENCODER.encode(record)
     needs = _NEEDS.get(type(record))
-    return _SCHEMA_BYTE[1 if needs is None else needs(record)] + _ENCODER.encode(record)
-
-
-def stored_size(record: Any) -> int:
-    """Return the length of `encode(record)`, without the cost of finding its schema."""
-    return 1 + len(_ENCODER.encode(record))
+    return _SCHEMA_BYTE[FLOOR if needs is None else needs(record)] + _ENCODER.encode(record)
 
 
 def is_readable(value: bytes) -> bool:

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
 
 from actors.model.app import Version
 from actors.model.notice import StoredNotice
 from actors.model.usual_node import Saver
-
-IMPORTS_SCHEMA: Final = 10
 
 DeployState = Literal["checking", "storing", "done", "failed", "cancelled"]
 

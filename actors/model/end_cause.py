@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Final, Literal, NamedTuple
 
-END_CAUSE_SCHEMA: Final = 8
 CTRL_C_TEXT: Final = "interrupted"  # the reason with which every release of jobctl cancels a job
 
 EndCause = Literal[

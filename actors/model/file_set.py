@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
 
 Copies = Literal["none", "one", "majority"]
-TIMES_SCHEMA: Final = 9
 
 
 class FileSet(msgspec.Struct, frozen=True, array_like=True):

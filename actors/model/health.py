@@ -8,11 +8,6 @@ import msgspec
 
 from actors import limits
 
-HEALTH_SCHEMA: Final = 7
-SEPARATE_SCHEMA: Final = 8
-SEEN_SCHEMA: Final = 9
-SKIPPED_SCHEMA: Final = 11
-DAYS_SCHEMA: Final = 12  # failed days, and the end of each listed day
 SKIPPED: Final = "skipped"  # the finding and the news of scheduled times without a run
 UNPROCESSED: Final = "unprocessed"  # the finding and the news of records that a group has passed
 STARTED_OVER: Final = "started over"  # the finding and the news of a job that hasn't resumed

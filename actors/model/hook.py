@@ -62,7 +62,7 @@ class HookRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     spec: dict[str, Any] = {}  # as it was written
     alert: Alert | None = None  # an alert matches no events
     failed_events: FailedEvents | None = None
-    # The revision before the last edit. An older node resets it to 0, which means unknown.
+    # The revision before the last edit. 0 means unknown.
     defined_after: int = 0
     earlier: EarlierSource | None = None  # until `after` has passed it
 

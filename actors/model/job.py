@@ -25,13 +25,6 @@ CounterName = Literal["epoch", "step"]
 
 TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 OWNER: Final = "jobd.owner"  # the label that ties a job to its submitter
-STARTED_OVER_SCHEMA: Final = 12
-SUBMITTER_SCHEMA: Final = 11
-IGNORED_JSON_SCHEMA: Final = 10
-UNUSED_GPU_SCHEMA: Final = 9
-QUEUE_SCHEMA: Final = 7  # of the fields that change how a job waits
-FRESH_START_SCHEMA: Final = 8
-CALLERS_SCHEMA: Final = 8
 CALLERS: Final = 16
 
 

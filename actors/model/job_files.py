@@ -5,16 +5,14 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Iterable
-from typing import Annotated, Final
+from typing import Final
 
 import msgspec
 from msgspec.structs import astuple, replace
 
 from actors.model.build import BuildKeys
-from actors.model.key_facts import Requires
 
 # Stands for the cluster's retention, unless `keeps_a_week` says that a spec asked for this age.
-# That mark needs no new schema: while a node could drop it, the cluster's retention is a week.
 KEEP_MS: Final = 7 * 24 * 3600 * 1000
 CHANGES_SCHEMA: Final = 13
 _COMMIT: Final = re.compile("[0-9a-f]{40}")
@@ -39,10 +37,10 @@ class FileSource(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     url: str = ""
     sha256: str = ""  # of the file at `url`
     # a name; a job's spec also has the `set` that it had at acceptance
-    dataset: Annotated[str, Requires(6)] = ""
+    dataset: str = ""
     copy: bool = False  # the job gets a copy of the dataset that it may change
-    secret: Annotated[str, Requires(7, "secret_files")] = ""  # a name
-    git: Annotated[str, Requires(7)] = ""  # the URL of a repository
+    secret: str = ""  # a name
+    git: str = ""  # the URL of a repository
     ref: str = ""
 
     @property
@@ -87,7 +85,7 @@ class Upload(msgspec.Struct, frozen=True, array_like=True):
 
     path: str
     to: str
-    has_variables: Annotated[bool, Requires(10)] = False  # earlier releases take `to` literally
+    has_variables: bool = False  # or else `to` is literal, as in early releases
 
 
 class Changes(msgspec.Struct, frozen=True, array_like=True):
@@ -104,7 +102,7 @@ class Artifacts(msgspec.Struct, frozen=True, array_like=True):
     keep_ms: int = KEEP_MS
     uploads: tuple[Upload, ...] = ()  # each of their paths is also in `paths`
     keeps_a_week: bool = False
-    changes: Annotated[tuple[Changes, ...], Requires(CHANGES_SCHEMA)] = ()  # there may be none
+    changes: tuple[Changes, ...] = ()  # there may be none
 
     def cache_part(self) -> object:
         """Return what can affect a result. An unused `changes` leaves older cache keys valid."""
@@ -134,7 +132,7 @@ class ArtifactRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True)
     is_costly: bool = False  # read it with `name_and_cost`, because older records lack it
     name: str = ""  # of its job; older records have it only if they are costly
     is_output: bool = False  # the set has the task's large output, under `keys.stored_output`
-    away_ms: int = 0  # for how long nobody could fetch it before an evacuation; it needs no schema
+    away_ms: int = 0  # for how long nobody could fetch it before an evacuation
 
     @property
     def has_own_keep(self) -> bool:

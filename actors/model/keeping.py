@@ -6,10 +6,6 @@ from typing import Final, Literal
 
 import msgspec
 
-KEEPING_SCHEMA: Final = 9
-PROMISES_SCHEMA: Final = 10
-NEW_FILES_SCHEMA: Final = 11
-OUTPUTS_SCHEMA: Final = 11
 FOREVER_MS: Final = 1 << 62  # later than every deadline
 
 ResultKind = Literal["artifacts", "folder", "checkpoint", "logs", "output"]

@@ -1,23 +1,15 @@
-"""The facts that a key of a job spec declares in the annotation of its stored field.
+"""How a key of a job spec enters the cache key, as the annotation of its stored field declares.
 
-    setup: Annotated[str, Requires(7, "setup")] = ""
-
-The codec, pipeline definitions, the cache key and the launch all derive their rules from these.
+notify: Annotated[bool, UNCACHED] = False
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cache
 from typing import Any, Final, NamedTuple
 
-
-class Requires(NamedTuple):
-    """The schema version, and the capability of a pool's supervisor, that a set key needs."""
-
-    schema: int
-    capability: str = ""
-    when: Callable[[Any], bool] | None = None  # only for these values
-    job_type: str = ""  # only for jobs of this type
+import msgspec
 
 
 class CachePart(NamedTuple):
@@ -29,3 +21,26 @@ class CachePart(NamedTuple):
 
 # For fields that decide when a job runs or whether it succeeds, but not what it produces.
 UNCACHED: Final = CachePart("")
+
+
+class DeclaredKey(NamedTuple):
+    """A stored field's default, and its part in the cache key."""
+
+    default: object
+    cache: CachePart
+
+
+@cache
+def declared_keys(record: type[msgspec.Struct]) -> dict[str, DeclaredKey]:
+    """Return the facts of each field of a spec."""
+    declared = {}
+    for field in msgspec.structs.fields(record):
+        (part,) = getattr(field.type, "__metadata__", (CachePart(field.name),))
+        declared[field.name] = DeclaredKey(default_of(field), part)
+    return declared
+
+
+def default_of(field: msgspec.structs.FieldInfo) -> object:
+    """Return the value that a field has unless it is set."""
+    is_made = field.default_factory is not msgspec.NODEFAULT
+    return field.default_factory() if is_made else field.default

@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
 
 from actors.model.notice import StoredNotice
-
-LEFTOVERS_SCHEMA: Final = 8
-UNSAVED_SCHEMA: Final = 10
-CACHES_SCHEMA: Final = 12
 
 Place = Literal["folder", "checkpoint"]
 
@@ -25,7 +21,7 @@ class LeftFiles(msgspec.Struct, frozen=True, array_like=True, gc=False):
     files: int
     size_bytes: int
     until_ms: int
-    stays_longer: bool = False  # it needs no schema, since an older node wouldn't honor it
+    stays_longer: bool = False
 
 
 class Unsaved(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
-
-METRICS_SCHEMA: Final = 7
 
 # JSON has no such floats, and a record with a NaN wouldn't equal itself.
 MetricValue = float | Literal["NaN", "Infinity", "-Infinity"]

@@ -2,15 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
 
 from actors.model.gpu import Card
 from actors.model.resources import Resources
-
-SETTINGS_SCHEMA: Final = 8
-WINDOWS_DRIVE_SCHEMA: Final = 11
 
 
 class NodeProfile(msgspec.Struct, frozen=True, array_like=True):
@@ -55,10 +50,6 @@ class NodeRecord(msgspec.Struct, frozen=True, array_like=True):
 
     `drain` is the mode of a drain in progress, and `drain_by_ms` its deadline, or 0 if there is
     none. Jobs stay off the node's GPUs until `gpus_paused_until_ms`.
-
-    The fields from `version` to `last_change` need no schema version, since they matter while it is
-    still low. If an older node drops them in a rewrite, the node itself writes them again.
-    Neither does `wanted_ms`, whose loss only repeats an event early.
     """
 
     name: str

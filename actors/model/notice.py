@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple, TypeAlias
-
-NOTICES_SCHEMA: Final = 11
+from typing import NamedTuple, TypeAlias
 
 
 # This is no msgspec Struct, because jobctl starts more quickly without that library.

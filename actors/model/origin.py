@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
-
-ORIGIN_SCHEMA: Final = 9
 
 
 class Origin(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -132,8 +132,7 @@ class Definition(msgspec.Struct, frozen=True, array_like=True):
     chunks: int
     size_bytes: int
     is_packed: bool = False  # its chunks are compressed
-    has_newer_steps: bool = False  # how earlier releases said that `schema` is 5
+    has_newer_steps: bool = False  # unused, but stored by early releases
     needs_schema_6: bool = False  # likewise
-    # An older node may drop this field. That is harmless, because the level never falls.
     schema: int = 1  # the version that its steps need
     origin: Origin | None = None  # which the jobs of its steps get

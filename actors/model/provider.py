@@ -31,9 +31,3 @@ class Provider(msgspec.Struct, frozen=True, array_like=True):
     client_auth: ClientAuth | None = None  # None: the discovery document decides
     name_claim: str = ""
     trust_email: bool = False
-
-    @property
-    def schema(self) -> int:
-        """The schema that this record needs."""
-        is_adapted = self.client_auth or self.name_claim or self.trust_email
-        return 7 if is_adapted or self.request_scopes is not None else 6

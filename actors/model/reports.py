@@ -13,8 +13,6 @@ import msgspec
 from actors import limits
 from actors.model.gpu import CardState, GpuUse
 
-REPORT_SCHEMA: Final = 11  # of the first nodes that know these messages
-
 SlotPhase = Literal[
     "free",
     "cut_off",

@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
-
-RESTORE_SCHEMA: Final = 8
 
 
 class Restore(msgspec.Struct, frozen=True, array_like=True, tag="restore"):

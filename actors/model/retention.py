@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
-
-RAISED_SCHEMA: Final = 11
 
 
 class RetentionPolicy(msgspec.Struct, frozen=True, array_like=True, tag="retention"):

@@ -18,9 +18,6 @@ RunState = Literal[
 StepState = Literal["running", "waiting", "succeeded", "failed", "cancelled", "skipped", "omitted"]
 StepKind = Literal["job", "pipeline", "gate"]
 
-WARNINGS_SCHEMA: Final = 9
-RUN_WARNINGS_SCHEMA: Final = 10
-WAIT_SCHEMA: Final = 9
 RUN_SUCCEEDED: Final = frozenset(("succeeded", "succeeded_with_warnings"))
 RUN_TERMINAL: Final = RUN_SUCCEEDED | {"failed", "cancelled"}
 STEP_TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "skipped", "omitted"))

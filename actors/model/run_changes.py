@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
-
-RUN_CHANGES_SCHEMA: Final = 10
 
 
 class RunChanges(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

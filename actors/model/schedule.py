@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, Literal
+from typing import Any, Literal
 
 import msgspec
 
@@ -10,7 +10,6 @@ from actors import limits
 from actors.model.recurrence import Recurrence
 from actors.model.target import Target
 
-FILE_PAUSE_SCHEMA: Final = 10
 FireOutcome = Literal["fired", "missed", "skipped_overlap"]
 
 
@@ -62,7 +61,7 @@ class Schedule(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     queued: tuple[int, ...] = ()  # nominal times that wait for those to end
     recent: tuple[Fire, ...] = ()  # the last ones, oldest first
     backfills: tuple[Backfill, ...] = ()
-    # The revision before the last edit. An older node resets it to 0, which means unknown.
+    # The revision before the last edit. 0 means unknown.
     defined_after: int = 0
     is_paused_by_file: bool = False  # only by `paused: true` in an applied file, not by hand
 

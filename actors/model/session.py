@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
 
 from actors.model.node import NodeRecord
-
-FORMER_SCHEMA: Final = 7
 
 
 class Former(msgspec.Struct, frozen=True, array_like=True):

@@ -1,8 +1,8 @@
 """A job's normalized spec: durations in milliseconds, sizes in bytes and defaults filled in.
 
 The spec is written once, with the job. Only that of a queued call by name is replaced, by a deploy.
-Fields are only ever appended, because the spec is stored as an array. Each field's annotation has
-its facts (`key_facts.py`).
+Fields are only ever appended, because the spec is stored as an array. A field's annotation says
+how it enters the cache key (`key_facts.py`).
 """
 
 from __future__ import annotations
@@ -12,18 +12,17 @@ from typing import Annotated, Any, Final, Literal
 
 import msgspec
 
-from actors.model.app import APP_SCHEMA, AppCall
+from actors.model.app import AppCall
 from actors.model.build import BuildKeys
 from actors.model.cache import Cache
 from actors.model.cache_lookup import CacheLookup
 from actors.model.gpu import GpuRequest
 from actors.model.job_files import Artifacts, FileSource, start_files, without_origins
-from actors.model.key_facts import UNCACHED, CachePart, Requires
-from actors.model.notice import NOTICES_SCHEMA
-from actors.model.origin import ORIGIN_SCHEMA, Origin
+from actors.model.key_facts import UNCACHED, CachePart
+from actors.model.origin import Origin
 from actors.model.recurrence import Recurrence
 from actors.model.resources import Resources
-from actors.model.run_changes import RUN_CHANGES_SCHEMA, RunChanges
+from actors.model.run_changes import RunChanges
 from actors.model.topic import Batch
 from actors.model.trigger import (
     EventSource,
@@ -33,7 +32,7 @@ from actors.model.trigger import (
     TriggerRecord,
     WebhookSource,
 )
-from actors.model.workspace import WORKSPACE_SCHEMA, WorkspaceId
+from actors.model.workspace import WorkspaceId
 
 __all__ = [
     "KILL_GRACE_MS",
@@ -100,7 +99,7 @@ class Placement(msgspec.Struct, frozen=True, array_like=True, gc=False):
     labels: dict[str, str] = {}
     node: str | None = None
     spread: bool = False
-    pool: Annotated[str | None, Requires(5)] = None
+    pool: str | None = None
 
 
 def pool_executor(pool: str) -> str:
@@ -117,7 +116,7 @@ class Concurrency(msgspec.Struct, frozen=True, array_like=True, gc=False):
     key: str
     max: int
     on_limit: OnLimit = "queue"
-    per_ms: Annotated[int, Requires(6)] = 0
+    per_ms: int = 0
 
 
 class Limits(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -171,8 +170,8 @@ class Checkpoint(msgspec.Struct, frozen=True, array_like=True):
 
     path: str = "/checkpoint"
     wait_ms: int = 600_000
-    folder: Annotated[bool, Requires(8), Requires(8, "folder", job_type="container")] = False
-    copy_every_ms: Annotated[int, Requires(8)] = 0  # 0: the default of the job's place
+    folder: bool = False
+    copy_every_ms: int = 0  # 0: the default of the job's place
 
 
 def _uncommented(schema: dict[str, Any]) -> dict[str, Any]:
@@ -183,7 +182,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     """What a job is and how it is to be run."""
 
     name: str
-    type: Annotated[str, Requires(5, when=lambda name: name in ("python", "wasm"))]
+    type: str
     # command
     argv: Annotated[tuple[str, ...], CachePart("command")] = ()
     cwd: str | None = None
@@ -228,57 +227,49 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     idempotency_key: Annotated[str | None, UNCACHED] = None
     idempotency_ttl_ms: Annotated[int, UNCACHED] = 86_400_000
     # environment, from secrets: variable -> the secret's name
-    secrets: Annotated[dict[str, str], Requires(1, "secrets")] = {}
+    secrets: dict[str, str] = {}
     # of an input larger than a record: content of its own
-    input_digest: Annotated[str, Requires(2), CachePart("input")] = ""
-    gpu: Annotated[
-        GpuRequest | None, Requires(3, "gpu"), CachePart("number of GPUs", attrgetter("count"))
-    ] = None
-    checkpoint: Annotated[Checkpoint | None, Requires(3, "checkpoint"), UNCACHED] = None
+    input_digest: Annotated[str, CachePart("input")] = ""
+    gpu: Annotated[GpuRequest | None, CachePart("number of GPUs", attrgetter("count"))] = None
+    checkpoint: Annotated[Checkpoint | None, UNCACHED] = None
     # of a stored module, as it was when the job was accepted, or of a Python function's code
-    module_digest: Annotated[str, Requires(3), CachePart("stored module")] = ""
+    module_digest: Annotated[str, CachePart("stored module")] = ""
     # the YAML text that it was read from, if that is kept
-    source: Annotated[str, Requires(3), UNCACHED] = ""
+    source: Annotated[str, UNCACHED] = ""
     # of a stream trigger's job: the records that are its input
-    batch: Annotated[Batch | None, Requires(4), UNCACHED] = None
+    batch: Annotated[Batch | None, UNCACHED] = None
     files: Annotated[
         tuple[FileSource, ...],
-        Requires(5),
-        Requires(5, "files", job_type="container"),
-        Requires(5, job_type="js"),
         CachePart("files", without_origins),
     ] = ()
     artifacts: Annotated[
         Artifacts | None,
-        Requires(5),
-        Requires(5, "files", job_type="container"),
-        Requires(10, when=attrgetter("has_absolute_paths")),
         CachePart("artifacts", Artifacts.cache_part),
     ] = None
     # of a job that a request to a server has started
-    server: Annotated[ServerJob | None, Requires(6), UNCACHED] = None
+    server: Annotated[ServerJob | None, UNCACHED] = None
     # its command waits for a client, and runs as a shell
-    interactive: Annotated[bool, Requires(6), UNCACHED] = False
-    cache: Annotated[Cache | None, Requires(6), CachePart("version", attrgetter("version"))] = None
+    interactive: Annotated[bool, UNCACHED] = False
+    cache: Annotated[Cache | None, CachePart("version", attrgetter("version"))] = None
     # added when a job with `cache` is accepted
-    cache_lookup: Annotated[CacheLookup | None, Requires(6), UNCACHED] = None
+    cache_lookup: Annotated[CacheLookup | None, UNCACHED] = None
     # its calls are recorded, and it is suspended while it waits for them
-    durable: Annotated[bool, Requires(6)] = False
-    output_format: Annotated[Literal["json", "text"] | None, Requires(7, "text_output")] = None
-    preempt: Annotated[bool, Requires(7), UNCACHED] = False
-    warn_after_ms: Annotated[int, Requires(7), UNCACHED] = 0
-    notify: Annotated[bool, Requires(7), UNCACHED] = False
-    poll: Annotated[Poll | None, Requires(7), UNCACHED] = None
-    description: Annotated[str, Requires(7), UNCACHED] = ""
-    app_call: Annotated[AppCall | None, Requires(APP_SCHEMA), UNCACHED] = None
-    isolated: Annotated[bool, Requires(8)] = False
+    durable: bool = False
+    output_format: Literal["json", "text"] | None = None
+    preempt: Annotated[bool, UNCACHED] = False
+    warn_after_ms: Annotated[int, UNCACHED] = 0
+    notify: Annotated[bool, UNCACHED] = False
+    poll: Annotated[Poll | None, UNCACHED] = None
+    description: Annotated[str, UNCACHED] = ""
+    app_call: Annotated[AppCall | None, UNCACHED] = None
+    isolated: bool = False
     # added by the node from a header, so that no digest of a request includes it
-    origin: Annotated[Origin | None, Requires(ORIGIN_SCHEMA), UNCACHED] = None
+    origin: Annotated[Origin | None, UNCACHED] = None
     # added by the node to a job that a person or a schedule has started from a definition
-    changes: Annotated[RunChanges | None, Requires(RUN_CHANGES_SCHEMA), UNCACHED] = None
+    changes: Annotated[RunChanges | None, UNCACHED] = None
     # the codes of the notices that clients don't show
-    ignore: Annotated[tuple[str, ...], Requires(NOTICES_SCHEMA), UNCACHED] = ()
-    workspace: Annotated[WorkspaceId | None, Requires(WORKSPACE_SCHEMA), UNCACHED] = None
+    ignore: Annotated[tuple[str, ...], UNCACHED] = ()
+    workspace: Annotated[WorkspaceId | None, UNCACHED] = None
     # those codes of `ignore` that are never stored, because `added_keys.py` has added them
     added: Annotated[tuple[str, ...], UNCACHED] = ()
 

@@ -14,7 +14,6 @@ from actors.model.ids import NAME_RE
 
 SCOPES: Final = ("read", "run", "write", "admin")
 JOB_SCOPES: Final = ("read", "run", "write")  # the most that a job gets: never `admin`
-REVOKED_SCHEMA: Final = 8
 GrantKind = Literal["app", "job", "pipeline", "trigger"]
 GRANT_RE: Final = re.compile(f"(app|job|pipeline|trigger)/{NAME_RE.pattern}")
 

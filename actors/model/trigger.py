@@ -17,11 +17,7 @@ from actors.model.health import FailedEvents
 from actors.model.target import Target
 from actors.model.topic import Start
 
-KEEP_SCHEMA: Final = 8
-INHERITED_DATE_SCHEMA: Final = 9
 WEBHOOK_EVENT: Final = "jobd:webhook:received"  # a request to the webhook of a step
-MANUAL_SCHEMA: Final = 9  # manual triggers, and paused triggers for events and webhooks
-EDIT_SCHEMA: Final = 12  # earlier filters
 
 
 class EventSource(msgspec.Struct, frozen=True, array_like=True):
@@ -76,20 +72,13 @@ class ServeSource(msgspec.Struct, frozen=True, array_like=True):
     start_timeout_ms: int = 1_800_000
     yield_after_ms: int = 10_000
     # How long it keeps its room from a job that it interrupted. It is 0 if the spec has a
-    # `yield_after`, and None if the server was applied before `KEEP_SCHEMA`.
+    # `yield_after`, and None if an early release has stored the server.
     keep_ms: int | None = None
 
     @property
     def warm_ms(self) -> int:
         """The time without work after which the server gives way to a job that it interrupted."""
         return max(self.yield_after_ms, min(self.keep_ms or 0, self.idle_ms))
-
-    @property
-    def schema(self) -> int:
-        """The schema version that these settings need."""
-        if self.keep_ms is not None:
-            return KEEP_SCHEMA
-        return 6 if self.yield_after_ms == ServeSource().yield_after_ms else 7
 
 
 class ServerJob(msgspec.Struct, frozen=True, array_like=True):
@@ -115,7 +104,6 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     last: str = ""  # id of what it started last
     last_ms: int = 0
     spec: dict[str, Any] = {}  # as it was written
-    # A node of an earlier version that writes the record loses these: only people read them.
     refusal: str = ""  # why it refused last
     refused_ms: int = 0
     stream: StreamSource | None = None
@@ -128,7 +116,7 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     paused_after: int = 0
     resumed_after: int = 0
     skipped: int = 0
-    # The revision before the last edit. An older node resets it to 0, which means unknown.
+    # The revision before the last edit. 0 means unknown.
     defined_after: int = 0
     earlier: EarlierSource | None = None  # until `after` has passed it
 
@@ -136,11 +124,6 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     def is_manual(self) -> bool:
         """Whether only people start the trigger's jobs."""
         return bool(self.target) and not (self.events or self.webhook or self.stream or self.serve)
-
-    @property
-    def is_newer(self) -> bool:
-        """Whether nodes before `MANUAL_SCHEMA` would misread the record."""
-        return self.is_manual or (self.paused and not (self.stream or self.serve))
 
     def skips(self, revision: int) -> bool:
         """Return whether an event of this revision happened during the trigger's pause."""

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
 
-UNPROCESSED_SCHEMA: Final = 11
 LostKind = Literal["unread", "dead_letter", "skipped"]
 
 

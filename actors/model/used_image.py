@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
-
-USED_IMAGE_SCHEMA: Final = 10
 
 
 class UsedImage(msgspec.Struct, frozen=True, array_like=True, gc=False):

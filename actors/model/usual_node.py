@@ -9,7 +9,6 @@ import msgspec
 from actors.model.health import HealthFinding
 
 USUAL_SCHEMA: Final = 10
-CONSUMER_SCHEMA: Final = 11  # an older node would delete the record of a consumer
 SAVING_SCHEMA: Final = 11  # an older node would let a command without a sign run anywhere
 HOLDING_SCHEMA: Final = 12  # an older node would let other job types and calls run anywhere
 

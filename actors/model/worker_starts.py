@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
-
-WORKER_STARTS_SCHEMA: Final = 10
 
 
 class Starts(msgspec.Struct, frozen=True, array_like=True):

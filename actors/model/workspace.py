@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
-
-WORKSPACE_SCHEMA: Final = 11
 
 
 class WorkspaceId(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -29,4 +25,4 @@ class Workspace(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     is_isolated: bool = False
     size_bytes: int = 0  # after the latest attempt
     deleting: tuple[str, ...] | None = None  # once deleted: the nodes that may still have a copy
-    removed_node: str = ""  # the name of a removed `node`; only for people, so it needs no schema
+    removed_node: str = ""  # the name of a removed `node`, only for people

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Literal
 
 import msgspec
-
-COMPARISON_SCHEMA: Final = 12
 
 There = Literal["missing", "sent", "written"]
 

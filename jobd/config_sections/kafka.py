@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
 
 from actors import limits
@@ -11,8 +9,6 @@ from actors.errors import ConfigError
 from jobd.config_sections.cluster import check_address
 from jobd.config_sections.http import is_reachable
 from jobd.discovery import is_loopback
-
-KAFKA_SCHEMA: Final = 5  # the cluster schema version from which the listener serves clients
 
 
 class KafkaSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

@@ -31,9 +31,6 @@ def recovery(subject: Subject) -> Iterator[Finding]:
 
 
 def _judge_workers(facts: Recoverability) -> Finding:
-    if not facts.has_settings:
-        message = "a restore would lose the voter's settings, because some nodes are too old"
-        return warning("recovery", message, "Upgrade every node to 0.5.0 or later.")
     complete = (name for name, risk in facts.workers.items() if not (risk or facts.missed[name]))
     if names := " or ".join(complete):
         message = f"with your recovery key, the cluster can be restored from {names}"

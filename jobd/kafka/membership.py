@@ -17,7 +17,6 @@ from contextlib import suppress
 from typing import Final
 
 from actors import limits
-from actors.core.store.level import level_of
 from actors.core.topic.groups import groups_named
 from actors.core.topic.members import Reason
 from actors.core.topic.seats import Seated, is_overdue, seats_of
@@ -48,7 +47,6 @@ _UNSEATED: Final = 0  # the generation of a client none of whose topics exists
 _HANDOVER_S: Final = 5.0  # longer than the interval of other members' heartbeats, by default
 _NAME_CHARS: Final = 64  # that are stored of a client's name and of its strategy
 _ASKS_FOR_ID: Final = 4  # from this version on, a new member first asks for its id
-_REJOIN_SCHEMA: Final = 6  # older nodes would drop a seat's rebalance timeout
 _CODES: Final[dict[type[JobdError], Code]] = {
     Forbidden: Code.GROUP_AUTHORIZATION_FAILED,
     NotFound: Code.UNKNOWN_MEMBER_ID,
@@ -164,7 +162,7 @@ async def _seat(
         client=(session.header.client_id or "")[:_NAME_CHARS],
         host=session.remote,
         protocol=request.protocols[0].name[:_NAME_CHARS],
-        rejoin_ms=_rejoin_ms(request) if level_of(view) >= _REJOIN_SCHEMA else 0,
+        rejoin_ms=_rejoin_ms(request),
     )
     reading = {each.name: set(each.partitions) for each in subscription.owned}
     awaited = before[0].seat.missing if before else session.missing.get((name, id_), ())

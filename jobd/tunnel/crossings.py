@@ -19,14 +19,12 @@ from actors import addresses, limits
 from actors.core.cluster.peers import Peers
 from actors.core.security.authority import find_authority, public_addresses_by_node
 from actors.core.shares import Holders
-from actors.core.store.level import level_of
 from actors.core.store.view import View
-from actors.core.tunnel import TUNNEL_LEVEL, Meeting, Place, Target, Ticket
+from actors.core.tunnel import Meeting, Place, Target, Ticket
 from actors.errors import (
     ActorDied,
     ActorUnavailable,
     AskTimeout,
-    Conflict,
     DeadLetter,
     JobdError,
     NodeUnreachable,
@@ -70,11 +68,6 @@ class Crossings:
         self, node: str, attempt: str, fence: int, target: Target, holders: Holders
     ) -> AsyncIterator[Leg]:
         """Give a leg whose other side, at `node`, connects to the target. Raises JobdError."""
-        if level_of(self._view) < TUNNEL_LEVEL:
-            raise Conflict(
-                "the job runs on another node, and some nodes run an older version without tunnels",
-                remedy="Upgrade every node; `jobctl node list` shows their versions.",
-            )
         search = self._search(node, attempt, fence, target, holders)
         async with self._turns[node].enter(search) as leg:
             yield leg

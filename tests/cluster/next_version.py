@@ -34,7 +34,8 @@ def agreed_version("""
         f"\nSCHEMA: Final = {SCHEMA}": f"\nSCHEMA: Final = {SCHEMA + 1}",
     },
     "actors/model/record_needs.py": {
-        " Job: _of_job,": f" Job: lambda job: {SCHEMA + 1} if job.labels else _of_job(job),",
+        "import FLOOR\n": "import FLOOR\nfrom actors.model.job import Job\n",
+        "]]] = {": f"]]] = {{Job: lambda job: {SCHEMA + 1} if job.labels else FLOOR,",
     },
 }
 

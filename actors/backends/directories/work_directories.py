@@ -123,11 +123,11 @@ class WorkDirectories:
         """Return the path of a directory that has been retired."""
         return self._root / (directory_name(attempt) + FINISHED)
 
-    def checkpoint(self, folder: str, may_roll_back: bool = False) -> Path:
-        """Return a job folder's checkpoint. A node that `may_roll_back` uses the old layout."""
+    def checkpoint(self, folder: str) -> Path:
+        """Return a job folder's checkpoint. Early releases kept it outside the folder."""
         job_id, task, _ = keys.attempt_parts(folder)
         new, old = self.path(folder) / "checkpoint", self._old_checkpoints / job_id / str(task)
-        return old if os.path.lexists(old) or (may_roll_back and not new.exists()) else new
+        return old if os.path.lexists(old) else new
 
     @refusing(_WHAT)
     def names(self, folder: str) -> set[str]:

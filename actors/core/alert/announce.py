@@ -77,9 +77,7 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
                 notices.append(_notice(view, subject, health, last := news))
             if last is not None:
                 announced[subject][destination] = last
-            remarks = (
-                _remarks(view, hook, destination, subject, health, news, now_ms) if has_room else {}
-            )
+            remarks = _remarks(view, hook, destination, subject, health, news) if has_room else {}
             notices += remarks.values()
             if MOVED in remarks or destination in health.told_of_move:
                 told_of_move[subject] += (destination,)
@@ -147,7 +145,6 @@ def _remarks(
     subject: str,
     health: HealthRecord,
     news: Announced | None,
-    now_ms: int,
 ) -> dict[str, Notice]:
     """Return the notices of a move, skipped days and records that a destination lacks, by news."""
     findings = {}
@@ -156,9 +153,7 @@ def _remarks(
         findings[MOVED] = health.move
     if health.skipped is None or destination not in health.skipped.told:
         recovers = news is not None and news.news == "recovered"
-        findings[SKIPPED] = skipped_news(
-            view, hook, subject, health, recovers=recovers, now_ms=now_ms
-        )
+        findings[SKIPPED] = skipped_news(view, hook, subject, health, recovers=recovers)
     told_ms = max(health.told_of_records.get(destination, 0), hook.created_ms - 1)
     has_new_records = health.records is not None and health.records.at_ms > told_ms
     if has_new_records and _takes_failures(view, *destination.split("/")):

@@ -28,7 +28,7 @@ from actors import limits
 from actors.core.health.assess import FAILURES, schedule_of
 from actors.core.health.losses import LOSSES
 from actors.core.health.setup import SETUP_PROBLEMS
-from actors.core.health.skipped_days import backfill_advice, skipped_days
+from actors.core.health.skipped_days import backfill_advice
 from actors.core.health.subjects import pause_revision
 from actors.core.store.view import View
 from actors.model import keys
@@ -84,16 +84,13 @@ def news_for(
 
 
 def skipped_news(
-    view: View, hook: HookRecord, subject: str, health: HealthRecord, *, recovers: bool, now_ms: int
+    view: View, hook: HookRecord, subject: str, health: HealthRecord, *, recovers: bool
 ) -> HealthFinding | None:
-    """Return a schedule's skipped days, once they are final. An older node can't note who knows."""
+    """Return a schedule's skipped days, once they are final."""
     is_final = health.problem is None or health.problem.state == "missed"
     is_due = is_final and health.skipped is not None and health.skipped.noted_ms >= hook.created_ms
     schedule = schedule_of(view, subject) if is_due or recovers else None
-    if schedule is None:
-        return None
-    days = health.skipped or skipped_days(view, keys.last(subject), schedule, health, now_ms)
-    if days is None or not days.times:
+    if schedule is None or (days := health.skipped) is None or not days.times:
         return None
     return HealthFinding(
         SKIPPED, days.noted_ms, backfill_advice(keys.last(subject), schedule, days)

@@ -13,19 +13,18 @@ from actors.core.cluster.node_names import name_of
 from actors.core.job.display.started_over import started_over_notice
 from actors.core.job.work import load, put
 from actors.core.metrics.course import Setback
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import STARTED_OVER, HealthFinding
-from actors.model.job import STARTED_OVER_SCHEMA, StartedOver
+from actors.model.job import StartedOver
 
 
 def earlier_attempts(view: View, attempt: str) -> dict[str, str]:
     """Return the attempts before a running attempt with their nodes, if it can get the notice."""
     job_id, task, n = keys.attempt_parts(attempt)
     work = load(view, job_id, task)
-    if work is None or view.get(attempt) is None or level_of(view) < STARTED_OVER_SCHEMA:
+    if work is None or view.get(attempt) is None:
         return {}
     if work.job.started_over or work.spec.durable:  # a replay prints its earlier lines again
         return {}

@@ -17,14 +17,12 @@ from actors.core.health.unprocessed import is_left_to_group, source_of
 from actors.core.job.display.display_name import display_name
 from actors.core.job.origin.starter import first_cause, starter_of
 from actors.core.python.map_progress import map_of
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthFinding, HealthRecord, shortened
 from actors.model.job import Job
 from actors.model.run import Run
 from actors.model.spec import JobSpec
-from actors.model.unprocessed import UNPROCESSED_SCHEMA
 
 
 class _Failure(NamedTuple):
@@ -140,10 +138,9 @@ class PastFailures:
         return tuple((subject, display_name(work), call) for call in calls)
 
     def _is_left_to_group(self, failure: _Failure) -> bool:
-        """A group's unprocessed records stand for its failed batches. Older nodes note no skips."""
-        source = source_of(self._view, failure.subject) if failure.input else None
-        if source is None or level_of(self._view) < UNPROCESSED_SCHEMA:
-            return source is not None and source.on_failure != "skip"
+        """A group's unprocessed records stand for its failed batches."""
+        if not failure.input or source_of(self._view, failure.subject) is None:
+            return False
         if (entry := self._view.get(keys.health(failure.subject))) is None:
             return True
         health = entry.record

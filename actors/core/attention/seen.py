@@ -6,12 +6,11 @@ A finished job's own record never changes, so one record has the ids of the late
 from __future__ import annotations
 
 from actors import limits
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.health import SEEN_SCHEMA, SeenJobs
+from actors.model.health import SeenJobs
 
 
 def is_seen(view: View, key: str) -> bool:
@@ -21,8 +20,8 @@ def is_seen(view: View, key: str) -> bool:
 
 
 def mark_seen(view: View, key: str, now_ms: int) -> Txn | None:
-    """Return the transaction that marks work, or None if it is marked or a node is too old."""
-    if level_of(view) < SEEN_SCHEMA or is_seen(view, key):
+    """Return the transaction that marks work, or None if it is marked."""
+    if is_seen(view, key):
         return None
     entry = view.get(keys.SEEN_JOBS)
     ids = (*(entry.record.ids if entry else ()), keys.last(key))[-limits.ATTENTION_JOBS :]

@@ -18,7 +18,6 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.dag.graph import Graph, graph_of
 from actors.core.dag.step_files import sets_of
-from actors.core.dag.step_schema import schema_of_pipeline
 from actors.core.files.references import drop
 from actors.core.records import content
 from actors.core.store.txn import Check, Op, Txn, at
@@ -34,6 +33,7 @@ from actors.model.added_keys import (
 from actors.model.codec import encode
 from actors.model.origin import Origin
 from actors.model.pipeline import Definition, PipelineSpec
+from actors.model.record_needs import schema_of_pipeline
 from actors.model.run import Run
 
 _CACHED: Final = 128

@@ -38,7 +38,7 @@ def end_run(draft: Draft) -> None:
         values = draft.values(state)
         try:
             outputs = _outputs(draft, values)
-            run = with_warnings(draft.view, run, gaps_in_text(values))
+            run = with_warnings(run, gaps_in_text(values))
             run, held = keep_outputs(
                 draft.view, draft.run_id, msgspec.structs.replace(run, outputs=outputs)
             )

@@ -12,12 +12,10 @@ from actors.core.dag.template import Ref
 from actors.core.dag.values import Values
 from actors.core.job.notice_groups import storable
 from actors.core.spec.problems import shown
-from actors.core.store.level import level_of
-from actors.core.store.view import View
 from actors.core.text.stored_notices import message_of, stored_notice
 from actors.model.notice import Notice, StoredNotice
 from actors.model.pipeline import StepSpec
-from actors.model.run import RUN_WARNINGS_SCHEMA, Run
+from actors.model.run import Run
 
 _LISTED: Final = 4
 
@@ -41,19 +39,17 @@ def gaps_in_text(values: Values) -> Iterator[Notice]:
         yield Notice("missing_value", f"{ref} is {state}, so it adds nothing to {shown(template)}")
 
 
-def with_warnings(view: View, run: Run, warnings: Iterable[Notice]) -> Run:
-    """Add warnings to a run, if the cluster can store them."""
-    if level_of(view) < RUN_WARNINGS_SCHEMA:
-        return run
-    return replace(run, warnings=bounded(view, (*run.warnings, *warnings)))
+def with_warnings(run: Run, warnings: Iterable[Notice]) -> Run:
+    """Add warnings to a run."""
+    return replace(run, warnings=bounded((*run.warnings, *warnings)))
 
 
-def bounded(view: View, warnings: Iterable[StoredNotice]) -> tuple[StoredNotice, ...]:
+def bounded(warnings: Iterable[StoredNotice]) -> tuple[StoredNotice, ...]:
     """Return the first few different warnings, as a record can hold them.
 
     The first warning of each code stays, because the spec may ignore the other codes.
     """
-    different = list({message_of(each): each for each in storable(view, warnings)}.values())
+    different = list({message_of(each): each for each in storable(warnings)}.values())
     if len(different) <= _LISTED:
         return tuple(different)
     firsts = {stored_notice(each).code: each for each in reversed(different)}.values()

@@ -15,13 +15,12 @@ from actors.core.dag.missing_values import prefixed
 from actors.core.dag.stored_steps import stored_steps
 from actors.core.job.display.notices import job_notices, with_remedy
 from actors.core.job.notice_groups import by_code, ignoring, listed, within
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.text.stored_notices import stored_notice
 from actors.model import keys
 from actors.model.added_keys import own_codes
 from actors.model.codec import encode
-from actors.model.notice import NOTICES_SCHEMA, NoticeGroup, StoredNotice
+from actors.model.notice import NoticeGroup, StoredNotice
 from actors.model.run import Run, Step
 
 
@@ -48,9 +47,7 @@ def run_notices(view: View, run_id: str, run: Run, steps: Mapping[str, Step]) ->
 
 
 def with_notices(view: View, run_id: str, run: Run, steps: Mapping[str, Step]) -> Run:
-    """Put the notices of a run that has just finished into its record, if they can be stored."""
-    if level_of(view) < NOTICES_SCHEMA:
-        return run
+    """Put the notices of a run that has just finished into its record, if they fit."""
     noticed = replace(run, notices=tuple(run_notices(view, run_id, run, steps)))
     if noticed.notices and len(encode(noticed)) > limits.VALUE_BYTES:
         return run

@@ -45,7 +45,7 @@ def _by_job(view: View, step: Step, now_ms: int) -> Step | None:
     state: StepState = job.state if job.state in ("succeeded", "cancelled") else "failed"
     detail = failure_text(job) if state == "failed" else job.detail
     if warning := output_notice(view, step.job, job):
-        step = replace(step, warnings=bounded(view, (*step.warnings, warning)))
+        step = replace(step, warnings=bounded((*step.warnings, warning)))
     return _finish(step, state, now_ms, job.reason, detail)
 
 
@@ -59,7 +59,7 @@ def _by_run(view: View, step: Step, now_ms: int) -> Step | None:
     warned = run.state == "succeeded_with_warnings"
     state: StepState = run.state if run.state in ("failed", "cancelled") else "succeeded"
     warnings = (*step.warnings, *_warnings_in(view, step.run, run))
-    step = replace(step, warnings=bounded(view, warnings))
+    step = replace(step, warnings=bounded(warnings))
     return _finish(step, state, now_ms, run.reason, run.detail, warned=warned)
 
 
@@ -124,7 +124,7 @@ def end_of_map(draft: Draft, name: str, step: Step, *, stopped: bool) -> Step | 
         of_item = (
             prefixed(f"item {index}", each) for each in warnings if each not in step.warnings
         )
-        step = replace(step, warnings=bounded(draft.view, (*step.warnings, *of_item)))
+        step = replace(step, warnings=bounded((*step.warnings, *of_item)))
     if stopped and state == "failed":
         state = "cancelled"
     warned = state == "succeeded" and census.warned > 0

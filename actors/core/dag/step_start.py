@@ -50,14 +50,14 @@ from actors.core.python.own_keys import NO_GROUP, is_group_input
 from actors.core.records.content import value_of
 from actors.core.spec.job import job_from_mapping
 from actors.core.spec.problems import shown
-from actors.core.store.level import level_of, too_new
+from actors.core.store.level import too_new
 from actors.core.upgrade.earlier import place_stored
 from actors.errors import Busy, Conflict, InvalidInput, InvalidSpec, NotFound, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.notice import Notice
 from actors.model.pipeline import StepSpec
-from actors.model.run import WARNINGS_SCHEMA, Run, Step
+from actors.model.run import Run, Step
 from actors.model.spec import JobSpec
 
 
@@ -91,15 +91,11 @@ def start_step(draft: Draft, node: Node) -> None:
         state = first_step("skip", "skipped")
         why = brief(f"if: {node.spec.condition}" + (f" ({seen})" if seen else ""))
         step = Step(state=state, since_ms=now_ms, reason="if", detail=why)
-    _put(draft, name, _warned(draft, step, (*warnings, *gaps_in_text(values))))
+    _put(draft, name, _warned(step, (*warnings, *gaps_in_text(values))))
 
 
-def _warned(draft: Draft, step: Step, warnings: Iterable[Notice]) -> Step:
-    """Add warnings to a step, if the cluster can store them."""
-    kept = bounded(draft.view, (*step.warnings, *warnings))
-    if kept == step.warnings or level_of(draft.view) < WARNINGS_SCHEMA:
-        return step
-    return msgspec.structs.replace(step, warnings=kept)
+def _warned(step: Step, warnings: Iterable[Notice]) -> Step:
+    return msgspec.structs.replace(step, warnings=bounded((*step.warnings, *warnings)))
 
 
 def continue_step(draft: Draft, spec: StepSpec, waiting: Step) -> None:
@@ -111,7 +107,7 @@ def continue_step(draft: Draft, spec: StepSpec, waiting: Step) -> None:
             step = _begin_work(draft, spec, values)
         except _Unstartable as error:
             step = _failed(draft, error)
-    step = _warned(draft, _with_history(step, waiting), gaps_in_text(values))
+    step = _warned(_with_history(step, waiting), gaps_in_text(values))
     before = msgspec.structs.replace(step, state="waiting")
     _put(draft, spec.name, move_step(before, "trigger", step.state, now_ms=draft.now_ms))
 
@@ -250,7 +246,7 @@ def grow(draft: Draft, name: str) -> None:
                 member = earlier or _work(draft, spec, values)
         except _Unstartable as error:
             member = _failed(draft, error)
-        draft.put_step(name, _warned(draft, member, gaps_in_text(values)), index)
+        draft.put_step(name, _warned(member, gaps_in_text(values)), index)
 
 
 # -- retries of sub-runs
@@ -430,7 +426,7 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
         raise _Unstartable("files", _first_problems(error)) from None
     except NotFound as error:
         raise _Unstartable("files", error.message) from None
-    if refusal := too_new(draft.view, accepted):  # a template, or an older release, has hidden this
+    if refusal := too_new(draft.view, accepted):  # a template has hidden this
         raise _Unstartable("spec", refusal.message)
     draft.begin(accepted)
     state = first_step("start", "running")
@@ -513,7 +509,7 @@ def _sub_run(
             caller=run.caller,
             trace=run_span(draft.run_id, run.trace).traceparent,
             resumes=resumes,
-            repeats=repeats if level_of(draft.view) >= 7 else "",
+            repeats=repeats,
             timeout_ms=timeout_ms,
             of=(draft.run_id, spec.name),
             no_cache=run.no_cache or _is_repeated(run, spec.name),

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import msgspec
 
-from actors.core.job.stopping.end_causes import storable
 from actors.core.job.work import brief
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
@@ -45,7 +44,7 @@ def stop(
     entry = view.get(key)
     if entry is None or (entry.record.stop_ms and not again):
         return None
-    asked = asked_to_stop(entry.record, reason, now_ms, storable(view, cause))
+    asked = asked_to_stop(entry.record, reason, now_ms, cause)
     if asked is None:
         return None
     return Txn((at(key, entry.revision),), ((key, encode(asked)),), now_ms=now_ms)

@@ -28,13 +28,12 @@ from actors.core.dag.missing_values import prefixed, with_warnings
 from actors.core.dag.path import text_of_path
 from actors.core.dag.run_datasets import keep_datasets
 from actors.core.dag.states import first_run
-from actors.core.job.origin.run_date import DATE_SCHEMA, date_of, inherited_date
+from actors.core.job.origin.run_date import date_of, inherited_date
 from actors.core.python.own_keys import hidden_from_schema
 from actors.core.records import buckets
 from actors.core.spec.date_formats import date_warnings
 from actors.core.spec.json_schema import value_problems
 from actors.core.spec.problems import format_path, shown
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, absent, at, with_checks
 from actors.core.store.view import View
 from actors.core.text.spelling import did_you_mean
@@ -144,11 +143,10 @@ def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
     if reference is None or plan is None:
         return NotBegun("pipeline", f"the definition of {run.pipeline} no longer exists")
     check, op = reference
-    if level_of(view) >= DATE_SCHEMA:
-        run = replace(run, date=run.date or inherited_date(view, run) or date_of(view, run))
+    run = replace(run, date=run.date or inherited_date(view, run) or date_of(view, run))
     dates = date_warnings(plan.spec.inputs, run.inputs)
     placed = (prefixed(f"inputs{text_of_path(path)}", notice) for path, notice in dates)
-    run = with_warnings(view, run, placed)
+    run = with_warnings(run, placed)
     run, named = keep_datasets(view, run_id, run, plan)
     try:
         run, held = keep_inputs(view, run_id, run)

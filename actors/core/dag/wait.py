@@ -193,7 +193,7 @@ def skip_lost_events(view: View, key: str, floor: Place, now_ms: int) -> Txn | N
 
 def _skip(view: View, key: str, upto: Place, warning: Notice, now_ms: int) -> Txn:
     entry, step_key, step = _records(view, key)
-    warned = replace(step.record, warnings=bounded(view, (warning, *step.record.warnings)))
+    warned = replace(step.record, warnings=bounded((warning, *step.record.warnings)))
     moved = replace(entry.record, after=upto, paused=False)  # the step's revision was the end
     ops = ((key, encode(moved)), (step_key, encode(warned)))
     return Txn((at(key, entry.revision), at(step_key, step.revision)), ops, now_ms=now_ms)

@@ -48,7 +48,7 @@ def put_pipeline(writing: Writing, read: ReadPipeline) -> Txn:
             f"{each.path}: {each.notice.line}" for each in read.warnings if not each.is_ignored
         ),
     )
-    record = with_source(view, record, request.text)
+    record = with_source(record, request.text)
     webhooks = define_step_webhooks(
         view, spec.name, read.webhooks, principal=request.principal, now_ms=now_ms
     )

@@ -13,14 +13,12 @@ from actors.core.job.files.file_sets import put_template
 from actors.core.schedule import define_schedule
 from actors.core.security.expired_tokens import has_ended
 from actors.core.spec.trigger_document import TriggerSpec
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View
 from actors.core.trigger.definition import define_trigger
 from actors.model import keys
 from actors.model.added_keys import with_added_keys
 from actors.model.recurrence import Recurrence
-from actors.model.schedule import FILE_PAUSE_SCHEMA
 from actors.model.spec import JobSpec, Trigger
 from actors.model.target import Target
 from actors.model.trigger import TriggerRecord
@@ -58,8 +56,6 @@ def put_schedule(
 ) -> Txn:
     """Return the change that stores the schedule of a job or a pipeline."""
     view, request = writing.view, writing.request
-    # An older node wouldn't record that somebody has also paused the schedule by hand.
-    is_from_file = isinstance(request.owner, Files) and level_of(view) >= FILE_PAUSE_SCHEMA
     parts = define_schedule(
         view,
         request.name,
@@ -68,7 +64,7 @@ def put_schedule(
         now_ms=writing.now_ms,
         principal=request.principal,
         takes_over=takes_over,
-        is_from_file=is_from_file,
+        is_from_file=isinstance(request.owner, Files),
         inherits_pause=writing.inherits_pause,
     )
     return Txn(*parts)

@@ -10,7 +10,6 @@ from msgspec.structs import replace
 from actors.core.job.apps.deployed import written_spec
 from actors.core.job.notice_groups import storable
 from actors.core.spec.ignored_codes import ignored_codes
-from actors.core.store.view import View
 from actors.model.app import AppCode
 from actors.model.deploy import Deploy
 from actors.model.notice import Notice, NoticeGroup, StoredNotice
@@ -30,11 +29,11 @@ def judged(code: AppCode, notice: Notice, function: str = "") -> NoticeGroup:
     return NoticeGroup(notice, is_ignored=is_ignored)
 
 
-def warned(view: View, deploy: Deploy, found: Iterable[NoticeGroup]) -> Deploy:
+def warned(deploy: Deploy, found: Iterable[NoticeGroup]) -> Deploy:
     """Return a deploy that also has these notices. An ignored notice displaces no other."""
     found = list(found)
-    heeded = storable(view, (group.first for group in found if not group.is_ignored))
-    ignored = storable(view, (group.first for group in found if group.is_ignored))
+    heeded = storable(group.first for group in found if not group.is_ignored)
+    ignored = storable(group.first for group in found if group.is_ignored)
     return replace(
         deploy,
         warnings=_latest(*deploy.warnings, *heeded),

@@ -22,7 +22,6 @@ from actors import limits
 from actors.core.deploy import definitions
 from actors.core.deploy.contents import checked_functions
 from actors.core.deploy.imports import (
-    ImportReport,
     missing_everywhere,
     missing_in_functions,
     report_in,
@@ -40,12 +39,11 @@ from actors.core.placement import NodeRoom
 from actors.core.python.app_check import check_of, unchecked_version, warnings_in
 from actors.core.python.variables import DEPLOYER_PYTHON
 from actors.core.spec.job import template_from_mapping
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import JobdError
 from actors.model import keys
-from actors.model.deploy import IMPORTS_SCHEMA, Check, Deploy
+from actors.model.deploy import Check, Deploy
 from actors.model.job import TERMINAL
 from actors.model.notice import Notice
 
@@ -87,7 +85,7 @@ def advance(
         except JobdError as error:
             deploy = _failed(deploy, error.message)
     if deploy.state == "checking" and not deploy.checks:
-        app = with_current(view, app, replace(deploy.version, deployed_ms=now_ms))
+        app = with_current(app, replace(deploy.version, deployed_ms=now_ms))
         deploy = _warned(view, deploy, missing_everywhere(deploy))
         deploy = replace(deploy, missing_imports=(), found_imports=())
         deploy = replace(deploy, version=app.versions[0], state="storing")
@@ -146,8 +144,7 @@ def _next_check(view: View, deploy: Deploy) -> tuple[Check, str] | None:
 def _accept(view: View, name: str, deploy: Deploy, check: Check, node: str, now_ms: int) -> Txn:
     code = code_of(view, deploy.version)
     written = written_spec(code, check.function, check.index)
-    can_look_up_imports = level_of(view) >= IMPORTS_SCHEMA  # older nodes lack that code
-    functions = checked_functions(code, check) if can_look_up_imports else []
+    functions = checked_functions(code, check)
     own = {"idempotent": True, "timeout": f"{limits.APP_CHECK_S}s"}
     spec = template_from_mapping(
         check_of(name, written, deploy.trial, deploy.python, functions) | own, is_stored=True
@@ -162,16 +159,16 @@ def _with_findings(view: View, deploy: Deploy, work: Work) -> Deploy:
     output = output_of(view, work.job_id, 0)
     value = msgspec.json.decode(output.json) if output is not None and output.json else None
     warnings = warnings_in(value, work.spec.environment.get(DEPLOYER_PYTHON, ""))
-    report = report_in(value) if level_of(view) >= IMPORTS_SCHEMA else ImportReport()
+    report = report_in(value)
     code = code_of(view, deploy.version)
     missing = [judged(code, notice, name) for name, notice in missing_in_functions(report)]
-    return warned(view, _warned(view, with_report(deploy, report), *warnings), missing)
+    return warned(_warned(view, with_report(deploy, report), *warnings), missing)
 
 
 def _warned(view: View, deploy: Deploy, *notices: Notice | None) -> Deploy:
     """Add warnings about the whole app."""
     found = (judged(code_of(view, deploy.version), notice) for notice in notices if notice)
-    return warned(view, deploy, found)
+    return warned(deploy, found)
 
 
 def _failed(deploy: Deploy, cause: str) -> Deploy:

@@ -24,11 +24,10 @@ from actors.core.job.apps.deployed import unchecked_deploy
 from actors.core.job.work import put
 from actors.core.records.content import Change, release
 from actors.core.store.extension import ViewAfter
-from actors.core.store.level import level_of
 from actors.core.store.txn import Op, Txn, as_read, merged
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.app import VERSIONS_SCHEMA, App, Version
+from actors.model.app import App, Version
 from actors.model.deploy import Deploy
 
 
@@ -45,7 +44,7 @@ def last_number(view: View, name: str) -> int:
     return max(app.version, app.last_number, deployed) if app else deployed
 
 
-def with_current(view: View, app: App | None, version: Version) -> App:
+def with_current(app: App | None, version: Version) -> App:
     """Return an app with this version as its current one. A copy replaces its original."""
     if app is not None and app.digest == version.digest:
         return replace(
@@ -54,7 +53,7 @@ def with_current(view: View, app: App | None, version: Version) -> App:
             is_checked=version.is_checked or app.is_checked,
             origin=version.origin or app.origin,
         )
-    earlier = app.versions if app is not None and level_of(view) >= VERSIONS_SCHEMA else ()
+    earlier = app.versions if app is not None else ()
     others = (e for e in earlier if not (version.restores and e.digest == version.digest))
     kept = tuple(others)[: limits.APP_VERSIONS - 1]
     undone = tuple(e.version for e in kept if app and e.version in app.undone)

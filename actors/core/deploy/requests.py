@@ -60,7 +60,7 @@ def put_app(
     """
     version, held = _new_version(view, name, contents, principal, now_ms)
     old = stored_app(view, name)
-    app = with_current(view, old, replace(version, is_checked=is_checked))
+    app = with_current(old, replace(version, is_checked=is_checked))
     if app == old and view.get(keys.deploy(name)) is None:
         return None
     return write(view, name, app, None, now_ms, held)
@@ -99,7 +99,7 @@ def begin_deploy(
         prune=wishes.prune,
         saver=wishes.saver,
     )
-    deploy = warned(view, deploy, [*contents.warnings, *unshared_workers(view, contents.functions)])
+    deploy = warned(deploy, [*contents.warnings, *unshared_workers(view, contents.functions)])
     return write(view, name, app, deploy, now_ms, held)
 
 
@@ -136,7 +136,7 @@ def roll_back(
     later = (each.version for each in old.versions if each.version > kept.version)
     if kept.version not in old.undone:
         old = replace(old, undone=(*later, *old.undone))
-    app, warnings = with_current(view, old, again), []
+    app, warnings = with_current(old, again), []
     if dropped := unchecked_deploy(view, name):
         text = f"the unchecked version {dropped.version.version} was discarded"
         warnings.append(Notice("discarded_deploy", text, "deploy it again if you need it"))
@@ -151,7 +151,7 @@ def roll_back(
         undoes=old.digest,
         saver=saver,
     )
-    deploy = warned(view, deploy, (judged(contents.code, notice) for notice in warnings))
+    deploy = warned(deploy, (judged(contents.code, notice) for notice in warnings))
     return write(view, name, app, deploy, now_ms)
 
 

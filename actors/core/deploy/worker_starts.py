@@ -7,12 +7,11 @@ from typing import Final
 
 from actors.core.job.work import put
 from actors.core.python.app_name import APP
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, as_read, exists
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.spec import JobSpec
-from actors.model.worker_starts import WORKER_STARTS_SCHEMA, Starts, WorkerStarts
+from actors.model.worker_starts import Starts, WorkerStarts
 
 # Together, these bounds keep the record within the size of a value.
 _FUNCTIONS: Final = 50
@@ -44,7 +43,7 @@ def added_up(counts: Iterable[Starts]) -> tuple[Starts, ...]:
 
 def count_starts(view: View, app: str, new: Iterable[Starts], now_ms: int) -> Txn | None:
     """Return the transaction that adds to an app's counts, or None if it can't have any."""
-    if view.get(keys.app(app)) is None or level_of(view) < WORKER_STARTS_SCHEMA:
+    if view.get(keys.app(app)) is None:
         return None
     key = keys.worker_starts(app)
     record = WorkerStarts(added_up((*starts_of(view, app), *new)))

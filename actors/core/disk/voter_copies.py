@@ -22,8 +22,6 @@ from typing import ClassVar, Final, Protocol
 
 import msgspec
 
-COPIES_LEVEL: Final = 5  # of the cluster; older nodes don't know these messages
-RUNNING_LOG_LEVEL: Final = 9
 RUNNING_LOG: Final = "running"  # the `digest` of a running attempt's log
 
 Position = tuple[int, int]  # the number of a part, and an offset in it

@@ -20,13 +20,13 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.cluster.lacked_sets import is_member
 from actors.core.records.content import Change
-from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Op, Txn, at, exists
 from actors.core.store.view import View
+from actors.core.upgrade.gate import is_open
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.file_set import TIMES_SCHEMA, FileSet, FileTimes
+from actors.model.file_set import FileSet, FileTimes
 
 
 def no_such_set(digest: str) -> NotFound:
@@ -133,7 +133,7 @@ def times_of(view: View, digest: str) -> bytes | None:
     """Return a set's encoded times. They are empty if it has none, and None if it can't get any."""
     if (entry := view.get(keys.file_times(digest))) is not None:
         return entry.record.data
-    has_room = level_of(view) >= TIMES_SCHEMA and view.count("filetimes") < limits.FILE_TIMES
+    has_room = is_open(view) and view.count("filetimes") < limits.FILE_TIMES
     return b"" if has_room else None
 
 
@@ -191,6 +191,6 @@ def expire(view: View, digest: str, now_ms: int, *, is_early: bool = False) -> T
     elif not entry.record.idle_since_ms:
         value = encode(replace(entry.record, idle_since_ms=now_ms))
     ops: list[Op] = [(key, value)]
-    if value is None and level_of(view) >= TIMES_SCHEMA:  # this view may not show them yet
+    if value is None:  # this view may not show them yet
         ops.append((keys.file_times(digest), None))
     return Txn((at(key, entry.revision),), tuple(ops), now_ms=now_ms)

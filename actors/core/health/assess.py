@@ -13,13 +13,12 @@ Rules:
 - Separate failures (`origin.py`) are also listed and counted, and no success takes them back. Work
   with its own input neither repairs nor replaces the failure of a schedule's regular run.
 - A stream trigger's news is what its group has left unprocessed (`unprocessed.py`). Its failed
-  batches are news only if they keep coming and the group has counted nothing, or can't count yet.
+  batches are news only if they keep coming and the group has counted nothing.
 - A hook has a problem while it is disabled.
 - An app needn't be deployed, so its health exists only for `HEALTH_APP_S` after a call has failed
   or moved. A call's delay is no problem of its app, unless the call is stuck behind waiting jobs. A
   deploy that fails after a wait counts like a call.
-- Older nodes don't know that hooks and apps have health. What failed before the last of them was
-  upgraded is no news.
+- Early releases kept no health of hooks and apps, so what failed before an upgrade is no news.
 - A definition has a problem while a name in it leads nowhere, or its cursor is in the future. Times
   in the future don't keep results from counting.
 """
@@ -44,15 +43,10 @@ from actors.core.health.unprocessed import is_left_to_group, records_finding
 from actors.core.health.work_index import SubjectWork
 from actors.core.placement import NodeRoom
 from actors.core.recurrence.times import due_ms
-from actors.core.store.level import level_of
 from actors.core.store.view import View
-from actors.core.trigger.failed_events import refusal_finding
 from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from actors.model.health import (
-    DAYS_SCHEMA,
-    SEPARATE_SCHEMA,
-    SKIPPED_SCHEMA,
     HealthFinding,
     HealthRecord,
     SeparateFailure,
@@ -63,7 +57,6 @@ from actors.model.job import Job
 from actors.model.run import Run
 from actors.model.schedule import Schedule
 from actors.model.trigger import TriggerRecord
-from actors.model.unprocessed import UNPROCESSED_SCHEMA
 
 FAILURES: Final = frozenset(("failed", "expired", "missed", "skipped"))
 _NEW_SUBJECTS: Final = (keys.HOOKS, keys.APPS)
@@ -77,9 +70,6 @@ def assess(
     view: View, rooms: Sequence[NodeRoom], subject: str, work: SubjectWork, now_ms: int
 ) -> HealthRecord | None:
     """Return a subject's health, or None if there is nothing to record."""
-    is_older = level_of(view) < SEPARATE_SCHEMA
-    if is_older and subject.startswith(_NEW_SUBJECTS):
-        return None
     if subject.startswith(keys.APPS):
         return _assess_app(view, rooms, subject, work, now_ms)
     defined, stored = view.get(subject), view.get(keys.health(subject))
@@ -92,7 +82,7 @@ def assess(
         health = stored.record
     health, results = _new_results(view, subject, health, work, now_ms)
     after_ms, schedule = health.unstarted_ms, schedule_of(view, subject)
-    unstarted = list(_last_refusals(work, after_ms)) if is_older else []
+    unstarted: list[HealthFinding] = []
     if schedule is not None:
         unstarted += _unstarted(view, rooms, keys.last(subject), schedule, work, after_ms)
     if unstarted:
@@ -100,7 +90,7 @@ def assess(
     health, events = _new_failed_events(health, work)
     if others := [(each, REGULAR) for each in unstarted] + events:
         results = sorted(results + others, key=lambda result: result[0].at_ms)
-    if is_watched or is_older:
+    if is_watched:
         results = [(each, REGULAR) for each, _ in results]
     health = _counted(health, results, is_scheduled=schedule is not None)
     if is_watched or (
@@ -137,15 +127,10 @@ def _with_days(
     results: Iterable[_Result],
     now_ms: int,
 ) -> HealthRecord:
-    """Update a schedule's skipped and failed days, as far as all nodes can read them."""
+    """Update a schedule's skipped and failed days."""
     finished = {key: entry.record for key, entry in work.finished.items()}
-    if level_of(view) >= SKIPPED_SCHEMA:
-        started = (*work.open.values(), *finished.values())
-        health = replace(
-            health, skipped=skipped_days(view, name, schedule, health, now_ms, started)
-        )
-    if level_of(view) < DAYS_SCHEMA:
-        return health
+    started = (*work.open.values(), *finished.values())
+    health = replace(health, skipped=skipped_days(view, name, schedule, health, now_ms, started))
     ran = [
         (found, origin, finished[found.work]) for found, origin in results if found.work in finished
     ]
@@ -201,10 +186,7 @@ def _new_results(
     level = view.get(keys.LEVEL)
     is_first = subject.startswith(_NEW_SUBJECTS) and not health.separate_count
     upgraded = level.revision if level and is_first else 0
-    counts_records = level_of(view) >= UNPROCESSED_SCHEMA
-    are_batches_quiet = counts_records and is_left_to_group(
-        view, subject, health.failures + 1, health.success_ms
-    )
+    are_batches_quiet = is_left_to_group(view, subject, health.failures + 1, health.success_ms)
     results: list[_Result] = []
     recent, counted = list(health.recent), health.counted
     for key, entry in work.finished.items():
@@ -276,17 +258,6 @@ def schedule_of(view: View, subject: str) -> Schedule | None:
     key = keys.schedule(keys.last(subject))
     entry = view.get(key)
     return entry.record if entry is not None and subject_of(view, key) == subject else None
-
-
-def _last_refusals(work: SubjectWork, after_ms: int) -> Iterator[HealthFinding]:
-    """Yield each trigger's last refusal after a time, which is all that older nodes store."""
-    for each in work.starters.values():
-        if (
-            isinstance(each, TriggerRecord)
-            and each.refused_ms > after_ms
-            and (finding := refusal_finding(each.refusal, each.refused_ms))
-        ):
-            yield finding
 
 
 def _new_failed_events(

@@ -5,7 +5,6 @@ Rules:
 - A day is skipped if its run was missed, if the overlap policy skipped it, or if the run expired or
   was cancelled for the next one. A pause, an edit and a repeated idempotency key are your choice.
 - A day is made up for once a backfill or a retry has started its run, which has its own result.
-- While the cluster has an older node, they can't be stored, and come from the recent runs alone.
 """
 
 from __future__ import annotations
@@ -24,10 +23,9 @@ from actors.core.health.days import (
     still_listed,
 )
 from actors.core.recurrence.times import latest
-from actors.core.store.level import level_of
 from actors.core.store.view import Entry, View
 from actors.model import keys
-from actors.model.health import DAYS_SCHEMA, SKIPPED_SCHEMA, HealthRecord, SkippedDays
+from actors.model.health import HealthRecord, SkippedDays
 from actors.model.job import Job
 from actors.model.run import Run
 from actors.model.schedule import Fire, Schedule
@@ -54,7 +52,7 @@ def skipped_days(
     listed = still_listed(ends, health, days.noted_ms, now_ms)
     if not listed:
         return SkippedDays(counted=days.counted)
-    return replace(days, times=tuple(listed), ends=listed if level_of(view) >= DAYS_SCHEMA else {})
+    return replace(days, times=tuple(listed), ends=listed)
 
 
 def backfill_advice(name: str, schedule: Schedule, days: SkippedDays) -> str:
@@ -84,8 +82,7 @@ def _with_new_skips(
     times = {time_ms for _, fire in new for time_ms in _times_of(name, schedule, fire)}
     kept = sorted(times.union(days.times))[-limits.SKIPPED_DAYS :]
     counted = max(place for place, _ in new)
-    is_stored = level_of(view) >= SKIPPED_SCHEMA
-    return SkippedDays(tuple(kept), counted, now_ms if is_stored else counted[0], ends=days.ends)
+    return SkippedDays(tuple(kept), counted, now_ms, ends=days.ends)
 
 
 def _skipped_at(view: View, fire: Fire) -> int:

@@ -218,7 +218,7 @@ def _record_without_sign(
 
     That of a cluster has no node, and keeps the work free while a restored cluster has one node.
     """
-    if any(is_command(view, part) for part in parts_of(view, subject)):
+    if any(is_command(part) for part in parts_of(view, subject)):
         if usual := _record_of_commands(view, subject, health):
             return usual
     elif level_of(view) < HOLDING_SCHEMA or not _may_stay(view, subject):

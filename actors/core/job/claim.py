@@ -44,12 +44,11 @@ from actors.core.job.waiting import permits
 from actors.core.job.work import Work, is_queued, load, put
 from actors.core.records.content import combined
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.store.level import level_of
 from actors.core.store.txn import Op, Txn, absent, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.gpu import GpuGrant
-from actors.model.job import QUEUE_SCHEMA, Attempt, FreshStart, Job, Task
+from actors.model.job import Attempt, FreshStart, Job, Task
 from actors.model.spec import JobSpec
 
 
@@ -101,7 +100,6 @@ def claim(
     port = 0 if work.spec.server is None else work.spec.server.source.port or free_port()
     taken = permits.take(view, work.spec, attempt)
     owned = tuple([key for key, permit in taken.items() if not permit.per_ms])
-    can_set_timeout = can_set_timeout and level_of(view) >= QUEUE_SCHEMA
     held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port, can_set_timeout)
     fresh = fresh_start(view, work, node, n)
     if work.job.workspace:

@@ -15,7 +15,7 @@ Rules:
   If a signal kills its process, its job continues as after the loss of its node.
 - An attempt that its pool lost before its start counts neither as a failure nor as a requeue. The
   job's summaries bound the number of such attempts in a row.
-- A requeued job keeps its place in the queue, once the cluster can store that place.
+- A requeued job keeps its place in the queue.
 """
 
 from __future__ import annotations
@@ -44,10 +44,10 @@ from actors.core.job.files.copies import at_success
 from actors.core.job.files.leftovers import with_leftovers
 from actors.core.job.files.moves import Move, awaited_by
 from actors.core.job.notice_groups import shortened
-from actors.core.job.output import keep_output, storable_output
+from actors.core.job.output import keep_output
 from actors.core.job.states import ATTEMPT, move
 from actors.core.job.stopping.displace import displacer
-from actors.core.job.stopping.end_causes import sentence, storable
+from actors.core.job.stopping.end_causes import sentence
 from actors.core.job.stopping.stop_reasons import (
     EVICTED,
     SERVER_IDLE,
@@ -64,24 +64,22 @@ from actors.core.metrics.series import continued
 from actors.core.python.durable import REPLAY
 from actors.core.records.content import Change, combined
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.model import keys
 from actors.model.cache import CACHED
 from actors.model.call import SUSPENDED, ChildInputs
-from actors.model.checkpoint import PARTIAL_SCHEMA
 from actors.model.end_cause import EndCause
 from actors.model.event import EventDraft
-from actors.model.job import QUEUE_SCHEMA, TERMINAL, Attempt, Job, Outcome, Output, Summary, Task
+from actors.model.job import TERMINAL, Attempt, Job, Outcome, Output, Summary, Task
 from actors.model.job_files import ArtifactRecord
 from actors.model.keys import Key
 from actors.model.leftovers import Leftovers
-from actors.model.metric import METRICS_SCHEMA, Metric
-from actors.model.notice import NOTICES_SCHEMA, Notice
+from actors.model.metric import Metric
+from actors.model.notice import Notice
 from actors.model.spec import JobSpec
-from actors.model.used_image import USED_IMAGE_SCHEMA, UsedImage
+from actors.model.used_image import UsedImage
 
 _OUTCOMES = frozenset(row.target for row in ATTEMPT if row.source == "running")
 _UNSTARTED_PAUSE_MS: Final = 1000  # it doubles, because a machine may reject work for a while
@@ -321,7 +319,7 @@ def _end(
     if entry is None:
         return None
     assert ending.outcome in _OUTCOMES, f"an attempt does not end {ending.outcome}"
-    ending = _storable(view, ending)
+    ending = _storable(ending)
     job_id, index, n = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
     assert work is not None, "an attempt has its job and spec"
@@ -339,13 +337,13 @@ def _end(
     else:
         delay_ms = ending.retry_after_ms
         record = after_attempt(work, summary, now_ms=now_ms, rand=rand, delay_ms=delay_ms)
-    record = _with_metrics(view, work, _with_awaited_call(record, ending), ending)
+    record = _with_metrics(work, _with_awaited_call(record, ending), ending)
     if ending.left is not None:
-        record = with_leftovers(view, work.spec, record, ending.left)
+        record = with_leftovers(work.spec, record, ending.left)
     inputs = child_inputs.added_to(work.job)
     if work.spec.durable and isinstance(record, Job) and record.state in TERMINAL:
         record, inputs = _with_children(view, job_id, record)
-    if record.state == "pending" and level_of(view) >= QUEUE_SCHEMA:
+    if record.state == "pending":
         record = _requeued(view, work, record, ending)
     if JOB_TYPES[work.spec.type].calls_api:
         ops.append((keys.receipt(attempt_key), None))
@@ -378,15 +376,10 @@ def _of_success(view: View, work: Work, ending: Ending, node: str) -> Change:
     return combined(learned, at_success(view, work, has_artifacts=ending.artifacts is not None))
 
 
-def _storable(view: View, ending: Ending) -> Ending:
-    output = storable_output(view, ending.output)
+def _storable(ending: Ending) -> Ending:
     if ending.notices:
-        ending = replace(ending, notices=_storable_notices(view, ending.notices))
-    return replace(ending, reason=brief(ending.reason), detail=brief(ending.detail), output=output)
-
-
-def _storable_notices(view: View, notices: tuple[Notice, ...]) -> tuple[Notice, ...]:
-    return tuple(map(shortened, notices)) if level_of(view) >= NOTICES_SCHEMA else ()
+        ending = replace(ending, notices=tuple(map(shortened, ending.notices)))
+    return replace(ending, reason=brief(ending.reason), detail=brief(ending.detail))
 
 
 def _with_awaited_call(record: Job | Task, ending: Ending) -> Job | Task:
@@ -397,8 +390,8 @@ def _with_awaited_call(record: Job | Task, ending: Ending) -> Job | Task:
     return record
 
 
-def _with_metrics(view: View, work: Work, record: Job | Task, ending: Ending) -> Job | Task:
-    if not ending.metrics or level_of(view) < METRICS_SCHEMA:
+def _with_metrics(work: Work, record: Job | Task, ending: Ending) -> Job | Task:
+    if not ending.metrics:
         return record
     is_anew = work.job.has_started_over(work.task_index, work.record.n)
     return replace(record, metrics=continued(record.metrics, ending.metrics, is_anew=is_anew))
@@ -416,18 +409,18 @@ def _with_children(view: View, job_id: str, job: Job) -> tuple[Job | Task, Child
     """Add its children's inputs, and the warnings about them, to a finished durable function."""
     of_calls = child_inputs.collect(view, job_id)
     inputs = child_inputs.merged((of_calls, child_inputs.added_to(job)))
-    if job.parent and child_inputs.are_stored(view):
+    if job.parent:
         job = replace(job, child_inputs=inputs)
     if job.state != "succeeded":
         return job, inputs
     found = calls.abandonment_notice(view, job_id), child_inputs.mixture_notice(of_calls)
-    return _warned(view, job, tuple(filter(None, found))), inputs
+    return _warned(job, tuple(filter(None, found))), inputs
 
 
-def _warned(view: View, job: Job, notices: tuple[Notice, ...]) -> Job | Task:
+def _warned(job: Job, notices: tuple[Notice, ...]) -> Job | Task:
     """Add notices to a job's last attempt."""
     *earlier, newest = job.last
-    newest = replace(newest, notices=(*newest.notices, *_storable_notices(view, notices)))
+    newest = replace(newest, notices=(*newest.notices, *map(shortened, notices)))
     return replace(job, last=(*earlier, newest))
 
 
@@ -475,7 +468,6 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
     started_ms = attempt.started_ms
     if ending.ran_ms is not None:  # the process may have started long after the claim
         started_ms = max(started_ms, now_ms - ending.ran_ms)
-    cause = storable(view, ending.cause)
     return Summary(
         n=n,
         outcome=ending.outcome,
@@ -488,10 +480,10 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
         detail=detail,
         cpu_ms=ending.cpu_ms,
         max_rss_bytes=ending.max_rss_bytes,
-        cause=cause,
-        percent=ending.percent if cause else 0,
-        lacks_state=ending.lacks_state and level_of(view) >= PARTIAL_SCHEMA,
-        image=ending.used_image if level_of(view) >= USED_IMAGE_SCHEMA else None,
+        cause=ending.cause,
+        percent=ending.percent if ending.cause else 0,
+        lacks_state=ending.lacks_state,
+        image=ending.used_image,
         notices=ending.notices,
     )
 

@@ -9,20 +9,14 @@ from datetime import UTC, datetime
 from itertools import islice
 from typing import Final
 
-from msgspec.structs import replace
-
 from actors import limits
 from actors.core.cluster.node_names import name_of
 from actors.core.job.work import load_job, put
-from actors.core.store.level import level_of
 from actors.core.store.txn import Op, Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.event import EventDraft
 from actors.model.keeping import (
-    KEEPING_SCHEMA,
-    NEW_FILES_SCHEMA,
-    PROMISES_SCHEMA,
     Deletion,
     Reason,
     ResultKind,
@@ -51,12 +45,8 @@ def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
     """Return the transaction to commit before a costly result is deleted.
 
     It emits an event, and leaves a `Deletion` from which later requests explain the loss.
-    The job's record may be gone. While the cluster has older nodes, there is only the event.
+    The job's record may be gone.
     """
-    if level_of(view) < PROMISES_SCHEMA:
-        deletion = replace(deletion, was_promised=False)
-    if level_of(view) < NEW_FILES_SCHEMA:
-        deletion = replace(deletion, is_for_new_files=False)
     key = keys.deletion(job_id, deletion.kind)
     ops: list[Op] = [put(key, deletion)]
     if view.get(key) is None and (excess := view.count("deleted") + 1 - limits.DELETIONS) > 0:
@@ -69,9 +59,8 @@ def record_deletion(view: View, job_id: str, deletion: Deletion) -> Txn:
         event = work.event("result_deleted", **data)
     else:
         event = EventDraft("jobd:job:result_deleted", keys.job(job_id), {"job": job_id, **data})
-    stored = tuple(ops) if level_of(view) >= KEEPING_SCHEMA else ()
     # If a user keeps the job at the same time, this check makes one of the two conflict.
-    return Txn((as_read(view, keys.keep(job_id)),), stored, (event,), deletion.at_ms)
+    return Txn((as_read(view, keys.keep(job_id)),), tuple(ops), (event,), deletion.at_ms)
 
 
 def _reason_text(deletion: Deletion) -> str:

@@ -6,10 +6,7 @@ from collections.abc import Collection, Iterable
 
 from actors import limits
 from actors.core.job.work import brief
-from actors.core.store.level import level_of
-from actors.core.store.view import View
-from actors.core.text.stored_notices import message_of
-from actors.model.notice import NOTICES_SCHEMA, Notice, NoticeGroup, StoredNotice
+from actors.model.notice import Notice, NoticeGroup, StoredNotice
 
 
 def by_code(groups: Iterable[NoticeGroup]) -> list[NoticeGroup]:
@@ -42,10 +39,8 @@ def listed(groups: Iterable[NoticeGroup]) -> list[NoticeGroup]:
     return sorted(groups, key=lambda group: group.is_ignored)[: limits.NOTICES]
 
 
-def storable(view: View, notices: Iterable[StoredNotice]) -> tuple[StoredNotice, ...]:
-    """Return notices in the form and the size that the cluster can store."""
-    if level_of(view) < NOTICES_SCHEMA:
-        return tuple(brief(message_of(notice)) for notice in notices)
+def storable(notices: Iterable[StoredNotice]) -> tuple[StoredNotice, ...]:
+    """Return notices whose texts fit into a record."""
     return tuple(brief(each) if isinstance(each, str) else shortened(each) for each in notices)
 
 

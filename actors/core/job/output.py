@@ -14,11 +14,10 @@ import msgspec
 
 from actors import limits
 from actors.core.records import content
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.errors import Busy, TooLarge
 from actors.model import keys
-from actors.model.job import IGNORED_JSON_SCHEMA, Job, Output
+from actors.model.job import Job, Output
 from actors.model.notice import Notice
 
 
@@ -27,17 +26,10 @@ def keep_output(view: View, key: str, data: bytes) -> content.Change:
 
     Nothing where it can't be: then it is a file only. The end of an attempt is never refused.
     """
-    if data and content.is_known(view):
+    if data:
         with suppress(Busy, TooLarge):
             return content.hold(view, key, "the output", data, is_under_way=True)[1]
     return content.Change()
-
-
-def storable_output(view: View, output: Output | None) -> Output | None:
-    """Return an output without the field that the cluster's older nodes can't store."""
-    if output is None or not output.ignores_json or level_of(view) >= IGNORED_JSON_SCHEMA:
-        return output
-    return msgspec.structs.replace(output, ignores_json=False)
 
 
 def output_notice(view: View, job_id: str, job: Job) -> Notice | None:

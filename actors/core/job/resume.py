@@ -158,7 +158,7 @@ def _check_fit(view: View, old: Work, spec: JobSpec, node: str) -> None:
             "each task has its own checkpoint, so a resume can't change the number of tasks",
             remedy=f"set `tasks: {old.spec.tasks}`",
         )
-    why = why_immovable(view, old.spec) or why_immovable(view, spec)
+    why = why_immovable(old.spec) or why_immovable(spec)
     if why and spec.placement.node not in (None, node, name):
         raise Conflict(
             f"{where}, and can't move to node {spec.placement.node}, because {why}",

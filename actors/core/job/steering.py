@@ -121,7 +121,7 @@ def _check_movable(view: View, work: Work, spec: JobSpec) -> None:
     if work.spec.server is not None:
         remedy = "change the server's spec, and apply it"
         raise Conflict(f"job {work.job_id} belongs to a server", remedy=remedy)
-    if has_begun(work) and (why := why_immovable(view, work.spec)):
+    if has_begun(work) and (why := why_immovable(work.spec)):
         remedy = "cancel it, and submit it anew to start from scratch"
         raise InvalidInput(f"job {work.job_id} can't move, because {why}", remedy=remedy)
     # A task's claim doesn't write the job, so only a hold keeps a fan-out from gaining attempts.

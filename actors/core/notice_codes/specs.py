@@ -58,7 +58,6 @@ CODES: Final[dict[str, str]] = {
     "no_alerts": "A spec has `notify`, but the cluster has no alert that could deliver a message.",
     "no_fitting_node": "No node or pool can run this job, so it will wait until you add one.",
     "old_input": "A retry with `--latest` keeps an input that differs from the definition's.",
-    "older_nodes": "Some nodes have a release that doesn't follow a part of your project.",
     "outdated_spec": "A retry has the old job's spec, although its definition has changed since.",
     "partial_copy": (
         "A job resumes from a copy of its checkpoint that was taken while a file was being written."

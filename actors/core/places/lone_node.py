@@ -11,15 +11,14 @@ from actors.core.cluster.node_names import name_of
 from actors.core.job.usual_node.nodes import current_node, sole_node, usual_of
 from actors.core.job.usual_node.ties import app_key_of
 from actors.core.places.parts import covered_parts, fits_on, parts_of, template_of
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.usual_node import HOLDING_SCHEMA, UsualNode
+from actors.model.usual_node import UsualNode
 
 
 def lone_record(view: View) -> UsualNode | None:
     """Return the record for work that is saved now, if the cluster has one node."""
-    node = sole_node(view) if level_of(view) >= HOLDING_SCHEMA else ""
+    node = sole_node(view)
     entry = view.get(keys.node(node)) if node else None
     if entry is None or entry.record.worker:
         return None
@@ -74,7 +73,7 @@ def at_join(view: View, subject: str, usual: UsualNode, now_ms: int) -> UsualNod
 
 def with_fitted(view: View, subject: str, usual: UsualNode) -> UsualNode:
     """Remember the parts that fit the usual node, so that they alert when they stop fitting."""
-    node = current_node(view, usual) if level_of(view) >= HOLDING_SCHEMA else ""
+    node = current_node(view, usual)
     entry = view.get(keys.node(node)) if node else None
     if entry is None or entry.record.profile is None:
         return usual

@@ -11,7 +11,6 @@ from actors.core.dag.definition import plan_of
 from actors.core.job.apps.deployed import code_of, find_function, stored_spec
 from actors.core.job.usual_node.part import Part, function_part, is_covered
 from actors.core.spec.machine_signs import is_fan_out, is_unplaced, is_unplaced_job
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.errors import JobdError
 from actors.model import keys
@@ -21,7 +20,7 @@ from actors.model.pipeline import Pipeline, StepSpec
 from actors.model.schedule import Schedule
 from actors.model.spec import JobSpec
 from actors.model.trigger import TriggerRecord
-from actors.model.usual_node import CONSUMER_SCHEMA, UsualNode
+from actors.model.usual_node import UsualNode
 
 
 def parts_of(view: View, subject: str) -> Iterator[Part]:
@@ -35,10 +34,9 @@ def parts_of(view: View, subject: str) -> Iterator[Part]:
     elif template := template_of(view, subject):
         spec = _with_function(view, template)
         is_consumer = isinstance(record, TriggerRecord) and record.stream is not None
-        is_known_to_all = not is_consumer or level_of(view) >= CONSUMER_SCHEMA
         yield Part(
             spec,
-            may_stay=is_unplaced(spec) and is_known_to_all,
+            may_stay=is_unplaced(spec),
             is_fan_out=spec.fanned_out,
             is_consumer=is_consumer,
             is_server=isinstance(record, TriggerRecord) and record.serve is not None,
@@ -57,7 +55,7 @@ def template_of(view: View, subject: str) -> JobSpec | None:
 
 def covered_parts(view: View, subject: str, usual: UsualNode) -> list[Part]:
     """Return the parts for which a usual node is meant."""
-    return [part for part in parts_of(view, subject) if is_covered(view, usual, part)]
+    return [part for part in parts_of(view, subject) if is_covered(usual, part)]
 
 
 def signed_parts(view: View, subject: str) -> Iterator[Part]:

@@ -17,7 +17,6 @@ from typing import Any, Final
 
 TAG: Final = "jobd.value"
 FILE: Final = "jobd.file"
-VALUES_SCHEMA: Final = 7
 # Marks the only kind of output schema that a result may skip because of its size.
 FROM_ANNOTATION: Final = {"$comment": "from the return annotation"}
 

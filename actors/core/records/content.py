@@ -22,7 +22,6 @@ import msgspec
 
 from actors import limits
 from actors.core.spec.effort import take
-from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Op, absent, at, exists
 from actors.core.store.view import View
 from actors.errors import Busy, TooLarge
@@ -32,7 +31,6 @@ from actors.model.content import Content
 
 # What is kept of it has to fit into a transaction, with the records that refer to it.
 _KEPT_BYTES: Final = limits.TXN_BYTES - 2 * limits.VALUE_BYTES
-_LEVEL: Final = 2  # of a cluster whose nodes all read content and chunks
 _CACHED: Final = 8
 _BYTES_PER_STEP: Final = 1024  # of the effort that a decision may take
 
@@ -52,11 +50,6 @@ def combined(*changes: Change) -> Change:
     checks = dict.fromkeys(check for change in changes for check in change.checks)
     ops = dict(op for change in changes for op in change.ops)
     return Change(tuple(checks), tuple(ops.items()))
-
-
-def is_known(view: View) -> bool:
-    """Return whether every node of the cluster reads content."""
-    return level_of(view) >= _LEVEL
 
 
 def lack_of_space(view: View, *, is_under_way: bool = False) -> Busy | None:

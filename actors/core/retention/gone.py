@@ -14,12 +14,11 @@ from actors.core.job.output import is_only_a_file
 from actors.core.job.work import Work, load
 from actors.core.python.tags import FILE
 from actors.core.records.retention_policy import policy_of, stays_when_overdue
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import TERMINAL
 from actors.model.job_files import KEEP_MS, Artifacts
-from actors.model.keeping import OUTPUTS_SCHEMA, Reason, ResultKind
+from actors.model.keeping import Reason, ResultKind
 
 _CHEAP: Final = "because only the outputs of costly work stay longer"
 _NO_ROOM: Final = "to make room, or at a limit on the number of results, or under an earlier age"
@@ -88,8 +87,6 @@ def output_gone(store: View, jobs: View, job_id: str, task: int, now_ms: int) ->
         return deletion
     work = _ended(jobs, job_id, task)
     if work is None or now_ms < max(due_ms, kept_until_ms(store, job_id)):
-        return None
-    if was_costly(work) and level_of(store) < OUTPUTS_SCHEMA:  # an upgraded node still has it
         return None
     return _expired(due_ms, _AGED if was_costly(work) else _CHEAP)
 

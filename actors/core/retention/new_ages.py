@@ -24,12 +24,11 @@ from actors.core.retention.folder_limits import folders_kept_until_ms
 from actors.core.retention.keep import kept_records
 from actors.core.retention.remaining import remaining_files
 from actors.core.store.extension import ViewAfter
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.core.store.view import View, walk
 from actors.model import keys
 from actors.model.job import TERMINAL
-from actors.model.retention import RAISED_SCHEMA, RetentionPolicy
+from actors.model.retention import RetentionPolicy
 from actors.model.run import RUN_TERMINAL
 
 
@@ -40,19 +39,9 @@ def changed_policy(view: View, fields: Mapping[str, int], now_ms: int) -> Retent
     for age in get_args(Age):
         if getattr(new, age) <= getattr(default, age):
             raised.pop(age, None)
-        elif getattr(old, age) == getattr(default, age) and _needs_note(view):
+        elif getattr(old, age) == getattr(default, age):
             raised[age] = now_ms
     return replace(new, raised=raised)
-
-
-def _needs_note(view: View) -> bool:
-    """Beside older nodes, the note makes a change fail. It has to, if they could delete results."""
-    if level_of(view) >= RAISED_SCHEMA:
-        return True
-    if any(name_and_cost(view, key, e.record)[1] for key, e in view.scan(keys.ARTIFACTS)):
-        return True
-    jobs = (load_job(view, keys.last(key)) for key, _ in view.scan(keys.JOBS))
-    return any(_has_costly_log(view, work) for work in jobs if work is not None)
 
 
 def doomed_by(view: View, policy: RetentionPolicy, now_ms: int) -> Iterator[CostlyResult | None]:

@@ -6,10 +6,8 @@ from collections.abc import Iterable, Iterator
 
 from actors import limits
 from actors.core.cluster.node_names import name_of
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.node import WINDOWS_DRIVE_SCHEMA
 
 
 def limits_on(
@@ -34,9 +32,6 @@ def limits_on(
 
 def _shares_of_disks(view: View, nodes: Iterable[str]) -> Iterator[str]:
     share = f"{limits.OVERDUE_DISK_PERCENT}% of"
-    if level_of(view) < WINDOWS_DRIVE_SCHEMA:  # the nodes can't record their drives yet
-        yield f"{share} the disk of a node that runs under WSL or an older version"
-        return
     for node in nodes:
         entry = view.get(keys.node(node))
         if entry and entry.record.profile and entry.record.profile.is_on_windows_drive:

@@ -12,10 +12,8 @@ from actors.core.files.restore import workers_with
 from actors.core.job.files.workspace import workspace_of
 from actors.core.retention.future_work import backup_worker, missed_work, work_at_risk, work_needing
 from actors.core.security.recovery import is_sealed, recovery_of
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.node import SETTINGS_SCHEMA
 
 _NAMED: Final = 100
 
@@ -30,7 +28,6 @@ class Recoverability(NamedTuple):
     has_key: bool
     is_sealed: bool
     workers: dict[str, list[str]]
-    has_settings: bool = False
     has_topics: bool = False  # only voters have their records
     missed: dict[str, list[str]] = {}
     voters_datasets: tuple[str, ...] = ()  # that no worker has
@@ -47,7 +44,7 @@ def recoverability(view: View, voters: Collection[str]) -> Recoverability | None
     others = sorted(nodes.difference(voters), key=lambda node: (node != backup, node))
     at_risk = work_at_risk(view, others, voters)
     workers = {name_of(view, node): sorted(at_risk[node]) for node in others}
-    has_settings, has_topics = level_of(view) >= SETTINGS_SCHEMA, view.count("topic") > 0
+    has_topics = view.count("topic") > 0
     missed = {name_of(view, node): sorted(set(missed_work(view, node))) for node in others}
     datasets = tuple(
         keys.last(key)
@@ -55,7 +52,7 @@ def recoverability(view: View, voters: Collection[str]) -> Recoverability | None
         if all(node in voters for node in holders_of(view, entry.record.set))
     )
     sealed = is_sealed(view, voters)
-    return Recoverability(True, sealed, workers, has_settings, has_topics, missed, datasets)
+    return Recoverability(True, sealed, workers, has_topics, missed, datasets)
 
 
 def lacking_sets(view: View, marked: Container[str]) -> list[str]:

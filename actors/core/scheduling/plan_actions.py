@@ -14,10 +14,9 @@ from actors.core.job.stopping.displace import reserve
 from actors.core.scheduling.planner import Plan
 from actors.core.scheduling.tenancy import Booking, Tenancy, Tenant
 from actors.core.scheduling.worker_tenants import reason_to_give_way
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.model import keys
-from actors.model.job import QUEUE_SCHEMA, Reservation
+from actors.model.job import Reservation
 
 
 class ReservationChange(NamedTuple):
@@ -29,8 +28,6 @@ class ReservationChange(NamedTuple):
 
 def next_reservation(node: Tenancy, plans: Sequence[Plan], now_ms: int) -> ReservationChange | None:
     """Return the next change to a reservation, which may also interrupt jobs."""
-    if level_of(node.view) < QUEUE_SCHEMA:
-        return None
     planned = {each.asker.work.key for each in plans}
     for work, *_ in node.reserved:
         if work.key not in planned:
@@ -48,8 +45,8 @@ def next_reservation(node: Tenancy, plans: Sequence[Plan], now_ms: int) -> Reser
 
 
 def servers_to_stop(node: Tenancy, plans: Sequence[Plan]) -> list[Tenant]:
-    """Return the servers and workers that must stop. Before `QUEUE_SCHEMA`, no job can reserve."""
-    ready = (e for e in plans if _is_reserved(node, e) or level_of(node.view) < QUEUE_SCHEMA)
+    """Return the servers and workers that must stop."""
+    ready = (e for e in plans if _is_reserved(node, e))
     return [victim for each in ready for victim in each.victims if victim.use is not None]
 
 

@@ -23,7 +23,6 @@ from actors.model.codec import encode
 from actors.model.event import EventDraft
 from actors.model.secret import SealKey
 
-LEVEL: Final = 5  # the cluster schema version that has these records
 _DAY_MS: Final = 86_400_000
 _VALID_MS: Final = limits.CERTIFICATE_DAYS * _DAY_MS
 _BACKDATED_MS: Final = 2 * _DAY_MS  # a clock that was set in the wrong time zone still accepts it

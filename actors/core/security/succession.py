@@ -11,7 +11,6 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from actors.core.store.level import level_of
 from actors.core.store.txn import Op, Txn, at, exists
 from actors.core.store.view import View
 from actors.errors import Conflict, NotFound
@@ -19,7 +18,7 @@ from actors.model import keys
 from actors.model.codec import encode
 from actors.model.idempotency import IdempotencyKey
 from actors.model.keys import Key
-from actors.model.token import JOB_SCOPES, REVOKED_SCHEMA, RevokedToken, Token
+from actors.model.token import JOB_SCOPES, RevokedToken, Token
 
 
 class Standing(NamedTuple):
@@ -105,13 +104,13 @@ def attempt_key(view: View, principal: str, began: int) -> bytes:
 
 
 def remains(view: View, token_id: str, now_ms: int) -> list[Op]:
-    """Return the write that records a plain revocation, if the cluster can store it yet.
+    """Return the write that records a plain revocation.
 
     The record has no successor and no keys. It thus also undoes a handover, and the attempts that
     are running then lose their tokens for good.
     """
     token = known(view, token_id)
-    if token is None or level_of(view) < REVOKED_SCHEMA:
+    if token is None:
         return []
     record = RevokedToken(token.name, token.scopes, token.only, now_ms)
     return [(keys.revoked_token(token_id), encode(record))]

@@ -26,13 +26,12 @@ from actors.core.job import cancel
 from actors.core.job.work import Work, is_queued, put
 from actors.core.server.status import Server, attempt_of, has_given_up, state_of
 from actors.core.server.waiting import Refusal, failed_start
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.core.trigger.start import Refused, start
 from actors.model import keys
 from actors.model.cause import Cause
-from actors.model.job import CALLERS, CALLERS_SCHEMA, QUEUE_SCHEMA, TERMINAL
+from actors.model.job import CALLERS, TERMINAL
 from actors.model.spec import Concurrency, JobSpec
 
 
@@ -81,13 +80,13 @@ def next_step(
 
 
 def _mark_awaited(view: View, work: Work, caller: str, now_ms: int) -> Txn | None:
-    job, level = work.job, level_of(view)
-    if not is_queued(job) or level < QUEUE_SCHEMA:
+    job = work.job
+    if not is_queued(job):
         return None
     if not caller or not view.count(keys.attempts_of(caller)):
         return None
     marked = replace(job, is_awaited=True)
-    if level >= CALLERS_SCHEMA and caller not in job.callers:
+    if caller not in job.callers:
         marked = replace(marked, callers=(*job.callers, caller)[:CALLERS])
     return None if marked == job else Txn(work.checks(), (put(work.key, marked),), now_ms=now_ms)
 

@@ -296,13 +296,6 @@ def _readable(value: Any) -> Any:
     return type(value)(filter(None, value)) if type(value) in (list, tuple) else value
 
 
-def fields_as_written(obj: Values) -> Values:
-    """Return the unparsed values of a spec under the names of the fields that they fill."""
-    fields = {_ALL[key].target: item for key, item in obj.items() if key in _ALL}
-    resources = fields.get("resources")
-    return fields | resources if type(resources) is dict else fields  # `gpu` is a field
-
-
 def _read_values(
     obj: Values, problems: Problems, now_ms: int, *, is_stored: bool, is_template: bool = False
 ) -> Values:

@@ -36,7 +36,7 @@ _IN_ANY_POOL: Final = {
     "resources.gpu.uuid": _CHOOSES_GPUS,
     "trigger.serve": _NO_CONNECTION,
 }
-# The keys that earlier releases refused, and what happens instead.
+# The keys that a pool ignores, and what happens instead.
 _NEW_PROCESS: Final = "each call in a pool starts a new process"
 _HINTS: Final = {
     "durable": ("a durable function runs on a node", "give the pool to its children"),
@@ -66,7 +66,7 @@ _REFUSED: Final = {
 }
 
 
-def pool_hints(written: Values) -> list[str]:
+def _pool_hints(written: Values) -> list[str]:
     """Return the keys of a spec that its pool doesn't follow."""
     keys = () if _at(written, "placement.pool") is None else _HINTS
     return [key for key in keys if _at(written, key) is not None]
@@ -74,7 +74,7 @@ def pool_hints(written: Values) -> list[str]:
 
 def pool_warnings(written: Values) -> Iterator[tuple[Path, Notice]]:
     """Yield a warning for each hint that asks for something, and for saves that a Pod loses."""
-    asked = [key for key in pool_hints(written) if _at(written, key)]
+    asked = [key for key in _pool_hints(written) if _at(written, key)]
     for key in ["durable"] if "durable" in asked else asked:
         yield tuple(key.split(".")), Notice("ignored_in_pool", *_HINTS[key])
     if all(_at(written, key) for key in ("placement.pool", "image", "checkpoint.folder")):

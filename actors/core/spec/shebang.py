@@ -1,7 +1,7 @@
 """Turn a spec's script into a command line, with the interpreter that its `#!` line names.
 
 The interpreter gets the script as a file, which is the only form that every interpreter accepts.
-`/bin/sh` writes that file, so the command line works in containers, in pools and on older nodes.
+`/bin/sh` writes that file, so the command line works in containers and in pools too.
 """
 
 from __future__ import annotations

@@ -9,7 +9,6 @@ Rules of this file:
 - The records of a job aren't lost yet, because it may have read them.
 - A reset takes the skipped records that it delivers again off the list.
 - Losses of one kind are news once a day, and are forgotten after `LOST_RECORDS_S`.
-- While the cluster has an older node, nothing is stored, and a measurement stands alone.
 """
 
 from __future__ import annotations
@@ -22,7 +21,6 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.restore import LEAP
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, as_read, with_checks
 from actors.core.store.view import View
 from actors.core.topic.groups import Found, group_at
@@ -31,7 +29,7 @@ from actors.model import keys
 from actors.model.codec import encode
 from actors.model.topic import Cursor
 from actors.model.trigger import StreamSource
-from actors.model.unprocessed import UNPROCESSED_SCHEMA, Lost, LostKind, Skipped, Unprocessed
+from actors.model.unprocessed import Lost, LostKind, Skipped, Unprocessed
 
 _NOTHING: Final = Unprocessed()
 _JITTER_MS: Final = 60_000  # by which two measurements of one record's age may differ
@@ -152,7 +150,7 @@ def measured(view: View, asked: Survey, answers: Sequence[Described], now_ms: in
     is_current = before.noted_ms == asked.noted_ms
     is_paused = any(_cursor(view, source, each).paused for each in found)
     if not known.noted_ms and (is_paused or any(lag.records for lag in letters)):
-        known = _with_news(known, now_ms)  # an older node has left these records
+        known = _with_news(known, now_ms)  # an earlier release has left these records
     still_skipped = [each for each in known.skipped if each.partition_id in found]
     known = replace(
         known,
@@ -191,7 +189,7 @@ def record_measured(
 def _stored(view: View, source: StreamSource, known: Unprocessed, now_ms: int) -> Txn | None:
     """A cursor in which losses were counted must not have passed them meanwhile."""
     found, before = _group_of(view, source), unprocessed_of(view, source)
-    if found is None or known == before or level_of(view) < UNPROCESSED_SCHEMA:
+    if found is None or known == before:
         return None
     group = replace(found.group, unprocessed=None if known == _NOTHING else known)
     txn = Txn((found.unchanged,), ((found.key, encode(group)),), now_ms=now_ms)

@@ -17,7 +17,6 @@ from actors import limits
 from actors.core.job import cancel
 from actors.core.job.files.file_sets import remove_template
 from actors.core.job.work import load_job
-from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import Entry, View
 from actors.core.trigger.filter_edits import continued, next_place
@@ -26,7 +25,7 @@ from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import EventDraft
 from actors.model.ids import own_secret
-from actors.model.trigger import KEEP_SCHEMA, TriggerRecord
+from actors.model.trigger import TriggerRecord
 
 
 class Change(NamedTuple):
@@ -84,9 +83,6 @@ def define_trigger(view: View, name: str, record: TriggerRecord, *, resumes: boo
             skipped=before.skipped,
             is_ready=before.is_ready and record.serve is not None,
         )
-    if record.serve is not None and level_of(view) < KEEP_SCHEMA:
-        serve = msgspec.structs.replace(record.serve, keep_ms=None)  # older nodes can't store it
-        record = msgspec.structs.replace(record, serve=serve)
     events: tuple[EventDraft, ...] = ()
     if record.events and resumes and before and before.events:
         record, events = continued(view, key, record, before)

@@ -30,7 +30,7 @@ import msgspec
 
 from actors import limits
 from actors.core.job.work import brief
-from actors.core.records.content import chunked, is_known, joined
+from actors.core.records.content import chunked, joined
 from actors.core.store.txn import Op, Txn, absent, at
 from actors.core.store.view import View
 from actors.core.trigger.failed_events import with_failed_events
@@ -148,7 +148,7 @@ def enqueue(
     size = number = 0
     for event in taken:
         place = keys.delivery(name, event.revision, event.k)
-        made = _made(view, place, event, now_ms)
+        made = _made(place, event, now_ms)
         size += sum([len(value) for _, value in made if value is not None])
         if size > _BYTES and number:
             break
@@ -301,17 +301,14 @@ def _told(word: str, name: str, record: Delivery, **more: Any) -> EventDraft:
     return EventDraft(f"jobd:hook:{word}", keys.hook(name), data, record.event.trace)
 
 
-def _made(view: View, key: str, event: Event, now_ms: int) -> list[Op]:
+def _made(key: str, event: Event, now_ms: int) -> list[Op]:
     """Return what puts a delivery, with the chunks of data that is larger than its record."""
     made = Delivery(event=event, state="pending", created_ms=now_ms, due_ms=now_ms)
     data = _JSON.encode(event.data)
     if len(data) <= limits.HOOK_EVENT_BYTES:
         return [(key, encode(made))]
-    is_cut = not is_known(view)  # some node would not find the chunks
-    made = msgspec.structs.replace(
-        made, event=msgspec.structs.replace(event, data={}), is_cut=is_cut
-    )
-    chunks = () if is_cut else chunked(keys.payload(key), zlib.compress(data, 1))
+    made = msgspec.structs.replace(made, event=msgspec.structs.replace(event, data={}))
+    chunks = chunked(keys.payload(key), zlib.compress(data, 1))
     return [(key, encode(made)), *chunks]
 
 

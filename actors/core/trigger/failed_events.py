@@ -11,10 +11,9 @@ from typing import Final, TypeVar
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.trigger.health_subject import subject_of
-from actors.model.health import SEPARATE_SCHEMA, FailedEvent, FailedEvents, HealthFinding, shortened
+from actors.model.health import FailedEvent, FailedEvents, HealthFinding, shortened
 from actors.model.hook import HookRecord
 from actors.model.trigger import TriggerRecord
 
@@ -32,8 +31,8 @@ def refusal_finding(refusal: str, at_ms: int) -> HealthFinding | None:
 def with_failed_events(
     view: View, key: str, record: _Record, events: Sequence[FailedEvent]
 ) -> _Record:
-    """Return a record with further failed events, unless older nodes couldn't read it."""
-    if not events or level_of(view) < SEPARATE_SCHEMA:
+    """Return a record with further failed events."""
+    if not events:
         return record
     subject, before = subject_of(view, key), record.failed_events
     if before is None or before.subject != subject:

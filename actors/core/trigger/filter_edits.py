@@ -17,16 +17,15 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.store.extension import ViewAfter
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.codec import stored_size
+from actors.model.codec import encode
 from actors.model.event import LAST_K, EventDraft, Place
 from actors.model.hook import HookRecord
 from actors.model.notice import Notice
 from actors.model.spec_warning import SpecWarning
-from actors.model.trigger import EDIT_SCHEMA, EarlierSource, EventSource, TriggerRecord
+from actors.model.trigger import EarlierSource, EventSource, TriggerRecord
 
 Record = TriggerRecord | HookRecord
 _Record = TypeVar("_Record", bound=Record)
@@ -60,7 +59,7 @@ def continued(
     if before.events is None or before.earlier is not None or not _is_changed(record, before):
         return record, ()
     kept = replace(record, earlier=EarlierSource(before.events, next_place(view)))
-    if level_of(view) < EDIT_SCHEMA or stored_size(kept) > _RECORD_BYTES:
+    if len(encode(kept)) > _RECORD_BYTES:
         return record, ()
     changed = EventDraft(f"jobd:{keys.kind(key)}:filter_changed", key, {"name": keys.last(key)})
     return kept, (changed,)
@@ -89,9 +88,10 @@ def _why_retroactive(view: View, record: Record) -> str:
             "JobD is still working through the events before your previous edit, so this filter "
             "also applies to all events since that edit"
         )
-    has_older_node = level_of(view) < EDIT_SCHEMA
-    why = "a node has an older release" if has_older_node else "the two filters are too large"
-    return f"the new filter may also apply to events of the past hour or a backlog, because {why}"
+    return (
+        "the new filter may also apply to events of the past hour or a backlog, because the two "
+        "filters are too large"
+    )
 
 
 def _is_changed(record: Record, before: Record) -> bool:

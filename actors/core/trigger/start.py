@@ -26,7 +26,6 @@ from actors.core.job.waiting.rates import lack_of_permits
 from actors.core.python.own_keys import hidden_from_schema
 from actors.core.records.content import lack_of_space
 from actors.core.security.sign_ins import continues
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.errors import Busy, InvalidInput, TooLarge
@@ -35,7 +34,7 @@ from actors.model.cause import Cause
 from actors.model.idempotency import hash_key
 from actors.model.job import TERMINAL
 from actors.model.run import RUN_TERMINAL
-from actors.model.run_changes import RUN_CHANGES_SCHEMA, RunChanges
+from actors.model.run_changes import RunChanges
 from actors.model.spec import JobSpec
 from actors.model.target import Target
 
@@ -95,7 +94,7 @@ def start(
     key = keys.template(target.name)
     if (template := view.get(key)) is None:
         return Refused("no_template", f"there is no {key}")
-    overridden = _with_record(view, override(template.record), cause, given_input)
+    overridden = _with_record(override(template.record), cause, given_input)
     is_checked = overridden.type == "python" and overridden.input_schema is not None
     if is_checked and (hidden := hidden_from_schema(given_input, overridden.input)):
         return Refused("input", hidden)
@@ -118,10 +117,8 @@ def start(
     return msgspec.structs.replace(txn, checks=(*txn.checks, at(key, template.revision)))
 
 
-def _with_record(view: View, spec: JobSpec, cause: Cause, given_input: Any) -> JobSpec:
-    """Give a scheduled job its record of changes, unless older nodes couldn't read the record."""
-    if level_of(view) < RUN_CHANGES_SCHEMA:
-        return msgspec.structs.replace(spec, changes=None)
+def _with_record(spec: JobSpec, cause: Cause, given_input: Any) -> JobSpec:
+    """Give a scheduled job its record of changes."""
     if spec.changes is None and cause.kind in ("schedule", "backfill"):
         changes = RunChanges(whole_input=given_input is not None)
         return msgspec.structs.replace(spec, changes=changes)

@@ -218,7 +218,7 @@ class AttemptFiles:
             if is_running:
                 await self._directories.folders.copies.run(self._attempt, self._spec, files)
 
-        if is_running != self._is_copying and keeps_copies(self._view, self._spec):
+        if is_running != self._is_copying and keeps_copies(self._spec):
             self._is_copying = is_running
             yield Tell(addresses.FILES, RunFileTask(f"{self._attempt}/copies", work))
 

@@ -59,7 +59,6 @@ class LaunchBuilder:
         made = launch(
             job.whole(self._view, spec),
             self._open_if_stored if adopts else self._open_secret,
-            can=attempt.supervisor.can,
             may_wait=adopts or waited_s < limits.SECRETS_WAIT_S,
             job_id=job_id,
             task_index=attempt.task,
@@ -88,7 +87,7 @@ class LaunchBuilder:
             made = with_reuse(made, self._view, spec, entry.record.principal, gpus)
             if self._directories is not None and is_call(spec):
                 top = str(self._directories.store.running_path(key))
-                made = with_value_folders(made, self._view, spec, entry.record, top)
+                made = with_value_folders(made, spec, entry.record, top)
             if spec.durable:
                 made = with_calls(made, self._view, job_id, spec, entry.record.fails)
         if attempt.batch is not None:

@@ -61,7 +61,6 @@ from actors.core.job.kept_files.skipped_caches import (
 )
 from actors.core.job.work import load
 from actors.core.scheduling.waiting import spec_of
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.text.artifact_paths import all_as_collected
@@ -75,7 +74,6 @@ from actors.files.threads import FileThreads, Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys
 from actors.model.leftovers import (
-    LEFTOVERS_SCHEMA,
     LeftFiles,
     Leftovers,
     Place,
@@ -88,7 +86,6 @@ from actors.runtime import Clock
 
 _log: Final = logging.getLogger(__name__)
 _ALL: Final = (".",)
-_LINKING_SCHEMA: Final = 12  # an earlier release would let a job write through the links
 _COMPARED_FILES: Final = 1000  # with the patterns that have no result
 _WARNINGS: Final = 3  # about the artifacts of earlier attempts
 
@@ -132,7 +129,7 @@ class ContentStore(Protocol):
 class JobFolderStore(Protocol):
     """The job folders of this node. Methods block, and raise JobdError."""
 
-    def checkpoint(self, folder: str, may_roll_back: bool = False) -> Path:
+    def checkpoint(self, folder: str) -> Path:
         """Return the checkpoint directory of a job folder."""
 
     def has_state(self, folder: str, may_be_empty: bool) -> bool:
@@ -205,12 +202,7 @@ class AttemptFolders:
             may_be_empty |= work.spec.is_resumable and not has_own_folder(work.spec)
             if not await self._threads.run(self.store.has_state, folder, may_be_empty):
                 return ""
-        may_roll_back = level_of(self._view) < LEFTOVERS_SCHEMA
-        return str(await self._threads.run(self.store.checkpoint, folder, may_roll_back))
-
-    def may_link(self, spec: JobSpec) -> bool:
-        """Return whether a job's folder may share its sent files with the folders of other jobs."""
-        return spec.placement.pool is not None and level_of(self._view) >= _LINKING_SCHEMA
+        return str(await self._threads.run(self.store.checkpoint, folder))
 
     async def resume_warnings(self, attempt: str) -> tuple[Notice, ...]:
         """Return the warnings about what a job's files did to those of earlier jobs."""

@@ -21,7 +21,6 @@ from actors.core.job.kept_files.folder_dates import job_folder_of, user_of
 from actors.core.job.kept_files.stray_files import may_leave_strays, place_of, stray_notice
 from actors.core.job.work import load_job
 from actors.core.python.variables import LOCAL_PROJECTS
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import Busy, JobdError
@@ -32,7 +31,6 @@ from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
 _log: Final = logging.getLogger(__name__)
-_RENAMING_SCHEMA: Final = 10
 
 
 class PathStore(Protocol):
@@ -121,8 +119,6 @@ class OldPaths:
                 await self._retire(name)
 
     def _applies_to(self, spec: JobSpec) -> bool:
-        if level_of(self._view) < _RENAMING_SCHEMA:  # the node may return to an earlier release
-            return False
         has_fresh_folder = spec.placement.pool is None and spec.workspace is None
         return LOCAL_PROJECTS in spec.environment and has_fresh_folder
 

@@ -35,12 +35,10 @@ from actors.execution.folder_service.readings import FolderSet
 from actors.files.node_files import NodeFiles, tar_of
 from actors.model import keys
 from actors.model.ids import is_id
-from actors.model.workspace import WORKSPACE_SCHEMA
 from actors.runtime import LoopHost
 from actors.runtime.messages.address import at_node
 
 NO_TAKER: Final = "all other nodes are away or drained"
-_SCHEMA: Final = 6  # of the first nodes that serve folders
 _AGAIN_S: Final = 0.2
 _WHAT: Final = "the job's folder"
 
@@ -54,10 +52,9 @@ class JobFolders:
         self._peers = peers
         self._files = files
 
-    def may_keep(self, node: str, schema: int = _SCHEMA) -> bool:
-        """Return whether a node is still a member, and new enough to serve folders."""
-        entry = self._view.get(keys.node(node))
-        return node == self._peers.node or (entry is not None and entry.record.level >= schema)
+    def may_keep(self, node: str) -> bool:
+        """Return whether a node is still a member."""
+        return node == self._peers.node or self._view.get(keys.node(node)) is not None
 
     def staying(self) -> set[str]:
         """Return the reachable nodes that aren't drained, and so may take evacuated data."""
@@ -67,7 +64,7 @@ class JobFolders:
     def others(self) -> list[str]:
         """Return the other nodes that can be asked and may have a workspace."""
         nodes = set(self._peers.reachable()) - {self._peers.node}
-        return [node for node in nodes if self.may_keep(node, WORKSPACE_SCHEMA)]
+        return [node for node in nodes if self.may_keep(node)]
 
     async def ask(self, node: str, message: msgspec.Struct, actor: str = addresses.FOLDERS) -> Any:
         """Return the response of one of the actors that look after a node's folders."""

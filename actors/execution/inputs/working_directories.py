@@ -153,7 +153,7 @@ class WorkingDirectories:
             return
         once = replace(spec, files=tuple(filter(is_sent_once, spec.files)))
         parts = await self._fetch(attempt, once, in_use, files)
-        may_link = bool(parts) and self.folders.may_link(spec)
+        may_link = bool(parts) and spec.placement.pool is not None
 
         def send(worker: Worker) -> None:
             laid_out = lay_out(parts, CONTAINER_WORK)

@@ -14,7 +14,6 @@ from typing import Any, Final, NamedTuple, Protocol
 from actors import addresses
 from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.peers import Peers
-from actors.core.disk.voter_copies import RUNNING_LOG_LEVEL
 from actors.core.files.kept import Selection
 from actors.core.files.references import holders_of
 from actors.core.files.saved_state import EarlierCopy
@@ -23,7 +22,6 @@ from actors.core.files.work_port import Check, CopyReport
 from actors.core.job.files.copies import copy_every_ms, copy_of, last_copy, record_copy
 from actors.core.job.files.moves import awaited_by
 from actors.core.job.kept_files.folder_dates import job_folder_of
-from actors.core.store.level import level_of
 from actors.core.store.txn import Committed
 from actors.errors import JobdError
 from actors.execution.folder_service.kept import Membership
@@ -163,7 +161,7 @@ class LiveState:
 
     async def _send_log(self) -> None:
         has_voter = any(voter != self._node for voter in self._parts.peers.voters())
-        if has_voter and level_of(self._view) >= RUNNING_LOG_LEVEL:
+        if has_voter:
             with suppress(JobdError):  # the next copy tries again
                 asked = CopyRunningLog(self._attempt)
                 await self._parts.others.ask(self._node, asked, addresses.RUN_LOG)

@@ -19,8 +19,7 @@ import msgspec
 from actors import addresses, limits
 from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.peers import Peers
-from actors.core.disk.voter_copies import COPIES_LEVEL, Original, Progress
-from actors.core.store.level import level_of
+from actors.core.disk.voter_copies import Original, Progress
 from actors.core.store.view import View
 from actors.execution.keep_awake import StayAwake
 from actors.execution.results.run_log import OutboxGrew, ReadOutbox
@@ -149,7 +148,7 @@ class OutboxSender(LoopActor):
 
     def _voter(self) -> str | None:
         voters = [voter for voter in self._peers.voters() if voter != self._peers.node]
-        if not voters or level_of(self._view) < COPIES_LEVEL:
+        if not voters:
             return None
         return voters[self._turn % len(voters)]
 

@@ -85,5 +85,4 @@ class Locate(msgspec.Struct, frozen=True):
     was_there: bool = False
 
 
-LOCATE_LEVEL: Final = 11  # from this level on, every node knows `Locate` and relays for others
 DIRECTORY_TYPES: Final = (Entry, ListActors, Listing, Register, Resolve, Unregister)

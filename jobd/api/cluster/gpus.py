@@ -17,13 +17,12 @@ from actors.core.job.display.display_name import display_name
 from actors.core.placement import NodeRoom
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.core.store.view import View
-from actors.errors import InvalidInput, JobdError
+from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.reports import CardReport
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.cluster.cluster import node_in_path
 from jobd.api.gateway.actor_reports import NoReport
-from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
@@ -59,26 +58,12 @@ async def _gpus_of(call: Call[GpuQuery, None], room: NodeRoom) -> list[GpuView]:
     gateway = call.gateway
     until_ms = gateway.stopping.pause_end_ms(room.node, call.clock())
     gpus = [_shown(gateway.view, room, card, until_ms) for card in room.cards]
-    if not gateway.reports.can_ask(room.node):
-        return await _listed_by_older_node(gateway, room.node, gpus)
     try:
         report = await gateway.reports.of_all_gpus(room.node)
     except NoReport:
         return gpus
     cards = {card.uuid: card for card in report.cards}
     return [_measured(gpu, cards[gpu.uuid]) if gpu.uuid in cards else gpu for gpu in gpus]
-
-
-async def _listed_by_older_node(gateway: Gateway, node: str, gpus: list[GpuView]) -> list[GpuView]:
-    query = (("node", node), ("min_revision", str(gateway.view.revision)))
-    try:
-        async with asyncio.timeout(limits.GPU_USE_WAIT_S):
-            body = await gateway.ask_node(node, "list_gpus", {}, query)
-    except (JobdError, TimeoutError):  # it is away, or too old even for this
-        return gpus
-    # A GPU appears only once the schedulers here know it, too.
-    measured = {gpu.uuid: gpu for gpu in msgspec.json.decode(body, type=GpuPage).items}
-    return [measured.get(gpu.uuid, gpu) for gpu in gpus]
 
 
 def _measured(gpu: GpuView, card: CardReport) -> GpuView:

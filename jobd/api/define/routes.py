@@ -232,7 +232,7 @@ def _kind_of(text: bytes) -> str:
 
 
 async def _read_job(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, list[SpecWarning]]:
-    view, found = call.gateway.view, list[SpecWarning]()
+    found: list[SpecWarning] = []
     spec = await read_spec(call.body, call.clock(), found)
     if spec.name != name:
         raise InvalidSpec([Problem("$.name", 0, 0, f"the name must match the request's, {name}")])
@@ -242,7 +242,7 @@ async def _read_job(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, l
     found += fit_warnings(call.gateway, spec)
     if call.principal.may("run"):  # checking the code starts a process
         found += await check_code(call.gateway, spec)
-    spec = with_origin(call, with_source(view, spec, call.body))
+    spec = with_origin(call, with_source(spec, call.body))
     return DefineRequest.of_job(spec, call.principal.token_id), found
 
 

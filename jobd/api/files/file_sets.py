@@ -41,7 +41,7 @@ class FileSetView(msgspec.Struct, frozen=True, kw_only=True):
     all that are known to be missing. While it is `copying`, other voters have `copied_bytes` of it.
 
     `times` is the digest of a stored set's modification times, and is empty if it has none. It is
-    null if you can't send any, as in a cluster with older nodes.
+    null if you can't send any.
     """
 
     set: str

@@ -11,7 +11,6 @@ from actors.core.cluster import joining
 from actors.core.security import authority, invites, recovery
 from actors.core.security.invite_text import NodeInvite, PersonInvite
 from actors.core.security.token_chains import marked
-from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn, at, with_checks
 from actors.errors import Conflict, Unauthenticated, Unavailable
 from actors.model import keys
@@ -70,7 +69,7 @@ class Access:
         stored = Invite(
             name, scopes, hash_secret(secret.hex()), now_ms, now_ms + ttl_ms, only, creators
         )
-        await self._wait_for_a_certificate(invites.create(self._state, invite_id, stored))
+        await self._wait_for_a_certificate()
         made: list[PersonInvite] = []
 
         def decide() -> Txn:
@@ -87,12 +86,9 @@ class Access:
         written, made_id = await self._repeats.write(decide, request, made=invite_id)
         return Invited(made_id, None if written.replayed else made[-1], written)
 
-    async def _wait_for_a_certificate(self, txn: Txn) -> None:
+    async def _wait_for_a_certificate(self) -> None:
         """Wait for a node that is about to serve TLS. Raises Conflict if there is none."""
         is_public = "public" in self._own.view().addresses
-        refusal = not_yet(self._state, txn)
-        if refusal is not None and self._state.count("node") > 1:
-            raise refusal
         if is_public or self._state.count("certificate"):
             await self._reads.wait(ANYTHING, self._is_signed, _SIGNED_S)
             if not self._is_signed():

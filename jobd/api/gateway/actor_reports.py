@@ -5,11 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 from actors import addresses, limits
-from actors.core.store.level import level_of
-from actors.core.store.view import View
 from actors.errors import AskTimeout, JobdError, MailboxFull, NotFound
 from actors.model.reports import (
-    REPORT_SCHEMA,
     ActorReport,
     GpusReport,
     Report,
@@ -19,7 +16,6 @@ from actors.model.reports import (
 from actors.runtime import LoopHost
 from actors.runtime.messages.address import at_node
 
-OLDER_NODE: Final = "other nodes give reports only once every node has been upgraded"
 STUCK: Final = f"the actor is stuck: it didn't respond within {limits.REPORT_WAIT_S:g}s"
 
 
@@ -35,14 +31,9 @@ class NoReport(Exception):
 class ActorReports:
     """Asks an actor directly, on any node. Each request raises NoReport if it fails."""
 
-    def __init__(self, host: LoopHost, view: View, node: str) -> None:
+    def __init__(self, host: LoopHost, node: str) -> None:
         self._host = host
-        self._view = view
         self._node = node
-
-    def can_ask(self, node: str) -> bool:
-        """Return whether a node is sure to know the messages."""
-        return node == self._node or level_of(self._view) >= REPORT_SCHEMA
 
     async def of(self, node: str, address: str) -> ActorReport:
         """Return the report of an actor. This starts an idle run or partition."""
@@ -73,8 +64,6 @@ class ActorReports:
         message: Report | ReportAttempt,
         wait_s: float = limits.REPORT_WAIT_S,
     ) -> ActorReport:
-        if not self.can_ask(node):
-            raise NoReport(OLDER_NODE)
         to = address if node == self._node else at_node(node, address)
         try:
             report: ActorReport = await self._host.ask(to, message, timeout_s=wait_s)

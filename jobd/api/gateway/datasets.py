@@ -13,11 +13,9 @@ from actors.core.cluster.peers import Peers
 from actors.core.files import datasets
 from actors.core.files.listing import check_size
 from actors.core.files.references import holders_of
-from actors.core.store.level import level_of, too_new
 from actors.core.store.txn import Txn
 from actors.errors import (
     Busy,
-    Conflict,
     JobdError,
     NodeUnreachable,
     NotFound,
@@ -28,7 +26,6 @@ from actors.errors import (
 from actors.execution.inputs.tree_keeper import FindTreeWait
 from actors.execution.inputs.trees import TreeWait
 from actors.files.pushes import (
-    JOIN_SCHEMA,
     BeginPush,
     CheckPush,
     EndPush,
@@ -37,7 +34,6 @@ from actors.files.pushes import (
     PushStep,
 )
 from actors.model import keys
-from actors.model.codec import encode
 from actors.model.dataset import Dataset
 from actors.model.job_files import ArtifactRecord
 from actors.runtime import LoopHost
@@ -62,9 +58,6 @@ class Datasets:
     async def begin(self, node: str, push: BeginPush) -> str:
         """Check that a push can succeed, and return the contents that it will replace."""
         datasets.check_count(self._state, push.name)
-        txn = Txn((), ((keys.dataset(push.name), encode(Dataset("", 0, 0, node, 0))),))
-        if error := too_new(self._state, txn):
-            raise error
         replaced = datasets.contents_of(self._state, push.name)
         await self.ask(node, push)
         return replaced
@@ -131,11 +124,6 @@ class Datasets:
 
         The set is on the node that has made the most bytes, or else on a holder of their copies.
         """
-        if level_of(self._state) < JOIN_SCHEMA:
-            raise Conflict(
-                "a node is too old to make a dataset of several tasks",
-                remedy="Upgrade all nodes, or choose a task.",
-            )
         records = by_task.values()
         check_size(sum(each.files for each in records), sum(each.size_bytes for each in records))
         made_bytes: Counter[str] = Counter()

@@ -57,9 +57,8 @@ from actors.errors import JobdError
 from actors.execution.folder_service.remote import NO_TAKER, JobFolders
 from actors.execution.moving.move_keeper import TakeFolder, TakeState
 from actors.execution.results.outbox_sender import AskSending, SendingState
-from actors.files.messages import TAKE_SET_SCHEMA, AskFileRoom, CopySet, TakeSet
+from actors.files.messages import AskFileRoom, CopySet, TakeSet
 from actors.model import keys
-from actors.model.checkpoint import MOVES_SCHEMA
 from actors.model.job import TERMINAL
 from actors.runtime import LoopHost
 from jobd.api.gateway.writer import Writer
@@ -111,7 +110,7 @@ class Evacuations:
         ]
         omitted, logs, files = len(items) - len(views), SendingState(0), SendingState(0)
         has_answered = False
-        if self._folders.may_keep(node, MOVES_SCHEMA):
+        if self._folders.may_keep(node):
             with suppress(JobdError):
                 logs = await self._folders.ask(node, AskSending(), addresses.OUTBOX_SENDER)
                 files = await self._folders.ask(node, AskSending(), addresses.MOVES)
@@ -255,7 +254,8 @@ class Evacuations:
         problems = []
         earlier = holders_of(self._view, item.digest)
         for taker in await self._staying(node, item):
-            if not (problem := await self._offer(node, item.digest, taker)):
+            problem = await self._folders.offer([taker], TakeSet(item.digest), addresses.FILES)
+            if not problem:
                 return await self._hand_over(item.digest, taker, earlier)
             problems.append(problem)
         return "; ".join(problems) or NO_TAKER
@@ -263,23 +263,11 @@ class Evacuations:
     async def _staying(self, node: str, item: SoleCopy) -> list[str]:
         """Return the other nodes, the most room first. Those that can't tell are last."""
         staying, rooms = self._folders.staying() - {node}, {}
-        for other in filter(self._is_upgraded, staying):
+        for other in staying:
             with suppress(JobdError):  # it is still offered the data, and then says what is wrong
                 room = await self._folders.ask(other, AskFileRoom(), addresses.FILES)
                 rooms[other] = room.size_bytes
         return [*by_room(self._view, item, rooms), *sorted(staying.difference(rooms))]
-
-    def _is_upgraded(self, node: str) -> bool:
-        return self._folders.may_keep(node, TAKE_SET_SCHEMA)
-
-    async def _offer(self, node: str, digest: str, taker: str) -> str:
-        if self._is_upgraded(taker):
-            return await self._folders.offer([taker], TakeSet(digest), addresses.FILES)
-        unpromised = DeletionRules(self._view, node, self._host.clock.now_ms()).result(digest)
-        if unpromised is not None and unpromised.is_costly:
-            name = name_of(self._view, taker)
-            return f"node {name} has to be upgraded first, or it may delete these overdue files"
-        return await self._folders.offer([taker], CopySet(digest), addresses.FILES)
 
     async def _hand_over(self, digest: str, taker: str, earlier: Sequence[str]) -> str:
         view = self._view
@@ -309,6 +297,4 @@ class Evacuations:
             move = earlier_move(self._view, item.name, item.task, node)
         if work is None or move is None:
             return "its task has yet to be queued" if item.kind == "checkpoint" else ""
-        return why_immovable(self._view, work.spec) or (
-            TakeState(move) if move.source == node else ""
-        )
+        return why_immovable(work.spec) or (TakeState(move) if move.source == node else "")

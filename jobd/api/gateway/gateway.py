@@ -136,7 +136,7 @@ class Gateway:
         self.broadcasts = Broadcasts(repeats, reads, self._check_spec, peers, own.rooms)
         self.barrier = writer.barrier
         self.strangers_barrier = StrangersBarrier(writer.barrier).wait
-        self.actors, self.reports = ActorRows(host).read, ActorReports(host, state, peers.node)
+        self.actors, self.reports = ActorRows(host).read, ActorReports(host, peers.node)
 
     def _know(self, own: OwnNode) -> None:
         self._explain = own.explain

@@ -20,7 +20,6 @@ from typing import Final, NamedTuple
 import msgspec
 
 from actors import limits
-from actors.core.job.origin.shared_code import can_share_code
 from actors.core.spec.job import parse_job, with_other_input
 from actors.core.store.view import View
 from actors.errors import InvalidInput, NotFound
@@ -111,12 +110,10 @@ class KnownSpecs:
         return ReadSpec(spec, base.warnings, hashed.hexdigest(), key[1], base.has_priority)
 
     async def _parse(self, body: bytes, now_ms: int) -> ReadSpec:
-        shares_code = can_share_code(self._view)
-
         def parse() -> ReadSpec:
             warnings: list[SpecWarning] = []
             spec = parse_job(
-                body, now_ms=now_ms, warnings=warnings, shares_code=shares_code, may_be_copy=True
+                body, now_ms=now_ms, warnings=warnings, shares_code=True, may_be_copy=True
             )
             has_priority = b'"priority"' in body and _is_given(_keys_of(body), "priority")
             return ReadSpec(spec, warnings, hashlib.sha256(body).hexdigest(), "", has_priority)

@@ -27,17 +27,15 @@ from msgspec.structs import replace
 from actors import addresses
 from actors.core.cluster.adoption import is_replaced
 from actors.core.disk.ports import EventPage, LogPage, OutputStore
-from actors.core.disk.voter_copies import COPIES_LEVEL, OutputBytes, ReadOutputCopy
+from actors.core.disk.voter_copies import OutputBytes, ReadOutputCopy
 from actors.core.metrics.summary import AttemptMetrics, ReadMetrics
 from actors.core.scheduling.load import Load
-from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.errors import NodeUnreachable, NotFound
 from actors.execution.results.run_log import ReadLog
 from actors.history.load_series import ReadLoads
 from actors.model import keys
 from actors.model.event import Event
-from actors.model.metric import METRICS_SCHEMA
 from actors.runtime import LoopHost
 from actors.store.image_writer import ReadEvents
 from actors.store.wakeups import ANYTHING, Unwatch, Watch
@@ -119,8 +117,6 @@ class Reads:
 
     async def _metrics_at(self, node: str | None, asked: ReadMetrics) -> AttemptMetrics:
         if node is not None and self._peers.is_other(node):
-            if level_of(self._state) < METRICS_SCHEMA:
-                raise NodeUnreachable.at(node, "its metrics", "the cluster isn't fully upgraded")
             return await self._peers.read_metrics(node, asked)
         found: AttemptMetrics = await self._host.ask(addresses.RUN_LOG, asked)
         return found
@@ -293,7 +289,7 @@ class Reads:
                 offset += len(data)
                 data = await self._copy_at(node, replace(asked, offset=offset))
 
-        if asked.digest and level_of(self._state) >= COPIES_LEVEL:
+        if asked.digest:
             for node in (None, *(each for each in self._peers.other_voters() if each != maker)):
                 with suppress(NotFound, NodeUnreachable):
                     return pieces(node, await self._copy_at(node, asked))

@@ -14,8 +14,7 @@ from actors.errors import JobdError, NodeUnreachable
 from actors.execution.folder_service.keeper import CompareWorkspace, SweepWorkspaces
 from actors.execution.folder_service.remote import JobFolders
 from actors.model import keys
-from actors.model.workspace import WORKSPACE_SCHEMA
-from actors.model.workspace_files import COMPARISON_SCHEMA, AskedFile, ComparedFiles
+from actors.model.workspace_files import AskedFile, ComparedFiles
 from jobd.api.gateway.repeats import Repeats
 
 _COMPARING_S: Final = 3.0
@@ -53,15 +52,13 @@ class Workspaces:
 
         revision = await self._writer.write(decide, frees=True)
         nodes = (keys.last(key) for key, _ in self._state.scan(keys.NODES))
-        await asyncio.gather(
-            *(sweep(node) for node in nodes if self._folders.may_keep(node, WORKSPACE_SCHEMA))
-        )
+        await asyncio.gather(*(sweep(node) for node in nodes if self._folders.may_keep(node)))
         return revision
 
     async def compare(self, workspace_id: str, files: tuple[AskedFile, ...]) -> ComparedFiles:
         """Ask a workspace's node about some files. Raises NotFound, InvalidInput."""
         node = find_workspace(self._state, workspace_id).record.node
-        if node and self._folders.may_keep(node, COMPARISON_SCHEMA):
+        if node and self._folders.may_keep(node):
             with suppress(NodeUnreachable, TimeoutError):  # the next run's start compares them
                 asking = self._folders.ask(node, CompareWorkspace(workspace_id, files))
                 compared: ComparedFiles = await asyncio.wait_for(asking, _COMPARING_S)

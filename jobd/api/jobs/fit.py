@@ -1,4 +1,4 @@
-"""Warn on submission if a job's pool, the cluster's hardware or its older nodes don't fit it."""
+"""Warn on submission if a job's pool or the cluster's hardware doesn't fit it."""
 
 from __future__ import annotations
 
@@ -12,7 +12,6 @@ from actors.core.cluster.node_names import is_known
 from actors.core.gpu.admission import lack
 from actors.core.placement import NodeRoom
 from actors.core.places.parts import parts_of
-from actors.core.python.variables import PROJECT_PYTHON, PYLOCK, SETTINGS
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.store.view import View
 from actors.core.text.placement_advice import placement_advice
@@ -24,12 +23,6 @@ from actors.model.spec_warning import SpecWarning
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
 
-# For each variable of a project: the schema of the nodes that read it, and its fate on older nodes.
-_PROJECT_PARTS: Final = {
-    PYLOCK: (7, "may install other builds or more packages than uv.lock names"),
-    SETTINGS: (10, "ignore the project's settings for uv, and may install other packages"),
-    PROJECT_PYTHON: (10, "may use another Python than your project does"),
-}
 NO_ALERTS: Final = Notice("no_alerts", "nobody will be notified", "run `jobctl alert add`")
 
 
@@ -55,7 +48,6 @@ def unpinned_warnings(view: View, key: str) -> list[SpecWarning]:
 def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     if spec.placement.pool is None:
         found = _gpu_warnings(gateway, spec) or _size_warnings(gateway, spec)
-        found += _project_warnings(gateway.view, spec)
         return found + list(_node_warnings(gateway.view, spec))
     return [
         _waiting("$.placement.pool", reason["message"], "choose another pool, or set this one up")
@@ -77,19 +69,6 @@ def _node_warnings(view: View, spec: JobSpec) -> Iterator[SpecWarning]:
             "name its results with --get (`artifacts`), so that they reach another machine",
         )
         yield SpecWarning("$.checkpoint.copy_every", notice)
-
-
-def _project_warnings(view: View, spec: JobSpec) -> list[SpecWarning]:
-    """Return a warning for each part of a project that some nodes are too old to follow."""
-    warnings = []
-    for variable, (schema, effect) in _PROJECT_PARTS.items():
-        if not spec.environment.get(variable):
-            continue
-        nodes = [entry.record for _, entry in view.scan(keys.NODES)]
-        if older := sorted(node.name for node in nodes if node.level < schema):
-            text = f"these nodes {effect}: {', '.join(older)}"
-            warnings.append(SpecWarning("$.project", Notice("older_nodes", text, "upgrade them")))
-    return warnings
 
 
 def _gpu_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:

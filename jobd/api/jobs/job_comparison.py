@@ -18,12 +18,10 @@ from actors.core.metrics.series import merged
 from actors.core.python.groups import ERRORS, FIRST, ITEMS, VALUES
 from actors.core.python.map_progress import RANGE, REPEATS, TOTAL
 from actors.core.scheduling.waiting import spec_of
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.job import TERMINAL, Progress
-from actors.model.metric import METRICS_SCHEMA
 from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import merged_jobs, view_of
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
@@ -123,9 +121,7 @@ async def _with_metrics(
         return row  # the log mixes the numbers of several items
     earlier = await resumed_metrics(call.gateway, view, row.id, row.task or 0)
     findings, is_outdated = await latest_findings(call.gateway, view, row.id, row.task or 0)
-    if level_of(call.gateway.view) < METRICS_SCHEMA:
-        warnings.add("metrics from logs are incomplete until you have upgraded every node")
-    elif is_outdated:
+    if is_outdated:
         warnings.add("a node is not responding, so some running jobs lack their latest metrics")
     results: dict[str, int | float | str] = {}
     for name, metric in metric_views(merged((*earlier, *findings.metrics))).items():

@@ -31,7 +31,6 @@ from actors.errors import Conflict, NodeUnreachable, NotFound
 from actors.files.listing_pages import ListingPages
 from actors.folders.archives import tar_size
 from actors.model import keys
-from actors.model.checkpoint import CUSTODY_SCHEMA
 from actors.model.job import TERMINAL, Job, Summary
 from actors.model.leftovers import Place
 from actors.model.spec import JobSpec
@@ -262,8 +261,8 @@ def _checkpoint(call: Call[Any, Any], recorded: View) -> Source:
     if not node:
         why = "it is only in the history" if work is None else why_not_saved(view, work)
         raise NotFound(f"job {job_id} has no checkpoint to read: {why}")
-    if not call.gateway.job_folders.may_keep(node, CUSTODY_SCHEMA):
-        raise NotFound(f"node {name_of(view, node)} was removed, or is too old to send checkpoints")
+    if not call.gateway.job_folders.may_keep(node):
+        raise NotFound(f"node {name_of(view, node)} was removed")
     n = progress.n if progress is not None else 0
     if query.attempt not in (0, n):
         raise NotFound(f"the checkpoint is that of attempt {n}", remedy="Repeat the download.")

@@ -17,14 +17,13 @@ from msgspec.structs import replace
 from actors.core.job import job_span, within
 from actors.core.job.apps.isolated_children import as_isolated_child
 from actors.core.places.saving import saver_on
-from actors.core.store.level import level_of
 from actors.errors import JobdError
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.ids import is_id
-from actors.model.origin import ORIGIN_SCHEMA, Origin
+from actors.model.origin import Origin
 from actors.model.spec import JobSpec
-from actors.model.usual_node import SAVING_SCHEMA, Saver
+from actors.model.usual_node import Saver
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.origin_header import ORIGIN_HEADER, read_origin
@@ -58,16 +57,15 @@ def permitted(call: Call[Any, Any], spec: JobSpec) -> JobSpec:
 
 
 def origin_in(call: Call[Any, Any]) -> Origin | None:
-    """Return a request's origin, if the cluster can store it. Raises InvalidInput."""
+    """Return a request's origin. Raises InvalidInput."""
     text = call.headers.get(ORIGIN_HEADER)
-    return read_origin(text) if text and level_of(call.gateway.view) >= ORIGIN_SCHEMA else None
+    return read_origin(text) if text else None
 
 
 def saver_of(call: Call[Any, Any]) -> Saver | None:
-    """Return the node from which a request saves a definition, if the cluster can use that."""
+    """Return the node from which a request saves a definition."""
     gateway, machine = call.gateway, call.headers.get(MACHINE_HEADER, "")
-    can_store = level_of(gateway.view) >= SAVING_SCHEMA
-    return saver_on(gateway.view, machine, gateway.node_id) if can_store else None
+    return saver_on(gateway.view, machine, gateway.node_id)
 
 
 def with_origin(call: Call[Any, Any], spec: JobSpec) -> JobSpec:

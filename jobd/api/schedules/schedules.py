@@ -89,7 +89,7 @@ async def put_schedule(call: Call[ChangeQuery, bytes]) -> Reply:
     _check_put(name, spec)
     call.principal.check_defines()
     found += await check_code(call.gateway, spec)
-    spec = with_origin(call, with_source(call.gateway.view, spec, call.body))
+    spec = with_origin(call, with_source(spec, call.body))
     request = DefineRequest.of_job(spec, call.principal.token_id)._replace(saver=saver_of(call))
     revision = await call.gateway.definitions.put(
         request, Expected(call.if_match, call.if_none_match)

@@ -134,7 +134,7 @@ async def read_trigger(call: Call[Any, bytes]) -> TriggerSpec:
     now_ms = call.clock()
     spec = await read_text(lambda: parse_trigger_or_job(call.body, name, now_ms), len(call.body))
     if spec.template is not None:
-        template = with_source(call.gateway.view, spec.template, call.body)
+        template = with_source(spec.template, call.body)
         spec = spec._replace(template=with_origin(call, template))
     return spec
 

@@ -18,7 +18,6 @@ import msgspec
 from actors import addresses, limits
 from actors.cluster.directory import Directory, expose_directory
 from actors.core.security.audit import AuditDraft
-from actors.core.store.level import level_of
 from actors.errors import ConfigError, Conflict, Unauthenticated, Unavailable
 from actors.model import keys as store_keys
 from actors.model.ids import is_id
@@ -27,7 +26,7 @@ from actors.runtime.codec.hello import Hello
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.handshake import NotKnownYet
 from actors.runtime.link.link import Link, Refusal
-from actors.runtime.messages.registry import DIRECTORY_TYPES, LOCATE_LEVEL
+from actors.runtime.messages.registry import DIRECTORY_TYPES
 from actors.runtime.transport.keys import Keys
 from jobd.api.base.message import ApiRequest
 from jobd.api.gateway.gateway import Gateway
@@ -101,12 +100,12 @@ def _numeric(name: str) -> str:
     return f"[{address}]" if ":" in address else address
 
 
-def _other_nodes(gateway: Gateway, own: str) -> dict[str, str] | None:
-    """Return the names of the other nodes by id, or None if the level doesn't allow a search."""
+def _other_nodes(gateway: Gateway, own: str) -> dict[str, str]:
+    """Return the names of the other nodes by id."""
     view = gateway.view
     names = {store_keys.last(key): entry.record.name for key, entry in view.scan(store_keys.NODES)}
     names.pop(own, None)
-    return None if names and level_of(view) < LOCATE_LEVEL else names
+    return names
 
 
 def _vocabulary(node_types: Iterable[type[msgspec.Struct]]) -> Vocabulary:

@@ -8,14 +8,13 @@ from functools import cached_property
 
 from actors.core.cluster.joining import reachable
 from actors.core.security.sealing import Vault
-from actors.core.store.level import level_of
 from actors.core.store.view import View
+from actors.core.upgrade.gate import is_open
 from actors.model import keys
 from actors.model.epoch import Epoch
-from actors.model.node import SETTINGS_SCHEMA, NodeRecord, NodeSettings
+from actors.model.node import NodeRecord, NodeSettings
 from jobd import __version__
 from jobd.config import Config
-from jobd.config_sections.kafka import KAFKA_SCHEMA
 from jobd.node.backup.inheritance import settings_of
 from jobd.node.wiring.invited import is_out_of_reach
 from jobd.upgrade.machine import LocalMachine
@@ -51,7 +50,7 @@ class NodeDescription:
             kafka=self._kafka_url(),
             version=__version__,
             remote_upgrades=not self.machine.status().refusal,
-            settings=self._settings if level_of(self.view) >= SETTINGS_SCHEMA else None,
+            settings=self._settings if is_open(self.view) else None,
         )
 
     @cached_property
@@ -60,7 +59,7 @@ class NodeDescription:
 
     def _kafka_url(self) -> str:
         bound = self.addresses.get("kafka")
-        if bound is None or level_of(self.view) < KAFKA_SCHEMA:
+        if bound is None or not is_open(self.view):
             return ""
         return self.config.streams.kafka.url(bound, self.config.cluster.advertise)
 

@@ -7,9 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors import limits
-from actors.core.store.level import level_of
 from actors.errors import ConfigError, Unavailable
-from actors.model.certificate import LOCAL_SCHEMA
 from actors.runtime.hosts.clock import SystemClock
 from jobd.http.app import serve_tls
 from jobd.http.guard import IS_LOCAL_LISTENER
@@ -62,7 +60,6 @@ class LocalPort:
             self._report(host, port)
 
     def _report(self, host: str, port: int) -> None:
-        if level_of(self._node.state) >= LOCAL_SCHEMA:
-            own = [str(each.ip) for each in self._interfaces if not each.is_loopback]
-            hosts = own[: limits.LOCAL_ADDRESSES] if host == _EVERYWHERE else [host]
-            self._node.tls.report_local(tuple(f"{each}:{port}" for each in hosts))
+        own = [str(each.ip) for each in self._interfaces if not each.is_loopback]
+        hosts = own[: limits.LOCAL_ADDRESSES] if host == _EVERYWHERE else [host]
+        self._node.tls.report_local(tuple(f"{each}:{port}" for each in hosts))

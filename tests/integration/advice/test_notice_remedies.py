@@ -118,7 +118,6 @@ WITHOUT_COMMAND = [
     "no_gpu_to_pause",
     "no_majority",
     "nonstandard_call",
-    "older_nodes",
     "other",
     "outdated_code",
     "partial_copy",

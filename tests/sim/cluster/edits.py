@@ -18,11 +18,9 @@ from contextlib import ExitStack
 from contextvars import Context
 from typing import Any, NamedTuple
 
-from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.errors import JobdError
 from actors.model import keys
-from actors.model.codec import SCHEMA
 from actors.model.event import Event
 from jobd.api.routing.call import Reply
 from tests.sim.cluster.events import FAULTS, FaultyCluster
@@ -82,8 +80,8 @@ class EditedCluster(FaultyCluster):
     """Three nodes with a trigger of each kind and a hook of each kind, which keep being edited."""
 
     def __init__(self, seed: int) -> None:
-        super().__init__(seed, level=SCHEMA)
-        assert self.run_until(lambda: level_of(self.monitor.truth) == SCHEMA, 10)
+        super().__init__(seed, watches_health=True)
+        assert self.run_until(lambda: self.is_ready, 10)
         self.dice = random.Random(f"{seed}/edits")
         self.waiting = 0
         self.requests = ExitStack()  # those of a dead node must end in their own context

@@ -2,7 +2,6 @@
 
 C-l  while a node's session is up, only its slots decide how its attempts end: the commit contains a
      finish that one of them sent. No finish commits after the session in which it left its node
-C-v  a finish is handed over only if every node knows that message
 """
 
 from __future__ import annotations
@@ -11,7 +10,6 @@ from collections import Counter, defaultdict
 from typing import Any, NamedTuple
 
 from actors import addresses
-from actors.core.hand_over import HAND_OVER_SCHEMA
 from actors.core.store.txn import Txn
 from actors.runtime.messages.address import node_of
 from actors.store.replica_messages import ExtendTxn, HandOver, SubmitTxn
@@ -33,7 +31,6 @@ class EndMonitor:
         self._machines = machines
         self._coverage = coverage
         self._finishes = defaultdict[str, list[_Finish]](list)
-        self._sent_too_early = ""
         self.senders: list[str] = []
 
     def sent(self, source: str, message: Any) -> None:
@@ -44,8 +41,6 @@ class EndMonitor:
         if isinstance(message, HandOver):
             self.senders.append(source)
             session = self._machines[node].process.actor(addresses.REPLICA)._session
-            if any(each.level < HAND_OVER_SCHEMA for each in self._machines.values()):
-                self._sent_too_early = source
         if "/slot/" in source:
             for key, value in message.txn.ops:
                 if value is None and key.startswith("attempt/"):
@@ -53,7 +48,6 @@ class EndMonitor:
 
     def look(self) -> None:
         """Judge what was sent."""
-        need(not self._sent_too_early, "C-v", f"{self._sent_too_early} ignores an older node")
 
     def ended(self, attempt: str, holder: str, session: int, stamped_by: str, txn: Txn) -> None:
         """Judge a commit that ends an attempt. `session` is its holder's, or 0 if that isn't up."""

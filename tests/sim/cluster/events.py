@@ -45,11 +45,11 @@ _REQUESTS = 8
 class FaultyCluster(Simulation):
     """Three running nodes over the real consensus, and a receiver for their hooks."""
 
-    def __init__(self, seed: int, *, level: int = 1) -> None:
+    def __init__(self, seed: int, *, watches_health: bool = False) -> None:
         super().__init__(seed, order=TempoOrder)
         self.receiver = SimReceiver(self.host, random.Random(f"{seed}/receiver"))
         for machine in self.machines.values():
-            machine.receiver, machine.level = self.receiver, level
+            machine.receiver, machine.watches_health = self.receiver, watches_health
         self.boot()
         assert self.run_until(lambda: self.is_ready, 10)
 

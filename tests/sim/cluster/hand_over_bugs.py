@@ -63,7 +63,6 @@ def _never(*_: Any) -> bool:
 
 
 BUGS: Final[dict[str, tuple[Any, ...]]] = {
-    "level_ignored": (mock.patch.object(hand_over, "HAND_OVER_SCHEMA", 1),),
     "suspicion_ignored": (_instead(hand_over, "receiver_for", _any_owner),),
     "items_handed_over": (_instead(hand_over, "ended_step_of", _items_too),),
     "session_unchecked": (_instead(hand_over, "in_session", lambda _, finish, *__: finish),),

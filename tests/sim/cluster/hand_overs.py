@@ -4,11 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from actors.core.hand_over import HAND_OVER_SCHEMA
 from actors.core.ownership.homes import ranks
-from actors.core.store.level import level_of
 from actors.model import keys
-from actors.model.codec import SCHEMA
 from actors.model.run import RUN_TERMINAL
 from actors.runtime.engine.letter import Letter
 from actors.store.replica_messages import HandOver
@@ -34,18 +31,11 @@ def on(node: str) -> dict[str, Any]:
 
 
 class Steps(_Cluster):
-    """Nodes a, b and c, which read the present schema, except for those that are `older`."""
+    """Nodes a, b and c."""
 
-    def __init__(self, order: type[SharedOrder] = TempoOrder, older: str = "") -> None:
-        self._levels = {name: HAND_OVER_SCHEMA - 1 if name in older else SCHEMA for name in "abc"}
+    def __init__(self, order: type[SharedOrder] = TempoOrder) -> None:
         super().__init__(order)
-        self.wait(lambda: level_of(self.monitor.truth) == min(self._levels.values()), 10)
         self.run_id = ""
-
-    def boot(self, *names: str) -> None:
-        for name, level in self._levels.items():
-            self.machines[name].level = level
-        super().boot(*names)
 
     def begin(self, jobs: dict[str, Any], owner: str = "a") -> None:
         """Start a run that `owner` owns. A gate holds each run back until its owner is known."""

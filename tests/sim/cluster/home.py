@@ -17,7 +17,7 @@ class Home(_Cluster):
         super().__init__()
         self.pc = self.machines[PC]
         for machine in self.machines.values():
-            machine.level = SCHEMA
+            machine.watches_health = True
         self.pc.cards, self.pc.wait_when_away_ms = (CARD,), wait_ms
         self.clients.avoided = {PC}
         self.wait(lambda: level_of(self.monitor.truth) == SCHEMA, 10)

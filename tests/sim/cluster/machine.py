@@ -38,6 +38,7 @@ from actors.core.server.stopping import Served
 from actors.core.store.state import State
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.timing.cluster_clock import ClusterClock
+from actors.core.upgrade.gate import is_open
 from actors.execution.agent import NodeAgent
 from actors.execution.assembly import assemble
 from actors.execution.local_stop_keeper import LocalStopKeeper
@@ -48,7 +49,6 @@ from actors.history.recorder import History
 from actors.model import keys
 from actors.model.codec import SCHEMA
 from actors.model.gpu import Card
-from actors.model.health import HEALTH_SCHEMA
 from actors.model.node import NodeRecord
 from actors.runtime.engine.actor import Behaviour
 from actors.store.event_bus import EventBus
@@ -81,7 +81,8 @@ def _give_up(error: Exception) -> None:
 class Machine:
     """What outlives the processes of a node. `process` is the present one."""
 
-    level = 1  # the value schema that its node says it reads
+    level = SCHEMA  # the value schema that its node says it reads
+    watches_health = False
     has_gate = False
     is_worker = False  # only by its record, since the shared order has no learners
 
@@ -184,7 +185,7 @@ class Process:
     @property
     def is_ready(self) -> bool:
         agent: NodeAgent = self.actor(addresses.AGENT)
-        return not agent.waits_for
+        return not agent.waits_for and is_open(self.state)
 
     def kill(self) -> None:
         self._port.kill()
@@ -253,7 +254,7 @@ class Process:
             self._spawn(
                 addresses.SCHEDULES, lambda: ScheduleHome(state, self.peers, machine.late_s.append)
             )
-        if machine.level >= HEALTH_SCHEMA:
+        if machine.watches_health:
             self._spawn(
                 addresses.HEALTH,
                 lambda: HealthWatch(
@@ -355,7 +356,7 @@ class Process:
                 peers=self.peers,
                 describe=lambda: NodeRecord(
                     self.name,
-                    level=SCHEMA if self._cards() else self.machine.level,
+                    level=self.machine.level,
                     worker=self.machine.is_worker,
                 ),
                 job_types=("command",),

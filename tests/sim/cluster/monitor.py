@@ -19,7 +19,7 @@ C-o  no node is lost that a majority could hear
 C-p  a node claims nothing once it has seen that it is cordoned
 C-q  all nodes execute the same command at the same place
 
-Those of pipelines, C-r to C-t, are in run_monitor.py, and C-l and C-v in end_monitor.py.
+Those of pipelines, C-r to C-t, are in run_monitor.py, and C-l in end_monitor.py.
 """
 
 from __future__ import annotations

@@ -19,6 +19,7 @@ from actors.execution.agent import ClaimsAllowed, ClaimsForbidden, Leave, LookAt
 from actors.execution.slot import CutOff
 from actors.execution.supervisor_link import Connect, SupervisorReady
 from actors.model import keys
+from actors.model.codec import SCHEMA
 from actors.model.event import Event
 from actors.model.node import NodeRecord
 from actors.runtime import Context, Effects, Faults, LoopActor, Tell, handles
@@ -91,7 +92,7 @@ class Node:
         self.agent = NodeAgent(
             self.state,
             peers=self.peers,
-            describe=lambda: NodeRecord(self.name, f"{self.name}:7800"),
+            describe=lambda: NodeRecord(self.name, f"{self.name}:7800", level=SCHEMA),
             job_types=("command",),
             next_incarnation=self._next_incarnation,
         )

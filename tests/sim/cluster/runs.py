@@ -13,11 +13,8 @@ from functools import partial
 from multiprocessing import get_context
 from typing import Any, Final
 
-from actors.core.hand_over import HAND_OVER_SCHEMA
 from actors.model import keys
-from actors.model.codec import SCHEMA
 from tests.sim.cluster.hand_overs import chain, on
-from tests.sim.cluster.machine import Machine
 from tests.sim.cluster.shared_order import SharedOrder
 from tests.sim.cluster.simulation import Campaign, run_seed
 from tests.sim.cluster.tempo_order import TempoOrder
@@ -114,17 +111,13 @@ class RunCampaign(Campaign):
 
 
 class ChainCampaign(RunCampaign):
-    """Chains of steps run too, whose ends are handed over. One seed in four has an older node."""
+    """Chains of steps run too, whose ends are handed over."""
 
     def __init__(self, seed: int, size: int, order: type[SharedOrder]) -> None:
         super().__init__(seed, size, order)
         rng, sim = random.Random(f"{seed}/chains"), self.sim
         for machine in sim.machines.values():
-            machine.level = SCHEMA
-        if seed % 4 == 3:
-            older = sim.machines[rng.choice(sim.names)]
-            older.level = HAND_OVER_SCHEMA - 1
-            sim.host.call_later(rng.uniform(5, 30), self._upgrade, older)
+            machine.watches_health = True
         steps = [self._draw_link(rng) for _ in range(rng.randint(4, 10))]
         sim.clients.put_pipeline({"name": "chain", "jobs": chain(*steps)})
         for _ in range(rng.choice((1, 3, 6))):
@@ -135,10 +128,6 @@ class ChainCampaign(RunCampaign):
     def _draw_link(self, rng: random.Random) -> dict[str, Any]:
         placed = on(rng.choice(self.sim.names)) if rng.random() < 0.2 else {}
         return _draw_job(rng) | placed | {"continue_on_failure": True}
-
-    def _upgrade(self, machine: Machine) -> None:
-        self.sim.crash(machine.name, back_s=0.1)
-        machine.level = SCHEMA
 
 
 def live(seed: int, size: int = 3, order: type[SharedOrder] = SharedOrder) -> Outcome:

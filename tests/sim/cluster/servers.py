@@ -74,20 +74,18 @@ class Request:
 class ServerCluster(Simulation):
     """Three nodes, of which the PC has a GPU. A server is ready `loads_s` after its spawn."""
 
-    def __init__(
-        self, seed: int, order: type[SharedOrder] = TempoOrder, level: int = SCHEMA
-    ) -> None:
+    def __init__(self, seed: int, order: type[SharedOrder] = TempoOrder) -> None:
         super().__init__(seed, order=order)
         self.loads_s = 0.2
         self.faults = 0
         self.requests: list[Request] = []
         self._spawned_s: dict[str, float] = {}
         for machine in self.machines.values():
-            machine.level, machine.probe = level, self._probe
+            machine.watches_health, machine.probe = True, self._probe
             machine.spawned = partial(self._spawned, machine.spawned)
         self.machines[PC].cards = (CARD,)
         self.boot()
-        assert self.run_until(lambda: self.is_ready and level_of(self.monitor.truth) == level, 20)
+        assert self.run_until(lambda: self.is_ready and level_of(self.monitor.truth) == SCHEMA, 20)
         self.run_for(2)  # the nodes have heard of the GPU
 
     @property

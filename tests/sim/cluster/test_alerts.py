@@ -8,11 +8,9 @@ from actors import addresses, limits
 from actors.controllers.health import HealthWatch
 from actors.core.ownership.homes import ranked
 from actors.core.security.fetch_port import Received
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.health import HEALTH_SCHEMA
 from actors.model.hook import Alert, HookRecord
 from actors.model.trigger import EventSource
 from actors.store.replica_messages import SubmitTxn
@@ -30,10 +28,10 @@ class Alerting(Simulation):
         super().__init__(1)
         self.receiver = SimReceiver(self.host, self.rng)
         for machine in self.machines.values():
-            machine.receiver, machine.level = self.receiver, HEALTH_SCHEMA
+            machine.receiver, machine.watches_health = self.receiver, True
         self.boot()
-        truth, key = self.monitor.truth, keys.hook("phone")
-        assert self.run_until(lambda: self.is_ready and level_of(truth) == HEALTH_SCHEMA, 20)
+        assert self.run_until(lambda: self.is_ready, 20)
+        key = self.monitor.keys.hook("phone")
         self.owner, self.sender, _ = ranked(tuple(self.names), key)
         hook = HookRecord(
             principal="me",

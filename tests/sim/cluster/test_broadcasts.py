@@ -15,7 +15,6 @@ from actors.core.ownership.homes import ranks
 from actors.core.spec.broadcast import parse_broadcast
 from actors.model import keys
 from actors.model.broadcast import BROADCAST_TERMINAL
-from actors.model.codec import SCHEMA
 from jobd.api.gateway import RequestKey
 from tests.sim.cluster.machine import Machine
 from tests.sim.cluster.scenarios import _Cluster
@@ -26,7 +25,7 @@ from tests.sim.marks import slow_except
 
 @pytest.fixture(autouse=True)
 def _current_nodes(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Machine, "level", SCHEMA)
+    monkeypatch.setattr(Machine, "watches_health", True)
 
 
 def _start(sim: Simulation, cmd: str, begun: Callable[[str], None], **policy: Any) -> None:

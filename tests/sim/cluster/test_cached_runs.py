@@ -6,7 +6,6 @@ from collections import Counter
 
 import pytest
 
-from actors.model.codec import SCHEMA
 from tests.sim.cluster.machine import Machine
 from tests.sim.cluster.runs import RunCampaign, draw_pipeline
 from tests.sim.cluster.shared_order import SharedOrder
@@ -25,13 +24,13 @@ class CachedRuns(RunCampaign):
 
 
 def test_one_seed_breaks_no_invariant(monkeypatch) -> None:
-    monkeypatch.setattr(Machine, "level", SCHEMA)
+    monkeypatch.setattr(Machine, "watches_health", True)
     assert not run_seed(21, 3, SharedOrder, CachedRuns).text
 
 
 @pytest.mark.slow
 def test_cached_runs_survive_the_faults_of_their_cluster(monkeypatch) -> None:
-    monkeypatch.setattr(Machine, "level", SCHEMA)
+    monkeypatch.setattr(Machine, "watches_health", True)
     coverage: Counter[str] = Counter()
     for seed in range(2):
         outcome = run_seed(seed, 3, SharedOrder, CachedRuns)

@@ -9,6 +9,7 @@ from unittest import mock
 import pytest
 
 from actors import addresses
+from actors.core import hand_over
 from actors.core.ownership.homes import RANK_MS
 from actors.model import keys
 from actors.model.spec import Concurrency, Placement
@@ -59,12 +60,6 @@ def test_steps_that_name_their_machine_stay_together() -> None:
     assert len({sim.node_of(f"s{i}") for i in range(_STEPS)}) == 1
 
 
-def test_a_cluster_with_an_older_node_hands_nothing_over() -> None:
-    sim = Steps(older="c")
-    assert _commands_per_step(sim, {}) >= 3
-    assert not sim.hand_overs_from()
-
-
 def test_maps_and_plain_jobs_are_not_handed_over() -> None:
     sim = Steps()
     sim.until_ended(sim.submit(), 5)
@@ -91,8 +86,8 @@ def _cut_off_owner(sim: Steps) -> None:
     sim.isolate("a")
 
 
-def _delay_s(fault: Callable[[Steps], None], older: str = "") -> float:
-    sim = Steps(SharedOrder, older)
+def _delay_s(fault: Callable[[Steps], None]) -> float:
+    sim = Steps(SharedOrder)
     sim.begin(chain(on("b"), on("c")))
     sim.until_spawned("s0")
     began_s = sim.now_s
@@ -103,7 +98,8 @@ def _delay_s(fault: Callable[[Steps], None], older: str = "") -> float:
 
 @cache
 def _delay_without_hand_over_s(fault: Callable[[Steps], None]) -> float:
-    return _delay_s(fault, older="c")
+    with mock.patch.object(hand_over, "receiver_for", lambda *_: ""):
+        return _delay_s(fault)
 
 
 @pytest.mark.parametrize("fault", [_freeze_owner, _cut_off_owner])
@@ -242,7 +238,6 @@ def test_a_step_does_not_overtake_a_job_that_gets_its_predecessor_s_permit() -> 
 # -- planted bugs
 
 _SHOWN_BY = {
-    "level_ignored": test_a_cluster_with_an_older_node_hands_nothing_over,
     "suspicion_ignored": test_a_suspected_owner_is_not_asked,
     "items_handed_over": test_maps_and_plain_jobs_are_not_handed_over,
     "session_unchecked": test_a_finish_does_not_outlive_its_session,

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from functools import partial
+from collections.abc import Iterable
 from typing import Any
 
 import pytest
 
 from actors import limits
 from actors.core.store.level import level_of
+from actors.core.store.txn import Txn
+from actors.core.store.view import View
+from actors.core.upgrade.steps import to_floor
 from actors.errors import Conflict
 from actors.execution import agent as node_agent
-from actors.model.codec import SCHEMA
-from actors.model.node import NodeRecord
+from actors.model.codec import SCHEMA, encode
+from actors.model.level import FLOOR
 from tests.sim.cluster import nodes
 from tests.sim.cluster.machine import Machine
 from tests.sim.cluster.nodes import Cluster
@@ -23,7 +26,7 @@ from tests.sim.cluster.scenarios import _Cluster
 def test_nodes_that_all_read_more_write_more(
     monkeypatch: pytest.MonkeyPatch, voters: tuple[str, ...]
 ) -> None:
-    monkeypatch.setattr(nodes, "NodeRecord", partial(NodeRecord, level=SCHEMA + 1))
+    monkeypatch.setattr(nodes, "SCHEMA", SCHEMA + 1)
     cluster = Cluster(2, voters=voters)
     cluster.boot()
     assert cluster.settle()
@@ -32,32 +35,36 @@ def test_nodes_that_all_read_more_write_more(
 
 
 def _write_what_is_new(sim: _Cluster) -> list[Any]:
-    """Have a door write a value of schema 3; the list gets its answer or its error."""
+    """Have a door write a value of the newest schema; the list gets its answer or its error."""
     process, answers = sim.machines["a"].process, list[Any]()
     assert process is not None
-    process.door.loop.start(process.door.gateway.logins.create_link("token"), answers.append)
+    new = Txn((), (("kv/t/new", bytes([SCHEMA]) + encode(b"")[1:]),))
+    process.door.loop.start(process.door.gateway._writer.write(lambda: new), answers.append)
     return answers
 
 
-def test_a_write_waits_for_the_level_of_a_new_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Machine, "level", SCHEMA)
+def _stay_at_the_floor(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:
+    return Txn((), to_floor(view), now_ms=now_ms) if to_floor(view) else None
+
+
+def test_a_write_waits_for_a_level_that_is_about_to_rise(monkeypatch: pytest.MonkeyPatch) -> None:
     with monkeypatch.context() as slow:
-        slow.setattr(node_agent, "raise_level", lambda *_: None)
+        slow.setattr(node_agent, "raise_level", _stay_at_the_floor)
         sim = _Cluster()
         answers = _write_what_is_new(sim)
         sim.run_for(1)
     assert answers == []
     sim.wait(lambda: bool(answers), 2)
-    assert sim.monitor.truth.count("login") == 1, answers
+    assert sim.monitor.truth.count("kv") == 1, answers
 
 
 @pytest.mark.limits("LEVEL_WAIT_S")
-@pytest.mark.parametrize(("reads", "waits_s"), [(1, 0), (SCHEMA, limits.LEVEL_WAIT_S)])
+@pytest.mark.parametrize(("reads", "waits_s"), [(FLOOR, 0), (SCHEMA, limits.LEVEL_WAIT_S)])
 def test_it_is_refused_at_once_for_an_older_node_and_else_when_the_wait_is_over(
     monkeypatch: pytest.MonkeyPatch, reads: int, waits_s: float
 ) -> None:
     monkeypatch.setattr(Machine, "level", reads)
-    monkeypatch.setattr(node_agent, "raise_level", lambda *_: None)
+    monkeypatch.setattr(node_agent, "raise_level", _stay_at_the_floor)
     sim = _Cluster()
     answers = _write_what_is_new(sim)
     sim.wait(lambda: bool(answers), waits_s + 0.5)

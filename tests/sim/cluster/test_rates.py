@@ -19,7 +19,7 @@ RATE = Concurrency("api", 6, per_ms=10_000)
 def _cluster(seed):
     sim = _Cluster(seed=seed)
     for machine in sim.machines.values():
-        machine.level = SCHEMA
+        machine.watches_health = True
     sim.wait(lambda: level_of(sim.monitor.truth) == SCHEMA, 10)
     sim.run_for(1)  # every node has applied the level
     return sim

@@ -157,11 +157,6 @@ def test_a_job_that_is_lost_with_its_machine_is_not_started_again():
     assert cluster.warm("s") != job_id
 
 
-def test_a_server_can_not_be_defined_while_an_older_node_is_up():
-    with pytest.raises(AssertionError, match="run an older version"):
-        ServerCluster(1, level=5).define("s")
-
-
 @pytest.mark.slow
 @pytest.mark.limits(SERVER_DRAIN_S=3)
 def test_a_drain_ends_with_its_cause_or_at_its_limit():
@@ -260,7 +255,7 @@ def _never_urgent(patch):
 
 def _blind_to_the_queue(patch):
     """A server makes room for a job, although a job ahead of it takes the room."""
-    patch.setattr(plan_actions, "QUEUE_SCHEMA", 99)
+    patch.setattr(plan_actions, "_is_reserved", lambda *_: True)
 
 
 def _drains_for_equals(patch):

@@ -46,7 +46,7 @@ def test_each_run_continues_exactly_once(back_s: int) -> None:
     sim = Simulation(1, order=TempoOrder)
     truth = sim.monitor.truth
     for machine in sim.machines.values():
-        machine.level, machine.receiver = SCHEMA, SimReceiver(sim.host, sim.rng)
+        machine.watches_health, machine.receiver = True, SimReceiver(sim.host, sim.rng)
     sim.boot()
 
     def wait(condition, limit_s):

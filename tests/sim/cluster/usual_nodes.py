@@ -144,7 +144,7 @@ class Backups(Simulation):
         self.clients = Clients(self.host, self.machines, self.monitor, self.rng)
         receiver = SimReceiver(self.host, self.rng)
         for machine in self.machines.values():
-            machine.receiver, machine.level, machine.schedules = receiver, SCHEMA, True
+            machine.receiver, machine.watches_health, machine.schedules = receiver, True, True
             machine.wait_when_away_ms = _WORKER_WAIT_S * 1000
         self.machines["b"].is_worker = self.rng.random() < 0.5
         self._signed_step = self.rng.choice(list(_PLAIN))

@@ -3,6 +3,7 @@
 from importlib import import_module
 
 import pytest
+from msgspec.structs import replace
 
 from actors.core.job.files import checkpoint
 from actors.core.records.content import Change
@@ -12,7 +13,11 @@ from actors.model.job import TERMINAL
 from tests.sim.jobs.custody import Contest
 from tests.sim.violation import ViolationError
 
-_is_kept = checkpoint.is_kept
+_is_kept, _change_custody = checkpoint.is_kept, checkpoint.change_custody
+
+
+def _never_freed(view, directory, custody):
+    return _change_custody(view, directory, custody and replace(custody, freed=()))
 
 
 def _no_check(*_):
@@ -44,7 +49,7 @@ BUGS = {
     ),
     "its creator owns it again": ("evict", "release_custody", _with_its_owner, "there"),
     "two evictions leave the record": ("files.checkpoint", "exists", _no_check, "tidy"),
-    "giving up isn't stored": ("files.checkpoint", "level_of", lambda _: 6, "tidy"),
+    "giving up isn't stored": ("files.checkpoint", "change_custody", _never_freed, "tidy"),
     "any node may start": ("claim", "at_claim", lambda *_, **__: Change(), "there"),
 }
 

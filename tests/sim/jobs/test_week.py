@@ -31,7 +31,7 @@ def test_requests_are_served_and_trainings_finish_in_order(seed):
     ("where", "name", "bug", "letter"),
     [
         (planner, "may_interrupt", lambda *_: False, "W-a"),
-        (import_module("actors.core.job.finish"), "QUEUE_SCHEMA", 99, "W-b"),
+        (import_module("actors.core.job.finish"), "_requeued", lambda *given: given[2], "W-b"),
         (OwnRoom, "room", lambda own, without=(), real=OwnRoom.room: real(own), "W-a"),
         (planner, "keeps_room", lambda *_: True, "W-c"),
         (Traffic, "measured", lambda *_: None, "W-e"),

@@ -31,6 +31,7 @@ from actors.core.placement import NodeCapacity
 from actors.core.security.fetch_port import Outgoing
 from actors.core.security.sealing import SealBox, Vault
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.core.upgrade.gate import is_open
 from actors.errors import JobdError, SealingKeyLost, StorageFailed
 from actors.execution.agent import NodeAgent
 from actors.execution.assembly import assemble
@@ -40,6 +41,7 @@ from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History
 from actors.model import keys
+from actors.model.codec import SCHEMA
 from actors.model.ids import make_id
 from actors.model.node import NodeRecord
 from actors.runtime import Faults, LoopHost, SimHost
@@ -240,7 +242,7 @@ class NodeSim:
             lambda: NodeAgent(
                 state,
                 peers=self.peers,
-                describe=lambda: NodeRecord(NODE),
+                describe=lambda: NodeRecord(NODE, level=SCHEMA),
                 job_types=("command",),
                 next_incarnation=machine.next_incarnation,
             ),
@@ -278,7 +280,7 @@ class NodeSim:
     @property
     def is_ready(self) -> bool:
         agent: NodeAgent = self.actor(addresses.AGENT)
-        return not agent.waits_for
+        return not agent.waits_for and is_open(self.state)
 
     def _gave_up(self, error: StorageFailed) -> None:
         self.fatal = error

@@ -9,25 +9,12 @@ import pytest
 
 from actors import addresses
 from actors.core.job import steering
-from actors.core.job.work import put
-from actors.core.store.txn import Txn
 from actors.model import keys
-from actors.model.codec import SCHEMA
-from actors.model.level import Level
 from actors.model.spec import Concurrency, Placement
-from actors.store.replica_messages import SubmitTxn
 from tests.sim.marks import slow_except
 from tests.sim.node.driving import ask, started, state_of, submit, with_
 
 KEY, OTHER = Concurrency("card", 1), Concurrency("other", 1)
-
-
-def _started(seed=0):
-    sim = started(seed)
-    level = Txn((), (put(keys.LEVEL, Level(SCHEMA)),))
-    sim.machine.host.ask(addresses.REPLICA, SubmitTxn(level))
-    assert sim.run_until(lambda: sim.node.state.get(keys.LEVEL) is not None, 10.0)
-    return sim
 
 
 def _keyed(sim, ms=50, **changes):
@@ -45,7 +32,7 @@ def _sweep(sim, first_ms=3000):
     return rest
 
 
-def _as_started(sim, jobs):
+def _asstarted(sim, jobs):
     def start_ms(job_id):
         return sim.node.state.get(keys.job(job_id)).record.started_ms
 
@@ -59,7 +46,7 @@ def _steer(sim, job_id, change):
 
 @pytest.mark.parametrize("seed", slow_except(range(6), 0))
 def test_priorities_and_next_decide(seed):
-    sim, r = _started(seed), random.Random(seed)
+    sim, r = started(seed), random.Random(seed)
     priorities = dict.fromkeys(_sweep(sim), 50)
     for priority in r.choices((10, 50, 70, 95), k=4):
         preempt = r.random() < 0.5  # such a job stands in another line
@@ -73,16 +60,16 @@ def test_priorities_and_next_decide(seed):
     del priorities[held]
     expected = sorted(priorities, key=lambda each: -priorities[each])
     listed = sim.node.actor(addresses.SCHEDULER).explainer.list_queue(50).jobs
-    assert _as_started(sim, expected) == expected
+    assert _asstarted(sim, expected) == expected
     assert [each for each in listed if each in priorities] == expected
 
 
 def test_a_job_does_not_age_behind_its_key():
-    sim = _started()
+    sim = started()
     sweep = _sweep(sim, 130_000)
     sim.machine.host.run_for(125.0)
     jobs = [_keyed(sim, priority=51, preempt=True), *sweep]
-    assert _as_started(sim, jobs) == jobs
+    assert _asstarted(sim, jobs) == jobs
 
 
 @pytest.mark.parametrize(
@@ -95,4 +82,4 @@ def test_a_job_that_cannot_start_does_not_block_its_key(obstacle):
     for _ in range(20):
         _keyed(sim, priority=95, **obstacle)
     jobs = [*sweep, _keyed(sim)]
-    assert _as_started(sim, jobs) == jobs
+    assert _asstarted(sim, jobs) == jobs

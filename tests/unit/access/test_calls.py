@@ -14,11 +14,8 @@ from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.ids import make_id
 from actors.model.job import Job
-from actors.model.level import Level
-from actors.model.origin import ORIGIN_SCHEMA, Origin
 from actors.model.spec import JobSpec
 from actors.model.trigger import ServeSource, TriggerRecord
-from actors.model.usual_node import SAVING_SCHEMA, Saver
 from jobd.api.routing import submitter
 from jobd.api.routing.call import MOST_TAGS, NEVER, Call, revisions_to_match
 from jobd.api.routing.cursor import make_cursor, page_of, read_number
@@ -250,18 +247,6 @@ def test_which_servers_an_isolated_job_calls(name, app, expected):
 )
 def test_which_attempt_claims_a_call(principal, headers, cause, expected):
     assert submitter.claiming_attempt(call(principal, headers), cause) == expected
-
-
-@cases({"older nodes": (-1, False), "the first schema that stores them": (0, True)})
-def test_the_sender_is_noted_only_if_the_cluster_can_store_it(offset, is_noted):
-    def at(level):
-        view = stored({keys.LEVEL: Level(level + offset)})
-        return call(headers={"JobD-Origin": "folder=/src"}, view=view, node_id="n")
-
-    noted = submitter.origin_in(at(ORIGIN_SCHEMA)), submitter.saver_of(at(SAVING_SCHEMA))
-    assert noted == (
-        (Origin("/src"), Saver("n", is_on_machine=False)) if is_noted else (None, None)
-    )
 
 
 @cases(

@@ -16,12 +16,10 @@ from actors.model.idempotency import IdempotencyKey
 from actors.model.ids import make_id
 from actors.model.invite import Invite
 from actors.model.job import Attempt, Job
-from actors.model.level import Level
 from actors.model.login import Login
 from actors.model.provider import Provider, Rule
 from actors.model.token import (
     JOB_SCOPES,
-    REVOKED_SCHEMA,
     Identity,
     RevokedToken,
     Token,
@@ -392,17 +390,9 @@ def test_a_second_handover_keeps_the_tokens_of_running_attempts():
     assert keys_at == [TOKEN.secret_hash, b"key", b"key"]
 
 
-@cases(
-    {
-        "a cluster that can store it": (TOKEN, REVOKED_SCHEMA, 1),
-        "a cluster with older nodes": (TOKEN, REVOKED_SCHEMA - 1, 0),
-        "an unknown token": (None, REVOKED_SCHEMA, 0),
-    }
-)
-def test_a_revocation_leaves_a_record(token, level, records):
-    assert (
-        len(succession.remains(stored({KEY: token, keys.LEVEL: Level(level)}), ID, NOW)) == records
-    )
+@cases({"a known token": (TOKEN, 1), "an unknown token": (None, 0)})
+def test_a_revocation_leaves_a_record(token, records):
+    assert len(succession.remains(stored({KEY: token}), ID, NOW)) == records
 
 
 NARROW = replace(TOKEN, scopes=(), only=("app/a",))

@@ -11,15 +11,12 @@ import sys
 from ipaddress import IPv4Interface
 from types import SimpleNamespace
 
-import msgspec
 import pytest
 
 from actors import limits
 from actors.backends.security.certificates import public_key_of
 from actors.core.cluster.peers import Peers
 from actors.errors import ActorUnavailable, ConfigError, NotFound
-from actors.model.certificate import CertificateRequest, NodeCertificate
-from actors.model.codec import decode, encode
 from jobd.api.base.local_listeners import LocalListener, format_listeners
 from jobd.client.endpoints import Ops
 from jobd.client.local_network import LocalNetwork
@@ -125,13 +122,6 @@ def test_trust_runs_out_despite_sleep_a_restart_and_a_clock_that_is_set_back(tmp
     for passed_ms, holds in ((TRUST_MS - 1, True), (TRUST_MS, False), (-TRUST_MS, False)):
         now_ms = start_ms + passed_ms
         assert trust.holds == TokenTrust(tmp_path / "contact", peers, clock).holds == holds
-
-
-def test_only_local_addresses_need_the_new_schema():
-    old = decode("certificate", b"\x05" + msgspec.msgpack.encode([[b"k", [], []], None]))
-    assert old == NodeCertificate(CertificateRequest(b"k", (), ()))
-    new = NodeCertificate(CertificateRequest(b"k", (), (), ("192.168.1.2:8444",)))
-    assert (encode(old)[0], encode(new)[0]) == (5, 7)
 
 
 @pytest.mark.parametrize("address", ["8444", "pc:8444", "[::]:8444", "1.2.3.4:8444", "0.0.0.0:"])

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import msgspec
 import pytest
-from msgspec.structs import replace
 
-from actors.model.codec import decode, encode
+from actors.model.codec import decode
 from actors.model.invite import Invite
 from actors.model.run import Run, RunSummary
 from actors.model.token import Token
@@ -35,8 +34,6 @@ GRANTS = {"scopes": (), "only": ("pipeline/p",)}
 )
 def test_only_a_narrow_record_needs_schema_6(kind, schema, stored, record, narrow):
     assert decode(kind, bytes([schema]) + msgspec.msgpack.encode(stored)) == record
-    assert encode(record)[0] == schema
-    assert encode(replace(record, **narrow))[0] == 6
 
 
 def test_a_run_in_an_earlier_history_has_no_caller():

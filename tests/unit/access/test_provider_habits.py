@@ -9,7 +9,7 @@ from actors import limits
 from actors.core.sso.rules import admit
 from actors.errors import Forbidden, InvalidInput, Unauthenticated, Unavailable
 from actors.model import keys
-from actors.model.codec import decode, encode
+from actors.model.codec import decode
 from actors.model.provider import Provider, Rule
 from tests.support.identity_providers import RULES
 from tests.unit.access.sign_ins import play, principal, put, redirect
@@ -136,9 +136,7 @@ def test_a_rule_for_a_public_ci_service_must_name_the_project():
 
 def test_the_records_of_0_3_open_and_a_rule_that_is_too_wide_gets_a_warning():
     def opened(kind, *fields):
-        record = decode(kind, b"\6" + msgspec.msgpack.encode(fields))
-        assert encode(record)[0] == 6
-        return record
+        return decode(kind, b"\6" + msgspec.msgpack.encode(fields))
 
     rules = [[{"user_access_level": ["owner"]}, ["read"], []]]
     old = opened("provider", GITLAB, "ci", False, rules, 1_000, "", "")
@@ -154,13 +152,12 @@ def test_the_records_of_0_3_open_and_a_rule_that_is_too_wide_gets_a_warning():
         assert [len(each.warnings) for each in listed] == [1, 0]
 
 
-def test_the_settings_need_schema_7_and_a_provider_that_uses_them():
+def test_the_settings_need_a_provider_that_uses_them():
     @play
     async def _(node, _, idp):
         settings = {"request_scopes": [], "name_claim": "a", "trust_email": True}
         for key, value in settings.items():
             assert getattr((await team(node, idp, **{key: value})).spec, key) == value
-            assert encode(node.state.get(keys.provider("team")).record)[0] == 7
         for key, value in {"request_scopes": ["a"], "client_auth": "post"}.items():
             with pytest.raises(InvalidInput, match=f"`{key}` needs"):
                 await put(node, idp, **{key: value})

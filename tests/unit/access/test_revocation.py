@@ -148,10 +148,6 @@ def test_the_records_of_earlier_releases_have_no_creators(kind: str, fields: lis
     assert decode(kind, b"\x01" + msgspec.msgpack.encode(fields)).creators == ()
 
 
-def test_a_mixed_cluster_can_store_creators() -> None:
-    assert encode(Token("ci", b"", ("run",), 1, creators=("a",)))[0] == 1
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("by_itself", [False, True])
 def test_jobctl_lists_the_tokens_that_stay_valid(jobctl, by_itself: bool) -> None:  # noqa: F811

@@ -4,18 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from actors.core.store.txn import Txn
-from actors.errors import ConfigError, Conflict
-from actors.model import keys
-from actors.model.codec import encode
-from actors.model.level import Level
-from actors.model.node import NodeRecord
+from actors.errors import ConfigError
 from jobd.config import load
 from jobd.config_sections.cluster import ClusterSection, from_this_machine
 from jobd.config_sections.http import HttpSection
 from jobd.node.wiring.invited import is_out_of_reach
 from jobd.transport.failures import unreachable
-from tests.unit.cluster.doors import run
 
 PUBLIC = {"http.public": "0.0.0.0:8443"}
 
@@ -63,17 +57,3 @@ def test_a_node_on_loopback_gives_no_address_to_other_machines():
 def test_the_python_client_blames_a_firewall_only_for_another_machine():
     assert "firewall or router lets port 7800" in unreachable("5f@cloud:7800", "timed out").remedy
     assert "jobd start" in unreachable("5f@127.0.0.1:7800", "refused").remedy
-
-
-def test_a_person_is_invited_only_once_every_node_is_upgraded():
-    async def scenario(a, _):
-        records = {
-            keys.LEVEL: Level(4),
-            keys.node("n1"): NodeRecord("new", level=5),
-            keys.node("n2"): NodeRecord("old", level=4),
-        }
-        a.order.add(Txn((), tuple((key, encode(each)) for key, each in records.items())))
-        with pytest.raises(Conflict, match=r"(?m)older version.*: old$"):
-            await a.ask("create_invite", {"name": "guest", "scopes": ["read"]})
-
-    run(scenario)

@@ -11,7 +11,7 @@ from actors.core.sso.claims import check_claims
 from actors.core.store.state import State
 from actors.errors import Busy, Conflict, Forbidden, InvalidInput, NotFound, Unauthenticated
 from actors.model import keys
-from actors.model.codec import decode, encode
+from actors.model.codec import decode
 from actors.model.provider import Provider
 from tests.support.identity_providers import DEVELOPER, RULES
 from tests.unit.access.sign_ins import play, principal, put, redirect
@@ -284,11 +284,6 @@ def test_expired_sign_ins_make_room_unless_a_token_comes_from_them(monkeypatch, 
             await exchange(node, idp)
 
 
-def test_old_tokens_open_and_the_new_records_wait_for_older_nodes():
+def test_old_tokens_open():
     old = decode("token", b"\1" + msgspec.msgpack.encode(["ci", b"hash", ["read"], 1, 0]))
-    assert (old.identity, encode(old)[0]) == (None, 1)
-
-    @play
-    async def _(node, _, idp):
-        stored = (keys.provider("ci"), keys.token((await exchange(node, idp)).token_id))
-        assert [encode(node.state.get(key).record)[0] for key in stored] == [6, 6]
+    assert old.identity is None

@@ -10,12 +10,10 @@ import pytest
 
 from actors import limits
 from actors.core.security.job_token import job_token
-from actors.core.store.txn import Txn
 from actors.errors import Conflict, Forbidden, NotFound, Unauthenticated
 from actors.model import keys
-from actors.model.codec import RECORD_TYPES, SCHEMA, encode
-from actors.model.level import Level
-from actors.model.token import REVOKED_SCHEMA, hash_secret
+from actors.model.codec import RECORD_TYPES
+from actors.model.token import hash_secret
 from jobd.api.routing.principal import Principal, authenticate, is_valid
 from tests.unit.cli.conftest import jobctl, served  # noqa: F401
 from tests.unit.cluster.doors import Node, run
@@ -60,14 +58,9 @@ class Site(LoneNode):
         return job_token(self.state, self.start(job_id))
 
 
-def at_level(schema):
-    return Txn((), ((keys.LEVEL, encode(Level(schema))),))
-
-
 def play(scenario):
     async def act():
         node = Site()
-        node.commit(at_level(REVOKED_SCHEMA))
         try:
             await scenario(node)
         finally:
@@ -186,16 +179,6 @@ def test_an_unfit_successor_changes_nothing():
         await node.retire(expired, fit)
 
 
-def test_a_cluster_with_older_nodes_can_still_revoke():
-    @play
-    async def _(node):
-        old, new = await node.token("run"), await node.token("run")
-        node.commit(at_level(REVOKED_SCHEMA - 1))
-        await node.retire(old)
-        assert not node.state.count("revoked")
-        await refused(node.retire(old, new), NotFound)
-
-
 def test_an_app_and_its_calls_survive_the_replacement_of_both_tokens():
     @play
     async def _(node):
@@ -240,7 +223,6 @@ def test_every_kind_of_record_that_names_a_token_is_listed_and_keeps_the_handove
     @play
     async def _(node):
         old, idle = await node.token("admin"), await node.token("admin")
-        node.commit(at_level(SCHEMA))
         for operation, body, name in (
             ("put_app", APP, "a"),
             ("deploy_app", APP, "a"),
@@ -275,7 +257,6 @@ def test_every_kind_of_record_that_names_a_token_is_listed_and_keeps_the_handove
 
 @pytest.mark.slow
 def test_jobctl_names_the_work_and_hands_it_over(jobctl, served):  # noqa: F811
-    served.do(served.node.commit, at_level(REVOKED_SCHEMA))
     old, new = (served.api("POST", "/tokens", {"name": n, "scopes": ["admin"]}).json for n in "ab")
     served.api("PUT", "/schedules/s", NIGHTLY, token=old["token"])
     for _ in range(22):

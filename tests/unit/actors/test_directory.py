@@ -166,12 +166,6 @@ def test_a_search_skips_a_frozen_node_and_goes_no_further_than_one_node() -> Non
     assert world.says("a", ListActors()).entries == ()
 
 
-def test_no_node_is_asked_below_the_level() -> None:
-    world = among(None)
-    with pytest.raises(NotFound, match="other nodes are searched once"):
-        world.says("a", Resolve("far"))
-
-
 def test_only_its_own_node_s_absence_makes_the_end_of_a_process_uncertain() -> None:
     world = among({"n3": "cloud", "n4": "laptop"})
     for last_node, error in (("n3", DeadLetter), ("n4", ActorUnavailable), ("", ActorUnavailable)):

@@ -22,7 +22,6 @@ from actors.core.gpu.owner import Running
 from actors.core.metrics.summary import ReadMetrics
 from actors.core.metrics.usage import UsageSampled
 from actors.core.store.state import State
-from actors.core.store.txn import Txn
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDOUT
 from actors.errors import NotFound, ReadOnly
@@ -30,9 +29,7 @@ from actors.execution.keep_awake import KeepAwake
 from actors.execution.results.outbox_sender import OutboxSender
 from actors.execution.results.run_log import Archive, Copies, Forget, RunLog
 from actors.model import keys
-from actors.model.codec import SCHEMA, encode
 from actors.model.ids import make_id
-from actors.model.level import Level
 from actors.runtime import SimHost
 from tests.support.archived_logs import prune
 
@@ -266,17 +263,13 @@ def test_a_voter_with_a_nearly_full_disk_refuses_copies(worker, voter):
 class Pc:
     """The actors of a worker whose three voters are away until they are added."""
 
-    def __init__(self, disk, level=SCHEMA):
+    def __init__(self, disk):
         self.host, self.state, self.disk, self.is_awake = SimHost(1), State(), disk, False
-        self.set_level(level)
         peers = Peers("pc")
         peers._voters = ("n1", "n2", "n3")
         self.host.spawn(disk.run_log, addresses.RUN_LOG)
         self.host.spawn(lambda: KeepAwake(self, bool), addresses.KEEP_AWAKE)
         self.host.spawn(lambda: OutboxSender(self.state, peers), addresses.OUTBOX_SENDER)
-
-    def set_level(self, level):
-        self.state.apply(Txn((), ((keys.LEVEL, encode(Level(level))),)))
 
     def hold(self):
         self.is_awake = True
@@ -313,17 +306,6 @@ def test_a_worker_without_voters_may_sleep_after_a_while_and_copies_later(worker
     pc.host.run_for(limits.FILE_SILENT_S + 5)
     assert not pc.is_awake
     pc.add_voter("n1", voter)
-    pc.host.run_for(30)
-    assert voter.log(ATTEMPT) == worker.log(ATTEMPT)
-
-
-def test_nothing_is_sent_while_a_node_is_too_old(worker, voter):
-    pc = Pc(worker, level=4)
-    pc.add_voter("n1", voter)
-    pc.finish()
-    pc.host.run_for(30)
-    assert voter.logs.archived.find(ATTEMPT) is None
-    pc.set_level(SCHEMA)
     pc.host.run_for(30)
     assert voter.log(ATTEMPT) == worker.log(ATTEMPT)
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from msgspec.structs import replace
 
 from actors import limits
 from actors.core.job.attempt.launch import launch
@@ -63,14 +62,6 @@ def test_it_starts_once_the_key_is_there(monkeypatch: pytest.MonkeyPatch, is_lat
 
 def test_who_may_wait_no_longer_is_refused_with_the_reason() -> None:
     with pytest.raises(Unavailable):
-        launch(SPEC, not_yet, may_wait=True, can=("secrets",), **OF)
-    refused = launch(SPEC, not_yet, may_wait=False, can=("secrets",), **OF)
+        launch(SPEC, not_yet, may_wait=True, **OF)
+    refused = launch(SPEC, not_yet, may_wait=False, **OF)
     assert "not wrapped for this node yet" in refused.refusal
-
-
-def test_a_pool_supervisor_that_lacks_what_a_job_needs_gets_nothing_to_run() -> None:
-    in_pool = replace(SPEC, placement=replace(SPEC.placement, pool="big"))
-    refused = launch(in_pool, lambda _: "swordfish", may_wait=True, can=("gpu",), **OF)
-    assert "can't run jobs with secrets" in refused.refusal
-    assert "swordfish" not in str(refused.secrets.by_variable)
-    assert not launch(SPEC, str, may_wait=True, can=(), **OF).refusal

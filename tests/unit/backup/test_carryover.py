@@ -4,7 +4,7 @@ import msgspec
 
 from actors.core.job.outages.carryover import Carryover, next_txn, unknown_attempts
 from actors.model import keys
-from actors.model.codec import decode, encode
+from actors.model.codec import decode
 from actors.model.job import Job
 from tests.unit.jobs.given import Given
 from tests.unit.jobs.resuming import NEWEST
@@ -42,4 +42,3 @@ def test_only_a_job_with_undone_attempts_needs_schema_7():
     job = Job(state="pending", since_ms=1, name="a", type="command", submitted_ms=1)
     earlier = msgspec.to_builtins(job)[: Job.__struct_fields__.index("undone_n")]
     assert decode("job", b"\x01" + msgspec.msgpack.encode(earlier)) == job
-    assert (encode(job)[0], encode(msgspec.structs.replace(job, undone_n=1))[0]) == (1, 7)

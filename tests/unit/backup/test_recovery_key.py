@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from actors.errors import InvalidInput
-from actors.model.certificate import Authority, Recovery
-from actors.model.codec import decode, encode
+from actors.model.certificate import Authority
+from actors.model.codec import decode
 from jobd.tls.recovery_key import RecoveryKey, check_seal_key, is_proof_for
 
 KEY = RecoveryKey(bytes(range(32)))
@@ -40,7 +40,6 @@ def test_a_key_for_which_nothing_can_be_encrypted_is_rejected() -> None:
         check_seal_key(bytes(32))
 
 
-def test_only_a_ca_with_a_recovery_key_needs_schema_7() -> None:
+def test_a_ca_without_a_recovery_key_opens() -> None:
     old = decode("authority", b"\5" + msgspec.msgpack.encode([b"ca", []]))
-    assert old == Authority(b"ca", ()) and encode(old)[0] == 5
-    assert encode(Authority(b"ca", (), Recovery(b"a", b"b")))[0] == 7
+    assert old == Authority(b"ca", ())

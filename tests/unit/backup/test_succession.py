@@ -15,7 +15,7 @@ from actors.model import keys
 from actors.model.certificate import Authority, Recovery
 from actors.model.codec import decode, encode
 from actors.model.health import HealthFinding, HealthRecord
-from actors.model.level import Level
+from actors.model.level import FLOOR, Level
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from actors.model.secret import SealKey
@@ -55,7 +55,7 @@ def restored(record):
     problem = HealthRecord(problem=HealthFinding("disk_full", 1, "the disk is full"))
     state = state_of(
         {
-            keys.LEVEL: Level(8),
+            keys.LEVEL: Level(FLOOR),
             keys.node("old"): record,
             keys.session("old"): Session("up", 1, 1, record.name),
             keys.health("node/old/disk_full"): problem,

@@ -18,7 +18,7 @@ from actors.controllers.triggers import Triggers
 from actors.core import job
 from actors.core.job.attempt.launch import ending, launch
 from actors.core.ownership.homes import Homes
-from actors.core.supervisor.supervisor_protocol import CAPABILITIES, ExitRecord, Start, encode_frame
+from actors.core.supervisor.supervisor_protocol import ExitRecord, Start, encode_frame
 from actors.model import keys
 from jobd.api.base.message import ApiRequest
 from jobd.node.serving.door import ApiDoor
@@ -93,7 +93,6 @@ class DecidingNode(NodeThread):
         launched = launch(
             job.whole(node.state, spec),
             node.vault.open,
-            can=CAPABILITIES,
             may_wait=False,
             job_id=job_id,
             task_index=0,

@@ -7,9 +7,6 @@ import json
 import pytest
 
 from actors import limits
-from actors.core.store.level import not_yet
-from actors.model.trigger import MANUAL_SCHEMA
-from jobd.api.gateway.writer import Writer
 from tests.unit.cli.applied_folder import AT, CRON, EVENT, LATER, Folder, job, pipeline, webhook
 
 pytestmark = pytest.mark.slow
@@ -218,25 +215,6 @@ def test_code_that_does_not_compile_replaces_nothing(folder):
     for method, path in ("POST", "/jobs"), ("PUT", "/schedules/a"):
         assert b"invalid_spec" in folder.served.api(method, path, broken).body
     assert folder.results(folder.apply(a=working)) == ["unchanged"]
-
-
-def test_a_schedule_stays_while_the_cluster_cannot_store_its_manual_successor(folder, monkeypatch):
-    submit = Writer._submit
-
-    def submit_as_a_replica(writer, txn, *flags):  # the facade's store takes any schema
-        if error := not_yet(folder.served.node.state, txn):
-            raise error
-        return submit(writer, txn, *flags)
-
-    monkeypatch.setattr(Writer, "_submit", submit_as_a_replica)
-    monkeypatch.setattr(limits, "LEVEL_WAIT_S", 0)
-    folder.apply(a=job("a", CRON))
-    folder.set_level(MANUAL_SCHEMA - 1)
-    folder.write(a=job("a"))
-    for _ in range(2):
-        refused = folder.jobctl("apply", "-f", str(folder.path))
-        assert "upgrade every node" in refused.err
-        assert (folder.there(), folder.jobs()) == ({"schedule/a"}, [])
 
 
 @pytest.mark.parametrize(("first", "then"), [(CRON, EVENT), (EVENT, CRON), ("manual", CRON)])

@@ -229,12 +229,6 @@ def test_a_failing_schedule_has_the_time_of_its_latest_failure(site):
         assert item["since"] == site.call("GET", f"/jobs/{keys.last(item['work'])}")["finished_at"]
 
 
-def test_a_cluster_with_an_older_node_stores_no_mark(site):
-    site.put(keys.LEVEL, Level(8))
-    site.call("POST", f"/jobs/{site.run(1)}/seen")
-    assert site.node.state.get(keys.SEEN_JOBS) is None
-
-
 @pytest.mark.limits("ATTENTION_JOBS")
 def test_too_many_failures_make_the_list_partial(site, jobctl, monkeypatch):
     monkeypatch.setattr(limits, "ATTENTION_JOBS", 2)

@@ -310,10 +310,3 @@ def test_a_slow_node_causes_a_warning(served, jobctl, monkeypatch):
     assert "not responding" not in jobctl("job", "compare", job_id).err
     monkeypatch.setattr(Reads, "metrics", lambda *_: asyncio.Event().wait())
     assert "a node is not responding" in jobctl("job", "compare", job_id).err
-
-
-def test_an_unfinished_upgrade_explains_the_missing_metrics(served, jobctl):
-    finish(served, job_id := submit(served), {})
-    assert not jobctl("job", "compare", job_id).err
-    set_schema(served, 6)
-    assert "upgraded every node" in jobctl("job", "compare", job_id).err

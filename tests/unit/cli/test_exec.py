@@ -6,7 +6,6 @@ import pytest
 
 from actors.core.spec import job_from_mapping
 from actors.errors import InvalidSpec
-from actors.model.spec_needs import schema_of_spec
 from jobd.api.jobs.written_job import written_job
 from tests.unit.cli.pools import BIG, lease
 from tests.unit.spec.containers import spec_of
@@ -78,5 +77,4 @@ def test_an_interactive_job_rejects_the_settings_that_cannot_work(keys, path):
 
 def test_an_interactive_job_is_kept_from_earlier_releases_and_is_written_back():
     keys = {"interactive": True}
-    assert (schema_of_spec(spec_of(keys)), schema_of_spec(spec_of({}))) == (6, 1)
     assert job_from_mapping(written_job(spec_of(keys)), now_ms=0) == spec_of(keys)

@@ -183,13 +183,6 @@ def test_a_batch_from_one_folder_has_that_origin(served, jobctl, cats):
     assert [job["origin"]["folder"] for job in jobs] == [str(cats)] * 2
 
 
-def test_a_half_upgraded_cluster_takes_the_job_without_origin_and_times(served, run):
-    set_schema(served, 8)
-    job_id, said = run("cats", "--send . make")
-    assert origin(served, job_id) is None and "`make` may miss a change" in said
-    assert "[file_times_lost]" in said
-
-
 @pytest.mark.slow
 @pytest.mark.limits(FILE_TIMES=1)
 def test_a_set_gets_times_again_once_another_has_expired(served, run):

@@ -5,11 +5,9 @@ import re
 import shlex
 from unittest.mock import patch
 
-import msgspec
 import pytest
 
 from actors.model import keys
-from actors.model.codec import decode, encode
 from tests.unit.cli.jobs import spec_of
 from tests.unit.cli.saved_jobs import (
     PIPELINE,
@@ -89,19 +87,6 @@ def test_latest_keeps_a_containers_command(jobctl, served):
     save(served, **CONTAINER | {"image": "debian"})
     backend = spec_of(served, started(jobctl, "retry", old, "--latest"))["backend"]
     assert (backend["image"], backend["command"]) == ("debian", ["mine"])
-
-
-def test_beside_older_nodes_a_job_has_no_record_and_is_retried_as_before(jobctl, served):
-    set_level(served, 9)
-    save(served, **SAVED)
-    old = failed(served, start(jobctl, "--", "mine"))
-    spec = served.node.state.get(keys.spec(old)).record
-    fields = msgspec.msgpack.decode(encode(spec)[1:])[: spec.__struct_fields__.index("changes")]
-    assert decode("spec", b"\x01" + msgspec.msgpack.encode(fields)) == spec
-    save(served, **FIXED)
-    ran = jobctl("retry", old, "--latest", code=0)
-    assert "the definition's args" in ran.err
-    assert spec_of(served, ran.text.strip())["input"] == SAVED["input"]
 
 
 def test_a_large_input_with_many_keys_survives_latest(jobctl, served):

@@ -45,7 +45,6 @@ def test_apply_saves_a_manual_job_without_running_it(jobctl, served, tmp_path):
     assert jobs(served) == []
     assert served.api("GET", "/triggers/ship").json["manual"]
     assert "manual" in jobctl("trigger", "list", code=0).text
-    assert encode(served.node.state.get(keys.trigger("ship")).record)[0] == 9
 
 
 def test_a_pipeline_with_a_manual_trigger_has_no_trigger(served):
@@ -249,7 +248,6 @@ def test_a_pause_skips_exactly_the_events_that_happen_during_it(jobctl, served):
     save(served, trigger={"event": "x"})
     emit()
     assert "skipped and counted" in jobctl("trigger", "pause", "ship", code=0).err
-    assert encode(node.state.get(keys.trigger("ship")).record)[0] == 9
     emit()
     save(served, trigger={"event": "x"}, args=["new"])
     emit()
@@ -269,7 +267,6 @@ def test_a_trigger_of_0_5_0_opens_as_never_paused(served):
     record = served.node.state.get(keys.trigger("ship")).record
     stored = encode(record)
     older = msgspec.msgpack.decode(stored[1:])[: record.__struct_fields__.index("paused_after")]
-    assert stored[0] == 1
     assert not decode("trigger", b"\x01" + msgspec.msgpack.encode(older)).skips(9)
 
 

@@ -20,7 +20,6 @@ from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.job import Task
-from actors.model.level import Level
 from actors.model.node import NodeRecord
 from actors.model.session import Former, Session
 from tests.unit.jobs.scene import NOW, Scene, attempt, job, node, running
@@ -138,16 +137,10 @@ def test_which_finish_is_handed_over(fields, state, run):
     assert hand_over.ended_attempts(txn_of(ended)) == [attempt("j")]
 
 
-@cases(
-    {
-        "the owner": (hand_over.HAND_OVER_SCHEMA, {"a"}, "a"),
-        "it is suspected": (SCHEMA, set(), ""),
-        "a node is too old": (hand_over.HAND_OVER_SCHEMA - 1, {"a"}, ""),
-    }
-)
-def test_who_receives_a_finish(level, alive, expected):
+@cases({"the owner": ({"a"}, "a"), "it is suspected": (set(), "")})
+def test_who_receives_a_finish(alive, expected):
     peers = SimpleNamespace(voters=lambda: ("a",), alive=lambda: alive)
-    assert hand_over.receiver_for(Scene({keys.LEVEL: Level(level)}).state, peers, "r") == expected
+    assert hand_over.receiver_for(Scene().state, peers, "r") == expected
 
 
 @cases({"up to date": (0, 1, True), "it lags": (1, 1, False), "overtaken": (0, 9, False)})

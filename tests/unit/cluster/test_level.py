@@ -149,14 +149,13 @@ def test_who_reads_less_neither_goes_on_nor_joins() -> None:
 
 def test_what_is_new_waits_for_the_last_node(monkeypatch: pytest.MonkeyPatch) -> None:
     """As the next version would have it: a session's name is a field of schema 2."""
-    monkeypatch.setattr(codec, "_SCHEMA_BYTE", (b"\0", b"\1", b"\2"))
-    monkeypatch.setattr(codec, "_NEEDS", {Session: lambda session: 2 if session.name else 1})
+    monkeypatch.setitem(codec._NEEDS, Session, lambda session: 2 if session.name else 1)
     monkeypatch.setattr(levels, "SCHEMA", 2)
     old, new = (Txn((), (("session/x", encode(Session("up", 1, 1, n))),)) for n in ("", "new"))
     state = cluster()
     assert not_yet(state, old) is None
     assert "doesn't support this feature" in str(not_yet(state, new))
-    monkeypatch.setattr(codec, "_NEEDS", {})
+    monkeypatch.setitem(codec._NEEDS, Session, lambda _: 1)
     for node, level in (("c", 1), ("b", 1), ("a", 2)):
         come(state, node, 1, level)
     assert str(not_yet(state, new)).endswith("doesn't support this feature: b, c")

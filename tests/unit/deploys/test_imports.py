@@ -6,7 +6,6 @@ import msgspec
 import pytest
 
 from actors.model import keys
-from actors.model.codec import encode
 from actors.model.deploy import Deploy
 from actors.model.job import Output
 from tests.unit.deploys.shop import PC, Shop
@@ -41,11 +40,9 @@ def test_an_unchecked_environment_may_have_the_module():
     assert "unchecked" in warning
 
 
-def test_a_deploy_of_schema_9_opens_and_stays_readable_for_older_nodes():
+def test_a_deploy_of_schema_9_opens():
     shop = Shop()
     shop.begin("v1")
     deploy = shop.get(keys.deploy("shop"))
     old_fields = msgspec.to_builtins(deploy)[: Deploy.__struct_fields__.index("missing_imports")]
-    assert msgspec.convert(old_fields, Deploy) == deploy and encode(deploy)[0] == 9
-    report(shop, LACKS_BOTH)
-    assert encode(shop.get(keys.deploy("shop")))[0] == 10
+    assert msgspec.convert(old_fields, Deploy) == deploy

@@ -12,8 +12,9 @@ from actors.core.server.starting import next_step
 from actors.core.server.status import find_server
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, NotFound
-from actors.model import keys
+from actors.model import codec, keys
 from actors.model.codec import encode
+from actors.model.level import FLOOR
 from actors.model.origin import Origin
 from actors.model.spec import JobSpec
 from tests.unit.deploys.shop import GPU, PC, Shop, contents, schedule, warm_class
@@ -123,26 +124,19 @@ def test_the_request_of_a_released_client_takes_effect_at_once(shop):
     assert shop.get(keys.schedule("shop-nightly")) and "recorded no" in shop.latest.warnings[0]
 
 
-def test_older_nodes_can_read_an_app_until_they_are_upgraded(shop):
-    shop.set_level(8)
-    put(shop, "1")
-    put(shop, "2")
-    assert encode(shop.app)[0] == 8 and shop.app.version == 2
-    as_released = b"\x08" + msgspec.msgpack.encode(msgspec.structs.astuple(shop.app)[:6])
-    shop.commit(Txn((), ((keys.app("shop"), as_released),)))
-    shop.set_level(9)
-    shop.deploy("3")
-    shop.rollback(2)
-    assert shop.code == "2"
-
-
-def test_a_function_that_an_older_node_cannot_read_is_refused(shop):
-    shop.set_level(8)
-    older = msgspec.structs.replace(shop.get(keys.node(PC)), level=8)
+def test_a_function_that_an_older_node_cannot_read_is_refused(shop, monkeypatch):
+    """As a later release would have it: `reuse` is a new key."""
+    monkeypatch.setitem(codec._NEEDS, JobSpec, lambda spec: FLOOR + ("reuse" in spec.backend))
+    shop.set_level(FLOOR)
+    older = msgspec.structs.replace(shop.get(keys.node(PC)), level=FLOOR)
     shop.commit(Txn((), ((keys.node(PC), encode(older)),)))
     put(shop, "1")
     with pytest.raises(Conflict, match=r"f can't be deployed yet, because .* this feature: .*pc"):
-        put(shop, "2", embed=GPU | {"reuse": True})
+        put(
+            shop,
+            "2",
+            embed=GPU | {"reuse": True},
+        )
     assert shop.code == "1"
 
 

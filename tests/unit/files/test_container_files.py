@@ -14,16 +14,11 @@ from actors.backends.job_supervisor.containers.writes import Outcome, Writes, ha
 from actors.core.files.container_files import system_folder_of
 from actors.core.files.kept import WrittenFile
 from actors.core.job.attempt.launch import _keeps_all_after_ms
-from actors.core.job.files.leftovers import with_leftovers
 from actors.core.job.kept_files.artifacts import own_files
 from actors.core.job.kept_files.skipped_caches import FolderCaches, as_recorded, volume_advice
-from actors.model import keys
-from actors.model.job import Job
 from actors.model.job_files import Artifacts
 from actors.model.leftovers import Leftovers, SkippedCache
-from actors.model.level import Level
 from actors.model.spec import Checkpoint, JobSpec, Placement
-from tests.unit.tables import stored
 
 MIB = 2**20
 CONTAINER = JobSpec(name="a", type="container")
@@ -118,14 +113,6 @@ def test_the_caches_in_a_folder_are_measured_instead_of_counted():
 def test_a_record_of_the_last_release_has_no_caches():
     old = msgspec.msgpack.encode([[], [], True, None])
     assert msgspec.msgpack.decode(old, type=Leftovers) == Leftovers(has_state=True)
-
-
-@pytest.mark.parametrize(("schema", "is_stored"), [(11, False), (12, True)])
-def test_a_record_names_caches_only_once_all_nodes_know_them(schema, is_stored):
-    job = Job(name="a", type="container", submitted_ms=1, state="succeeded", since_ms=1)
-    left = Leftovers(caches=(SkippedCache("/hf", 1),))
-    record = with_leftovers(stored({keys.LEVEL: Level(schema)}), CONTAINER, job, left)
-    assert record.left == (left if is_stored else None)
 
 
 @pytest.mark.parametrize(

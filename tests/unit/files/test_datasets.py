@@ -26,7 +26,6 @@ from actors.model.job_files import ArtifactRecord, FileSource
 from jobd.files.dataset_push import push
 from tests.unit.files.nodes import cluster, pass_time
 from tests.unit.limits.reaching import refused_later
-from tests.unit.pipelines.world import World as Pipeline
 
 pytestmark = pytest.mark.slow
 
@@ -350,11 +349,6 @@ async def test_limits(world):
     await world.push("other")
     (world.folder / "new").touch()
     (await refused_later("DATASET_ENTRIES", world.push("other"))).advises("Split it")
-
-
-def test_a_pipeline_with_a_dataset_needs_schema_6():
-    given = Pipeline({"a": {"type": "command", "cmd": "true", "files": [{"dataset": "photos"}]}})
-    assert encode(given.state.get(keys.definition(given.run.definition)).record)[0] == 6
 
 
 def test_records_from_before_datasets_have_none():

@@ -57,7 +57,6 @@ from tests.unit.retention.records import (
     drained,
     file_set,
     job,
-    level,
     node,
     read,
     removed,
@@ -335,13 +334,9 @@ def test_which_sets_went_with_a_removed_node(records, is_reported):
     }
 )
 def test_when_a_set_expires(records, is_crowded, expected):
-    state = store(records | {keys.file_times(SET): FileTimes(b"times")} | level(9))
+    state = store(records | {keys.file_times(SET): FileTimes(b"times")})
     assert after(state, expire(state, SET, END, is_early=is_crowded)) == expected
     assert times_of(state, SET) == (b"" if expected is GONE else b"times")
-
-
-def test_older_nodes_get_no_key_for_the_times_of_an_expired_set():
-    assert expire(store(idle(PC, ms=DAY) | level(8)), SET, END).ops == ((KEY, None),)
 
 
 def test_a_new_reference_and_an_expiry_never_both_commit():
@@ -370,11 +365,10 @@ def test_idle_sets_expire_early_once_nine_tenths_of_the_limit_are_used():
 @pytest.mark.limits(FILE_TIMES=1)
 @table(
     {
-        "the first": (level(9), True),
+        "the first": ({}, True),
         "other times": ({keys.file_times(SET): FileTimes(b"old")}, True),
         "the same times": ({keys.file_times(SET): FileTimes(b"new")}, False),
         "too many sets have times": ({keys.file_times(OTHER_SET): FileTimes(b"old")}, False),
-        "older nodes couldn't read them": (level(8), False),
     }
 )
 def test_which_times_are_stored(records, is_stored):

@@ -16,14 +16,10 @@ from actors.core.files.kept import Selection, job_folder
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.sending import Sending
-from actors.core.store.txn import Txn
 from actors.core.supervisor.launch import Launch
 from actors.folders.archives import TAR_END
 from actors.folders.state_archive import list_state, state_pieces
-from actors.model import keys
-from actors.model.codec import encode
 from actors.model.job_files import FileSource
-from actors.model.level import Level
 from actors.model.spec import Checkpoint, JobSpec, Placement
 from tests.unit.files.disk_faults import go_on, is_cut_short
 from tests.unit.files.nodes import on_loop
@@ -149,15 +145,10 @@ def test_a_later_resume_on_the_node_keeps_the_links_that_the_job_has_made(holder
     assert (files / "alias").samefile(files / "in/data")
 
 
-@pytest.mark.parametrize(
-    ("pool", "level", "is_shared"), [("big", 12, True), (None, 12, False), ("big", 11, False)]
-)
+@pytest.mark.parametrize(("pool", "is_shared"), [("big", True), (None, False)])
 @on_loop
-async def test_a_node_links_only_for_a_pool_and_only_if_it_cannot_be_rolled_back(
-    tmp_path, pool, level, is_shared
-):
+async def test_a_node_links_only_for_a_pool(tmp_path, pool, is_shared):
     async with bench(tmp_path) as it:
-        it.node.commit(Txn((), ((keys.LEVEL, encode(Level(level))),)))
         entry = FileEntry("code", "file", 4, (digest_of(b"code"),), modified_ns=TIME_NS)
         spec = JobSpec(
             name="j",

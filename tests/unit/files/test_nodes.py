@@ -38,8 +38,6 @@ from actors.folders.archives import tar_pieces, tar_size
 from actors.folders.packing import Packed, pack, walk
 from actors.folders.unpacking import unpack
 from actors.model import keys
-from actors.model.codec import encode
-from actors.model.level import Level
 from tests.support.waiting import eventually
 from tests.unit.files.nodes import MIB, cluster, damage, on_loop, pass_time, upkeep
 
@@ -281,15 +279,6 @@ async def test_a_worker_stays_awake_while_its_result_waits_for_a_voter(make, tmp
         packed = await worker.files.take(lambda s: pack(walk(tmp_path / "folder0"), store=s), "one")
         worker.refer(packed.summary.digest, sent=False)
         await eventually(worker.stays_awake.is_set)
-
-
-@on_loop
-async def test_an_upload_is_refused_at_its_start_while_a_node_is_too_old(make):
-    async with cluster() as (node, *_):
-        node.commit(Txn((), ((keys.LEVEL, encode(Level(4))),)))
-        with pytest.raises(Conflict, match="older version"):
-            await node.upload(make())
-        assert node.used_bytes() == 0
 
 
 # -- damage

@@ -13,7 +13,6 @@ from actors.core.files.listing import FileEntry
 from actors.core.pipeline_spec.defaults import with_valid_defaults
 from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidInput, InvalidSpec
-from actors.model.spec_needs import schema_of_spec
 from tests.support.parts import need
 
 
@@ -43,11 +42,6 @@ def test_a_volume_that_cannot_work_is_refused(keys, problem):
     with pytest.raises(InvalidSpec) as refused:
         spec_with(**keys)
     assert problem in refused.value.problems[0].message
-
-
-def test_only_a_job_with_volumes_needs_the_new_schema():
-    assert schema_of_spec(spec_with()) == 10
-    assert schema_of_spec(spec_with(volumes=[])) == 1
 
 
 @pytest.mark.parametrize(

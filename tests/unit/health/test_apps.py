@@ -64,15 +64,6 @@ def test_an_app_has_a_record_only_for_a_while_after_a_failure() -> None:
     assert (world.is_stored(), world.is_stored(), world.deliver()) == (False, False, [])
 
 
-def test_an_app_has_no_health_while_there_are_older_nodes() -> None:
-    world = Shop()
-    world.set_level(7)
-    world.calls(1)
-    assert not world.is_stored()
-    world.set_level(8)
-    assert (world.is_stored(), world.deliver()) == (True, [])
-
-
 def test_a_call_counts_for_whatever_has_started_it_instead() -> None:
     world = Shop()
     read = WorkIndex(world.state).read

@@ -15,7 +15,7 @@ from actors.core.trigger.deliveries import RETRIES_MS, OwnMessage, enqueue, enqu
 from actors.core.trigger.firing import SearchResult, fire
 from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
-from actors.model.codec import decode, encode
+from actors.model.codec import SCHEMA, decode, encode
 from actors.model.event import Event
 from actors.model.hook import HookRecord, Sending
 from actors.model.ids import make_id
@@ -58,10 +58,9 @@ def test_the_failure_of_a_hooks_job_is_reported() -> None:
 
 def test_a_failure_from_before_the_upgrade_is_shown_but_is_no_news() -> None:
     world = Alerted()
-    world.set_level(7)
     put(world, target=Target("job", NAME))
     world.finish(world.claim(emit(world, HOOK, 7)), "failed", exit_code=3)
-    world.set_level(8)
+    world.set_level(SCHEMA)  # the upgrade
     assert (news(world, HOOK), world.look(HOOK).failures) == ([], 1)
     world.finish(world.claim(emit(world, HOOK, 8)), "failed", exit_code=4)
     assert news(world, HOOK) == ["Hook clean failed for event 8-0 on pc: exit code 4."]
@@ -129,16 +128,6 @@ def test_the_starter_of_a_deleted_pipeline_has_its_own_health(key: str) -> None:
         assert " clean has recovered." in world.deliver()[0].lines[0]
 
 
-def test_a_refusal_is_stored_as_before_while_there_are_older_nodes() -> None:
-    key = keys.trigger("clean")
-    world = with_starter(key)
-    world.set_level(7)
-    emit(world, key, 7)
-    [line] = news(world, key)
-    assert line.startswith(f"Pipeline p missed a run: {REFUSED} (inputs: ")
-    assert [encode(entry.record)[0] for _, entry in world.state.scan(keys.TRIGGERS)] == [1]
-
-
 def test_records_of_an_earlier_release_have_no_failed_events() -> None:
     old = ["t", 1, 1, [["x"], []], None, None, [0, 0], "", 0, 2, "", 0, {}, None]
     hook = decode("hook", b"\x01" + msgspec.msgpack.encode(old))
@@ -183,15 +172,12 @@ def test_a_failed_test_of_a_webhook_is_no_news() -> None:
     assert not news(world, HOOK)
 
 
-def test_a_disabled_webhook_is_reported_once_all_nodes_are_upgraded() -> None:
+def test_a_disabled_webhook_is_reported() -> None:
     world = Alerted()
     put(world, sends=Sending(url="https://example.org"))
     world.commit(enqueue_own(world.state, "clean", [OwnMessage("a", "s", {}, 0)], world.now))
     key, _ = next(world.state.scan(keys.deliveries_of("clean")))
     world.commit(sent(world.state, key, Sent(410, "", 1), now_ms=world.now))
-    world.set_level(7)
-    assert world.look(HOOK).problem is None
-    world.set_level(8)
     problem = world.look(HOOK).problem
     [message] = world.deliver()
     assert message.lines == ["Hook clean is disabled: its receiver responded with 410 Gone."]

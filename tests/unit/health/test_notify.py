@@ -104,17 +104,15 @@ def test_a_second_failure_of_a_pipeline_is_reported_though_it_is_broken() -> Non
         world.run_again(latest=True)
 
 
-def stored(**more: Any) -> tuple[str, int]:
+def stored(**more: Any) -> str:
     written = {"name": "p", "jobs": {"a": {"gate": {}}}} | more
     spec = pipeline_from_mapping(written, now_ms=0).spec
     assert pipeline_from_mapping(written_form(spec), now_ms=0).spec == spec
-    digest, ((_, head), *_) = dag.define(spec)
-    assert head is not None
-    return digest, head[0]
+    return dag.define(spec)[0]
 
 
 def test_only_notify_changes_the_stored_form() -> None:
-    assert stored(description="P") == (DIGEST_IN_0_4_0, 7)
-    assert stored(notify=True)[1] == stored(jobs={"a": GATE | {"notify": True}})[1] == 8
+    assert stored(description="P") == DIGEST_IN_0_4_0
+    assert stored(description="P", notify=True) != DIGEST_IN_0_4_0
     with pytest.raises(InvalidSpec):
         stored(jobs={"a": GATE | {"notify": "me"}})

@@ -32,10 +32,9 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.app import AppCall
 from actors.model.cause import Cause
-from actors.model.codec import decode, encode
+from actors.model.codec import decode
 from actors.model.event import Event
 from actors.model.health import (
-    DAYS_SCHEMA,
     Announced,
     FailedEvent,
     FailedEvents,
@@ -47,7 +46,7 @@ from actors.model.health import (
 )
 from actors.model.hook import Alert, Delivery, HookRecord, Sending
 from actors.model.ids import make_id
-from actors.model.level import Level
+from actors.model.level import FLOOR, Level
 from actors.model.node import NodeProfile
 from actors.model.recurrence import Recurrence
 from actors.model.resources import Resources
@@ -82,10 +81,6 @@ BATCH = {
 NO_GPU = node("a", cards=())
 ALONE = dict.fromkeys(node("b"))
 FINDING = HealthFinding("moved", NOW - MINUTE, "it has moved", keys.job("earlier"))
-
-
-def level(schema):
-    return {keys.LEVEL: Level(schema)}
 
 
 def usual(record=ON_A, of=SCHEDULE, **changes):
@@ -404,8 +399,6 @@ HOURLY = Recurrence(cron=("0 * * * *",))
         [daily()], replace(BROKEN, skipped=replace(SKIPPED, noted_ms=0)), [14]
     ),
     "an old miss is noted now": ([daily(missed(10))], WELL, [10]),
-    "since level 11": ([daily(missed(10)), level(11)], WELL, [10]),
-    "older nodes can't note it": ([daily(missed(7)), level(10)], WELL, []),
 })  # fmt: skip
 def test_which_days_got_no_run(parts, health, expected):
     scene = cluster(*parts)
@@ -459,7 +452,6 @@ def test_the_skipped_days_of_an_earlier_release_stay_for_a_week():
     stored = decode("health", bytes([11]) + msgspec.msgpack.encode(health))
     days = skipped_days(cluster(daily()).state, "backup", daily()[SCHEDULE], stored, NOW)
     assert days.ends == {day(14): SKIPPED.noted_ms + WEEK}
-    assert encode(replace(stored, skipped=days))[0] == DAYS_SCHEMA
 
 
 @cases({
@@ -538,12 +530,10 @@ def test_which_news_a_destination_gets(record, subject, health, before, part, ex
     "a day before the alert": (alert(NOW), replace(WELL, skipped=SKIPPED), False, False),
     "goes with a recovery": (alert(NOW), replace(WELL, skipped=SKIPPED), True, True),
     "a day that was made up": (alert(), replace(WELL, skipped=MADE_UP), False, False),
-    "older nodes tell it with the recovery": (alert(), WELL, True, True),
-    "and only then": (alert(), WELL, False, False),
 })  # fmt: skip
 def test_when_skipped_days_are_news(record, health, recovers, is_news):
     state = cluster(daily(missed(14))).state
-    news = skipped_news(state, record, SCHEDULE, health, recovers=recovers, now_ms=NOW)
+    news = skipped_news(state, record, SCHEDULE, health, recovers=recovers)
     assert bool(news) is is_news
 
 
@@ -651,6 +641,7 @@ def full(at_ms):
 
 
 FAILS, WORKS = failed(**FIRED), succeeded(**FIRED)
+UPGRADE = {keys.LEVEL: Level(FLOOR)}
 FINE = (None, 0, 0)
 SENDS = {HOOK: hook(sends=Sending(url="http://127.0.0.1/"))} | health(HOOK, BROKEN)
 NEVER = NOW + DAY
@@ -673,9 +664,6 @@ NEVER = NOW + DAY
         SCHEDULE, [daily(), FAILS, succeeded(**BACKFILL)], ("failed", 1, 0)
     ),
     "a failed backfill": (SCHEDULE, [daily(), failed(**BACKFILL)], ("failed", 1, 1)),
-    "older nodes count it as a run": (
-        SCHEDULE, [daily(), failed(**BACKFILL), level(7)], ("failed", 1, 0)
-    ),
     "a cancel repairs nothing": (
         SCHEDULE, [daily(), FAILS, job("y", "cancelled", **FIRED)], ("failed", 1, 0)
     ),
@@ -733,10 +721,9 @@ NEVER = NOW + DAY
     "a webhook delivers again": (HOOK, [SENDS, delivered("delivered", NOW)], FINE),
     "an earlier delivery": (HOOK, [SENDS, delivered("delivered", BROKE.at_ms)], ("failed", 2, 0)),
     "a pending delivery": (HOOK, [SENDS, delivered("pending", NOW)], ("failed", 2, 0)),
-    "a disabled hook": (HOOK, [{HOOK: hook(disabled="gone")}, level(8)], ("disabled", 0, 0)),
-    "older nodes know no hooks": (HOOK, [{HOOK: hook(disabled="gone")}, level(7)], FINE),
+    "a disabled hook": (HOOK, [{HOOK: hook(disabled="gone")}], ("disabled", 0, 0)),
     "a failed call": (APP, [failed(**CALL)], ("failed", 1, 1)),
-    "a call before the upgrade is no news": (APP, [failed(**CALL), level(11)], ("failed", 1, 0)),
+    "a call before the upgrade is no news": (APP, [failed(**CALL), UPGRADE], ("failed", 1, 0)),
     "an app forgets after a day": (APP, [failed(at_ms=NOW - DAY, **CALL)], FINE),
     "a watched job just ends": (X, [failed(notify=True)], FINE),
 })  # fmt: skip
@@ -776,13 +763,9 @@ def test_a_move_is_recorded_once(subject, parts, expected):
     assert (found and (found.move, found.told_of_move)) == expected
 
 
-@cases({
-    "stored since level 11": (11, (day(14), day(15))),
-    "older nodes would drop them": (10, None),
-})  # fmt: skip
-def test_a_schedules_health_has_its_skipped_days(schema, times):
-    found = assessed(SCHEDULE, [daily(missed(14, "error"), missed(15)), level(schema)])
-    assert (found.skipped and found.skipped.times) == times
+def test_a_schedules_health_has_its_skipped_days():
+    found = assessed(SCHEDULE, [daily(missed(14, "error"), missed(15))])
+    assert found.skipped.times == (day(14), day(15))
     assert found.unstarted_ms == day(15)
 
 

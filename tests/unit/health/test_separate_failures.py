@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from msgspec.structs import astuple, replace
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core import schedule
@@ -13,8 +13,7 @@ from actors.core.store.txn import Txn
 from actors.core.trigger import Sent, sent
 from actors.model import keys
 from actors.model.cause import Cause
-from actors.model.codec import decode, encode
-from actors.model.health import HealthRecord
+from actors.model.codec import encode
 from actors.model.spec import Retry
 from actors.model.topic import Batch
 from jobd.api.view_builders.health import health_view
@@ -195,15 +194,6 @@ def test_a_follow_up_keeps_the_failures_of_the_unconfirmed_message() -> None:
     world.commit(sent(world.state, key, Sent(0, "", 1, is_unconfirmed=True), now_ms=world.now))
     world.orders(1)
     assert world.deliver()[0].title == "Follow-up: Trigger ship: 2 runs failed"
-
-
-def test_a_cluster_with_older_nodes_keeps_the_earlier_record() -> None:
-    world = Orders()
-    world.set_level(7)
-    world.orders(1)
-    health = world.look(SHIP)
-    assert (encode(health)[0], world.deliver()[0].title) == (7, "Trigger ship failed")
-    assert decode("health", encode(astuple(health)[:10])) == health != HealthRecord()
 
 
 def run_by_hand(world: Orders, code: int) -> None:

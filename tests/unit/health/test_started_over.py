@@ -9,17 +9,16 @@ from actors.core.job.work import put
 from actors.core.metrics.course import Setback
 from actors.core.store.txn import Txn
 from actors.model import keys
-from actors.model.codec import decode, encode
-from actors.model.job import STARTED_OVER_SCHEMA, FreshStart
+from actors.model.codec import decode
+from actors.model.job import FreshStart
 from actors.model.spec import Checkpoint
 from tests.unit.health.watched import Alerted
 from tests.unit.jobs.given import NODE
 
 
 class Training(Alerted):
-    def __init__(self, level=STARTED_OVER_SCHEMA, **spec):
+    def __init__(self, **spec):
         super().__init__()
-        self.set_level(level)
         self.id = self.accept(name="train", **spec)
         self.attempt = self.claim(self.id)
 
@@ -82,11 +81,9 @@ def test_a_lost_checkpoint_has_only_its_own_notice():
     assert training.decide() is None
 
 
-def test_older_nodes_neither_get_the_record_nor_lose_their_own():
-    assert Training(STARTED_OVER_SCHEMA - 1).restart().decide() is None
+def test_a_job_of_0_8_0_opens():
     training = Training().restart()
     training.commit(training.decide())
     job = training.job(training.id)
-    assert encode(job)[0] == STARTED_OVER_SCHEMA
     older = msgspec.structs.astuple(job)[: job.__struct_fields__.index("started_over")]
     assert decode("job", b"\x0b" + msgspec.msgpack.encode(older)).started_over is None

@@ -29,7 +29,7 @@ from actors.core.trigger.outgoing import outgoing
 from actors.core.webhook.body import fill_event, holes_problem, write_body
 from actors.errors import InvalidInput
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.event import Event, EventDraft
 from actors.model.hook import Delivery, HookRecord, Sending
 from actors.model.level import Level
@@ -229,7 +229,7 @@ def large(seed: int) -> str:
 
 
 def raise_level(world: World) -> None:
-    world.commit(Txn((), ((keys.LEVEL, encode(Level(2))),)))
+    world.commit(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
 
 
 @pytest.mark.slow
@@ -278,13 +278,6 @@ def test_a_hook_with_the_largest_data_is_deleted_at_once(world: World) -> None:
         event = world.emit(x=event.data["x"])
     change = remove_hook(world.state, "h")
     check_bounds(Txn(change.checks, change.ops))
-
-
-def test_large_data_is_left_out_while_a_node_of_an_earlier_release_is_there(world: World) -> None:
-    event = world.emit(x=large(1))
-    world.commit(world.enqueue(event))
-    delivery = world.delivery(keys.delivery("h", *event.place))
-    assert (delivery.is_cut, delivery.event.data) == (True, {})
 
 
 def test_a_hook_is_not_told_of_itself(world: World) -> None:

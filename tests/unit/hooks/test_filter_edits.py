@@ -19,7 +19,6 @@ from actors.model import keys
 from actors.model.codec import SCHEMA, decode, encode
 from actors.model.event import Event, EventDraft
 from actors.model.level import Level
-from actors.model.trigger import EDIT_SCHEMA
 from tests.unit.jobs.given import Given
 
 JOB = {"name": "t", "type": "command", "cmd": "true"}
@@ -29,12 +28,12 @@ KINDS = ("trigger", "starting hook", "sending hook")
 class World(Given):
     """One definition `t` that waits for orders."""
 
-    def __init__(self, kind: str, level: int = SCHEMA) -> None:
+    def __init__(self, kind: str) -> None:
         super().__init__()
         self.kind, self.key = kind, keys.trigger("t") if kind == "trigger" else keys.hook("t")
         self.orders: list[Event] = []
         self.warnings: list[str] = []
-        self.commit(Txn((), ((keys.LEVEL, encode(Level(level))),)))
+        self.commit(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
 
     @property
     def stored(self) -> Any:
@@ -122,7 +121,7 @@ def test_what_counts_as_an_edit(kind: str, old: Any, new: Any, wanted: list[int]
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_only_an_edit_emits_an_event_and_needs_the_new_schema(kind: str) -> None:
+def test_only_an_edit_emits_an_event(kind: str) -> None:
     world = World(kind)
     assert not world.save(["a", "b"]).events
     assert not world.save(["a", "b"]).events
@@ -131,20 +130,7 @@ def test_only_an_edit_emits_an_event_and_needs_the_new_schema(kind: str) -> None
         f"jobd:{keys.kind(world.key)}:filter_changed",
         {"name": "t"},
     )
-    assert encode(world.stored)[0] == EDIT_SCHEMA
     world.examine()
-    assert encode(world.stored)[0] == 1
-
-
-@pytest.mark.parametrize("kind", KINDS)
-def test_beside_an_older_node_an_edit_applies_to_earlier_events_and_says_so(kind: str) -> None:
-    world = World(kind, level=EDIT_SCHEMA - 1)
-    world.save("a")
-    world.order("b")
-    world.save("b")
-    assert (world.wanted(), encode(world.stored)[0]) == ([0], 1)
-    (warning,) = world.warnings
-    assert "older release" in warning
 
 
 @pytest.mark.parametrize("kind", KINDS)

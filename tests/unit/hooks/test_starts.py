@@ -17,7 +17,7 @@ from actors.model.event import Event
 from actors.model.hook import ALERT_NEWS, Alert, Delivery, HookRecord
 from actors.model.ids import make_id
 from actors.model.level import Level
-from actors.model.run_changes import RUN_CHANGES_SCHEMA, RunChanges
+from actors.model.run_changes import RunChanges
 from actors.model.secret import Secret
 from actors.model.spec import JobSpec
 from actors.model.target import Target
@@ -40,8 +40,8 @@ NEEDS_N = replace(
 )
 
 
-def having(trigger=SAVED, template=TEMPLATE, level=SCHEMA):
-    return stored({keys.LEVEL: Level(level), "trigger/x": trigger, "template/x": template})
+def having(trigger=SAVED, template=TEMPLATE):
+    return stored({keys.LEVEL: Level(SCHEMA), "trigger/x": trigger, "template/x": template})
 
 
 def request(new_id=NEW, given_input=None):
@@ -156,19 +156,17 @@ def test_a_start_waits_for_room_for_its_key(template, expected):
 
 @cases(
     {
-        "a schedule": ("schedule", None, RUN_CHANGES_SCHEMA, RunChanges()),
+        "a schedule": ("schedule", None, RunChanges()),
         "a schedule with an input": (
             "schedule",
             {"n": 1},
-            RUN_CHANGES_SCHEMA,
             RunChanges(whole_input=True),
         ),
-        "an event": ("event", None, RUN_CHANGES_SCHEMA, None),
-        "beside older nodes": ("schedule", None, RUN_CHANGES_SCHEMA - 1, None),
+        "an event": ("event", None, None),
     }
 )
-def test_only_a_scheduled_job_gets_a_record_of_changes(kind, given_input, level, expected):
-    state = having(level=level)
+def test_only_a_scheduled_job_gets_a_record_of_changes(kind, given_input, expected):
+    state = having()
     assert (
         written(state, started(state, kind=kind, given_input=given_input))[keys.spec(NEW)].changes
         == expected

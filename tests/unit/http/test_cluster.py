@@ -14,7 +14,7 @@ from actors.core.job import due_at
 from actors.core.store.txn import Txn
 from actors.errors import NoQuorum
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.epoch import Epoch, Member
 from actors.model.job import Output
 from actors.model.join_token import parse_join_token
@@ -69,7 +69,7 @@ def test_the_cluster_has_its_members_as_they_are_heard(three: Facade) -> None:
     assert [members[node]["lag"] for node in members] == [2, 0, 97, 7]
     assert members["n2"]["address"] == "n2:7800"
     assert (members["n2"]["version"], members["n3"]["version"]) == ("9.9", "")
-    assert cluster["level"] == 1
+    assert cluster["level"] == SCHEMA
     silent_voter, clock = cluster["warning"].split("; ")
     assert silent_voter.startswith("1 of 3 voters is not responding")
     assert clock == "the clock of name-n2 is wrong: synchronize it"

@@ -15,7 +15,6 @@ from jobd.client import Client
 from jobd.client.repeated_spec import RepeatedSpec
 from tests.unit.http.facade import Answer, Facade
 from tests.unit.http.jobs import SPEC, evict_keys
-from tests.unit.http.members import set_level
 
 TYPED = SPEC | {"input_schema": {"items": {"type": "integer"}}}
 CALL = {"name": "f", "type": "python", "function": "f", "code": "def f(): ...".ljust(20_000)}
@@ -96,18 +95,14 @@ def test_the_client_sends_a_spec_again_once_the_node_has_forgotten_it(served, mo
 
 
 @pytest.mark.limits("CODE_BYTES")
-def test_code_may_exceed_a_spec_once_every_node_can_share_it(served):
+def test_code_may_exceed_a_spec(served):
     large = CALL | {"code": "pass".ljust(limits.CODE_BYTES - 2)}
-    set_level(served, 6)
-    assert post(served, large).status == 413
-    set_level(served, 7)
     assert stored(served, post(served, large))["backend"]["code"] == large["code"]
     assert post(served, large | {"code": large["code"] + " "}).status == 413
     assert post(served, large | {"trigger": {"every": "1h"}}).status == 413
 
 
 def test_the_history_keeps_shared_code(served):
-    set_level(served, 7)
     answer = post(served, CALL)
     job_id, state, before = answer.json["id"], served.node.state, stored(served, answer)
     served.api("POST", f"/jobs/{job_id}/cancel", {})

@@ -13,7 +13,7 @@ from actors.core.history.history_source import next_batch
 from actors.core.spec import parse_job
 from actors.core.spec.yaml_writer import as_yaml
 from actors.model import keys
-from actors.model.codec import decode, encode
+from actors.model.codec import decode
 from actors.model.pipeline import Pipeline
 from actors.model.spec import JobSpec
 from jobd.api.jobs.written_job import written_job
@@ -21,7 +21,6 @@ from jobd.api.pipelines.pipelines import EXAMPLE
 from jobd.api.view_builders.jobs import normal_form
 from tests.unit.http.facade import Answer, Facade
 from tests.unit.http.jobs import evict_keys, submit
-from tests.unit.http.members import set_level
 from tests.unit.memory.node import NOW_MS
 
 PLAIN = "name: j\ntype: command\nshell: echo hi\n"
@@ -89,12 +88,11 @@ def test_every_field_of_a_spec_is_written_back() -> None:
 
 
 @pytest.mark.parametrize(
-    ("level", "text", "expected"),
-    [(3, JOB, JOB), (2, JOB, PLAIN), (3, PLAIN.ljust(limits.SPEC_BYTES, "#"), PLAIN)],
-    ids=["kept", "older nodes", "too large"],
+    ("text", "expected"),
+    [(JOB, JOB), (PLAIN.ljust(limits.SPEC_BYTES, "#"), PLAIN)],
+    ids=["kept", "too large"],
 )
-def test_the_text_of_a_job(served: Facade, level: int, text: str, expected: str) -> None:
-    set_level(served, level)
+def test_the_text_of_a_job(served: Facade, text: str, expected: str) -> None:
     path = f"/jobs/{send(served, 'POST', '/jobs', text).json['id']}"
     assert source(served, path) == expected
     assert "source" not in served.api("GET", path).json["spec"]
@@ -106,7 +104,6 @@ def test_a_large_input_is_in_the_text(served: Facade) -> None:
 
 
 def test_the_history_keeps_no_environment_values_in_a_text(served: Facade) -> None:
-    set_level(served, 3)
     job_id = send(served, "POST", "/jobs", JOB + "environment: {A: hunter2}").json["id"]
     served.do(served.node.run, job_id)
     state, key = served.node.state, keys.job(job_id)
@@ -122,10 +119,8 @@ def test_the_history_keeps_no_environment_values_in_a_text(served: Facade) -> No
 
 def test_a_schedule_has_its_trigger_and_its_jobs_have_none(served: Facade) -> None:
     trigger = "trigger:\n  cron: 0 3 * * *\n"
-    for level, expected in ((2, PLAIN), (3, JOB)):
-        set_level(served, level)
-        send(served, "PUT", "/schedules/j", JOB + trigger)
-        assert source(served, "/schedules/j") == expected + trigger
+    send(served, "PUT", "/schedules/j", JOB + trigger)
+    assert source(served, "/schedules/j") == JOB + trigger
     served.api("POST", "/schedules/j/fire")
     (job,) = served.api("GET", "/jobs").json["items"]
     assert source(served, f"/jobs/{job['id']}") == PLAIN
@@ -140,7 +135,6 @@ def test_of_two_editors_of_a_schedule_the_second_is_refused(served: Facade) -> N
 
 
 def test_a_pipeline_keeps_its_comments(served: Facade) -> None:
-    set_level(served, 3)
     path = "/pipelines/nightly"
     served.api("PUT", path, EXAMPLE)
     text = "# why\n" + source(served, path)
@@ -168,4 +162,3 @@ def test_a_pipeline_keeps_its_comments(served: Facade) -> None:
 def test_records_from_before_the_source_open(kind: str, record: Any) -> None:
     old = msgspec.structs.astuple(record)[: record.__struct_fields__.index("source")]
     assert decode(kind, b"\x01" + msgspec.msgpack.encode(old)) == record
-    assert (encode(record)[0], encode(msgspec.structs.replace(record, source="#"))[0]) == (1, 3)

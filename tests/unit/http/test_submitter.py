@@ -16,7 +16,6 @@ from actors.model.job import Job
 from actors.model.trace import SpanContext
 from tests.unit.http.facade import Facade
 from tests.unit.http.jobs import SPEC, submit
-from tests.unit.http.members import set_level
 
 PIPELINE = b"name: p\njobs: {only: {type: command, cmd: a}}"
 SCHEDULE = SPEC | {"name": "s", "trigger": {"every": "1h"}}
@@ -102,25 +101,22 @@ def test_a_job_that_nobody_knows_is_no_cause(served: Facade) -> None:
 
 
 @pytest.mark.parametrize(
-    ("level", "more", "claim", "is_tied"),
+    ("more", "claim", "is_tied"),
     [
-        (11, {}, "2", True),
-        (10, {}, "2", False),
-        (11, {}, "", False),
-        (11, {}, "-1", False),
-        (11, {"idempotency": {"key": "a"}}, "2", False),
-        (11, {"trigger": {"delay": "1h"}}, "2", False),
-        (11, {"trigger": {"delay": "1h"}, "labels": {"jobd.owner": "a"}}, "2", True),
+        ({}, "2", True),
+        ({}, "", False),
+        ({}, "-1", False),
+        ({"idempotency": {"key": "a"}}, "2", False),
+        ({"trigger": {"delay": "1h"}}, "2", False),
+        ({"trigger": {"delay": "1h"}, "labels": {"jobd.owner": "a"}}, "2", True),
     ],
 )
-def test_a_call_records_the_attempt_that_claims_it(served, level, more, claim, is_tied):
-    set_level(served, level)
+def test_a_call_records_the_attempt_that_claims_it(served, more, claim, is_tied):
     first = submit(served)
     headers = {"JobD-Job": first, "JobD-Task": "1", "JobD-Attempt": claim}
     made = served.api("POST", "/jobs", SPEC | more, headers=headers).json["id"]
     job = served.node.state.get(keys.job(made)).record
     assert job.submitter == (keys.attempt(first, 1, 2) if is_tied else "")
-    assert encode(job)[0] == (11 if is_tied else 1)
 
 
 def test_a_child_that_an_older_release_has_stored_keeps_its_parent():

@@ -14,13 +14,16 @@ from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn, at
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.ids import make_id
 from actors.model.level import Level
 from actors.model.spec import JobSpec
 
 NOW = 1_700_000_000_000
 NODE = "n0"
+
+
+LEVEL = (keys.LEVEL, encode(Level(SCHEMA)))
 
 
 class Given:
@@ -30,7 +33,8 @@ class Given:
         self.state = State()
         self.now = NOW
         self.minted = 0
-        self.commit(session.open_session(self.state, NODE, 1, "first", self.now))
+        opened = session.open_session(self.state, NODE, 1, "first", self.now)
+        self.commit(Txn(opened.checks, (*opened.ops, LEVEL), opened.events, opened.now_ms))
         self.session = self.state.revision
 
     def commit(self, txn: Txn | job.Wait | None) -> list[str]:

@@ -20,13 +20,10 @@ from actors.errors import JobdError
 from actors.model import keys
 from actors.model.call import CallRecord, ChildInputs
 from actors.model.job import Output
-from actors.model.leftovers import Leftovers, Unsaved
-from actors.model.metric import Metric
 from actors.model.notice import Notice
 from actors.model.spec import NodeLost, Placement, Poll, Retry
 from actors.model.topic import Batch
 from actors.model.trigger import ServerJob, ServeSource
-from actors.model.used_image import UsedImage
 from tests.support.tables import table
 from tests.unit.retention.records import (
     ATTEMPT,
@@ -41,8 +38,6 @@ from tests.unit.retention.records import (
     VOTER,
     commit,
     job,
-    left,
-    level,
     open_attempt,
     ran,
     read,
@@ -157,7 +152,7 @@ def test_a_function_chooses_the_delay_of_its_retry():
     }
 )
 def test_a_requeued_job_keeps_its_place_and_counts_lost_work(has_saved, fields, place_ms, unsaved):
-    record = job_after(replace(EVICTION, has_saved=has_saved), level(7), unsaved=2, **fields)
+    record = job_after(replace(EVICTION, has_saved=has_saved), {}, unsaved=2, **fields)
     assert (record.place_ms, record.unsaved) == (place_ms, unsaved)
     assert ("unchanged" in record.last[-1].detail) is (has_saved is False)
 
@@ -177,32 +172,6 @@ def test_which_notices_the_newest_attempt_has(fields, own, notices):
     last = (replace(ran(), notices=(OLD,)),)
     record = job_after(replace(SUCCESS, notices=own), last=last, **fields)
     assert [each.notices for each in record.last] == [(), notices]
-
-
-@table(
-    {
-        "metrics": ({"metrics": (Metric("loss", 1, 1, 1),)}, 7, lambda record: record.metrics),
-        "a lost state": ({"lacks_state": True}, 9, lambda record: record.last[-1].lacks_state),
-        "the image": (
-            {"used_image": UsedImage("digest")},
-            10,
-            lambda record: record.last[-1].image,
-        ),
-        "notices": ({"notices": (NEW,)}, 11, lambda record: record.last[-1].notices),
-        "left files": ({"left": left()}, 8, lambda record: record.left),
-        "the lack of a save": (
-            {"left": Leftovers(has_state=True, unsaved=Unsaved(1))},
-            10,
-            lambda record: record.left.unsaved,
-        ),
-    }
-)
-def test_an_end_stores_only_what_all_nodes_can_read(fields, schema, stored):
-    ending = replace(SUCCESS, **fields)
-    assert [bool(stored(job_after(ending, level(n)))) for n in (schema - 1, schema)] == [
-        False,
-        True,
-    ]
 
 
 INLINE, AS_FILE = Output(b"1", 1), Output(None, 9, "digest")

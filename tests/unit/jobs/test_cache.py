@@ -19,7 +19,6 @@ from actors.core.scheduling.explain import explain
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.cache import Cache
-from actors.model.cache_lookup import LATE_LOOKUP_SCHEMA
 from actors.model.codec import SCHEMA, encode
 from actors.model.dataset import Dataset
 from actors.model.ids import make_id
@@ -88,10 +87,8 @@ def test_a_hit_is_born_succeeded_even_without_an_output(given):
     assert given.job(given.accept()).state == "pending", "a job without `cache` always runs"
 
 
-@pytest.mark.parametrize("level", [LATE_LOOKUP_SCHEMA - 1, SCHEMA])
-def test_a_result_belongs_to_the_commit_that_its_attempt_resolved(level):
+def test_a_result_belongs_to_the_commit_that_its_attempt_resolved():
     given, branch = Given(), FileSource(git="https://example.org/app.git", ref="main")
-    given.set_level(level)
 
     def reason_at(commit):
         attempt = given.claim(job_id := given.accept(cache=HOUR, files=(branch,)))
@@ -101,12 +98,11 @@ def test_a_result_belongs_to_the_commit_that_its_attempt_resolved(level):
         assert look_up_late(given.state, attempt, given.now) is None
         if given.job(job_id).state == "running":
             given.finish(attempt)
-        assert (encode(given.job(job_id))[0] >= LATE_LOOKUP_SCHEMA) == (level == SCHEMA)
-        assert ("was not cached" in given.job(job_id).detail) == (level < SCHEMA)
+        assert "was not cached" not in given.job(job_id).detail
         return given.job(job_id).reason
 
     hits = [reason_at(commit) == "cached" for commit in "aaba"]
-    assert hits == [False, level == SCHEMA, False, level == SCHEMA]
+    assert hits == [False, True, False, True]
 
 
 def test_a_failed_or_interrupted_job_is_not_cached(given):

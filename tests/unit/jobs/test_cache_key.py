@@ -14,8 +14,8 @@ from actors.errors import InvalidSpec
 from actors.model.cache import Cache
 from actors.model.gpu import GpuRequest
 from actors.model.job_files import Artifacts, FileSource
+from actors.model.key_facts import declared_keys
 from actors.model.spec import JobSpec, Placement
-from actors.model.spec_needs import declared_keys
 from jobd.api.jobs.written_job import written_job
 
 BASE = JobSpec(

@@ -42,7 +42,6 @@ from tests.unit.retention.records import (
     drained,
     file_set,
     job,
-    level,
     node,
     ran,
     removed,
@@ -222,13 +221,13 @@ PARTIAL = StateCopy(SET, END - MINUTE, "", busy="last.pt")
 @table(
     {
         "its node is off": (waiting() | OFF, f"{SCRATCH} on node voter, because node pc"),
-        "it was removed": (waiting() | removed(PC) | level(8), "had been removed"),
+        "it was removed": (waiting() | removed(PC), "had been removed"),
         "the voter has run it before": (waiting(*RAN_ON_BOTH) | OFF, OLDER),
         "it had only tried to fetch it": (
             waiting(ended("unmoved", node=VOTER), ended(n=2)) | OFF,
             SCRATCH,
         ),
-        "it has a copy": (waiting() | OFF | copied() | level(9), "that copy was 1m old"),
+        "it has a copy": (waiting() | OFF | copied(), "that copy was 1m old"),
         "a partial copy": (
             waiting() | OFF | copied(PARTIAL),
             "lacks the latest version of last.pt",
@@ -237,11 +236,10 @@ PARTIAL = StateCopy(SET, END - MINUTE, "", busy="last.pt")
         "or an older state": (resume(*RAN_ON_BOTH) | OFF, OLDER),
         "otherwise it fails instead": (resume() | removed(PC), ""),
         "the state is fetched": (waiting(), ""),
-        "it is already there": (waiting(ended(node=VOTER)) | level(8) | node(VOTER, "lost"), ""),
+        "it is already there": (waiting(ended(node=VOTER)) | node(VOTER, "lost"), ""),
         "a user has chosen the copy": (waiting() | OFF | copied(is_chosen=True), ""),
         "no checkpoint": (waiting(checkpoint=None) | OFF, ""),
         "a workspace never starts afresh": (in_workspace() | OFF, ""),
-        "older nodes couldn't store it": (waiting() | OFF | level(7), ""),
     }
 )
 def test_the_warning_about_a_start_without_the_latest_state(records, words):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import msgspec
 import pytest
 
 from actors import limits
@@ -13,11 +12,10 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.cache import Cache
 from actors.model.call import CallRecord
-from actors.model.codec import SCHEMA, decode, encode
+from actors.model.codec import encode
 from actors.model.dataset import Dataset
 from actors.model.ids import make_id
 from actors.model.job_files import FileSource
-from actors.model.level import Level
 from actors.model.secret import Secret
 from actors.model.spec import JobSpec
 from tests.unit.jobs.file_sets import A, B, evict, store
@@ -30,9 +28,8 @@ FLOW = {"durable": True, "cache": HOUR}
 
 
 class Flows(Given):
-    def __init__(self, level=SCHEMA):
+    def __init__(self):
         super().__init__()
-        self.put(keys.LEVEL, Level(level))
         self.change(A)
 
     def put(self, key, record):
@@ -153,18 +150,3 @@ def test_a_result_with_too_many_inputs_is_not_cached(monkeypatch):
     flows = Flows()
     assert "CHILD_INPUTS" in flows.job(flows.run(flows.child(**READS, **SECRET), **FLOW)).detail
     assert flows.miss()
-
-
-def test_an_older_cluster_caches_only_results_without_such_inputs():
-    flows = Flows(level=6)
-    nested = flows.child(flows.child(**READS), durable=True)
-    assert "upgrade" in flows.job(flows.run(nested, **FLOW)).detail
-    ordinary = flows.job(flows.run(nested, cache=HOUR))
-    assert "upgrade" in ordinary.detail and encode(ordinary)[0] <= 6
-    done = flows.job(flows.run(flows.child(), **FLOW))
-    ((_, entry),) = flows.state.scan(keys.CACHED)
-    assert not flows.miss() and max(encode(done)[0], encode(entry.record)[0]) == 6
-    of_0_3_0 = b"\x06" + msgspec.msgpack.encode(msgspec.structs.astuple(entry.record)[:7])
-    assert decode("cache", of_0_3_0) == entry.record
-    flows.put(keys.LEVEL, Level(SCHEMA))
-    assert "older version" in flows.miss()

@@ -47,7 +47,6 @@ def test_a_job_with_another_image_is_refused_with_the_remedy() -> None:
     what = launch(
         spec,
         str,
-        can=(),
         may_wait=True,
         job_id="j",
         task_index=0,

@@ -15,7 +15,6 @@ from actors.errors import JobdError
 from actors.model.devices import NodeDevices, device_request
 from actors.model.node import NodeProfile
 from actors.model.resources import Resources
-from actors.model.spec_needs import schema_of_spec
 from jobd.config import ContainerSection
 from tests.unit.spec.containers import launch_of, spec_of
 
@@ -48,7 +47,6 @@ def test_a_device_that_is_unplugged_during_the_pull_is_named():
 
 
 def test_devices_need_schema_7_and_older_profiles_have_none():
-    assert schema_of_spec(spec_of({"devices": ["/dev/kfd"]})) == 7
     old = msgspec.msgpack.encode([1, Resources(), [], {}, {}, [], 0, {}])
     assert msgspec.msgpack.decode(old, type=NodeProfile).devices == ()
 

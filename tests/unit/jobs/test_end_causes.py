@@ -13,8 +13,7 @@ from actors.core.job.stopping.stop_reasons import DRAINED, ISOLATED, NO_CHECKPOI
 from actors.core.scheduling.waiting import spec_of
 from actors.core.security.masking import with_texts
 from actors.core.supervisor.supervisor_protocol import SHUTDOWN, ExitRecord
-from actors.model.codec import encode
-from actors.model.end_cause import END_CAUSE_SCHEMA, Interruption
+from actors.model.end_cause import Interruption
 from actors.model.gpu import GpuGrant
 from actors.model.job import Summary
 from actors.model.spec import Checkpoint, NodeLost, Retry
@@ -44,21 +43,20 @@ EXITS = {
 }
 
 
-@pytest.fixture(params=[END_CAUSE_SCHEMA, END_CAUSE_SCHEMA - 1], ids=["nonsense", "mixed cluster"])
+@pytest.fixture(params=["nonsense", "stored without a cause"])
 def end(request):
     """End a job's attempt, and return its record and the node that it waits for."""
 
     def ended(exit_, **wanted):
         given = Given()
-        given.set_level(request.param)
         job_id = given.accept(**{"checkpoint": Checkpoint()} | wanted)
         result = ending(exit_, spec := spec_of(given.state, job_id), None)
-        if request.param == END_CAUSE_SCHEMA:
+        if request.param == "nonsense":
             result = with_texts(result, lambda _: "mimsy borogoves")
+        else:
+            result = msgspec.structs.replace(result, cause="")
         given.commit(job.finish(given.state, given.claim(job_id), result, now_ms=given.now, rand=0))
         record = given.job(job_id)
-        stores_cause = request.param == END_CAUSE_SCHEMA and bool(result.cause)
-        assert (encode(record)[0] >= END_CAUSE_SCHEMA) == stores_cause
         return record, bound_to(given.state, job_id, record, 0, record, spec)
 
     return ended

@@ -28,7 +28,6 @@ from actors.model.app import App, AppCall, AppCode, Function, Version
 from actors.model.cause import Cause
 from actors.model.codec import encode
 from actors.model.ids import make_id
-from actors.model.level import Level
 from actors.model.spec import Placement, Trigger
 from actors.model.topic import Batch
 from actors.model.trigger import ServerJob, ServeSource
@@ -50,10 +49,6 @@ BATCH = {
     "batch": Batch("orders", "backup", "p.0", 0, 1, 1),
 }
 AWAY = node("a", "lost")
-
-
-def level(schema):
-    return {keys.LEVEL: Level(schema)}
 
 
 def usual(record=ON_A, of=SCHEDULE, **changes):
@@ -326,23 +321,22 @@ FULL = version(MOST, "z", App, earlier=tuple(version(n, str(n)) for n in range(M
 
 
 @cases({
-    "the first": (None, version(1, "a"), 12, [1], ()),
-    "a new one": (SECOND, version(3, "c"), 12, [3, 2, 1], (1,)),
-    "the same code again": (SECOND, version(3, "b"), 12, [2, 1], (1,)),
-    "older code deployed anew": (SECOND, version(3, "a"), 12, [3, 2, 1], (1,)),
-    "a rollback replaces its original": (SECOND, version(3, "a", restores=1), 12, [3, 2], ()),
-    "the oldest goes": (FULL, version(MOST + 1, "y"), 12, list(range(MOST + 1, 1, -1)), ()),
-    "older nodes keep one": (SECOND, version(3, "c"), 8, [3], ()),
+    "the first": (None, version(1, "a"), [1], ()),
+    "a new one": (SECOND, version(3, "c"), [3, 2, 1], (1,)),
+    "the same code again": (SECOND, version(3, "b"), [2, 1], (1,)),
+    "older code deployed anew": (SECOND, version(3, "a"), [3, 2, 1], (1,)),
+    "a rollback replaces its original": (SECOND, version(3, "a", restores=1), [3, 2], ()),
+    "the oldest goes": (FULL, version(MOST + 1, "y"), list(range(MOST + 1, 1, -1)), ()),
 })  # fmt: skip
-def test_which_versions_an_app_keeps(old, new, schema, numbers, undone):
-    kept = with_current(cluster(level(schema)).state, old, new)
+def test_which_versions_an_app_keeps(old, new, numbers, undone):
+    kept = with_current(old, new)
     assert ([each.version for each in kept.versions], kept.undone) == (numbers, undone)
 
 
 @cases({"checked now": (False, True), "checked before": (True, False)})
 def test_the_same_code_stays_checked(was_checked, is_checked):
     old, new = replace(SECOND, is_checked=was_checked), version(3, "b", is_checked=is_checked)
-    assert with_current(cluster().state, old, new).is_checked
+    assert with_current(old, new).is_checked
 
 
 @cases({

@@ -34,7 +34,6 @@ from tests.unit.retention.records import (
     RUN,
     THIRD,
     job,
-    level,
     open_attempt,
     ran,
     run,
@@ -65,7 +64,7 @@ BY_JOB = Cause("job", JOB)
             ATTEMPT,
             10,
         ),
-        "its own priority": (level(11), {"priority": 70}, False, ATTEMPT, 70),
+        "its own priority": ({}, {"priority": 70}, False, ATTEMPT, 70),
         "even the default": ({}, {}, True, ATTEMPT, 50),
         "a call by name": ({}, {"app_call": AppCall("shop", "pay")}, False, ATTEMPT, 10),
         "with a priority": (
@@ -76,7 +75,6 @@ BY_JOB = Cause("job", JOB)
             50,
         ),
         "its parent has gone": ({keys.job(JOB): None}, {}, False, ATTEMPT, 50),
-        "older nodes": (level(10), {}, False, "", 50),
     }
 )
 def test_the_tie_of_a_new_call(records, fields, has_priority, submitter, priority):
@@ -309,9 +307,8 @@ def submitted(state="pending", **fields):
 
 @table(
     {
-        "a retry": (submitted(cause=None, retry_of=JOB) | job() | level(9), SUBMITTED),
+        "a retry": (submitted(cause=None, retry_of=JOB) | job(), SUBMITTED),
         "its original has gone": (submitted(retry_of=JOB), ""),
-        "older nodes": (submitted(retry_of=JOB) | job() | level(8), ""),
         "a backfill submits a job": (submitted() | BACKFILLED, MARCH),
         "or a run": (run(cause=BY_JOB) | BACKFILLED, MARCH),
         "a step of a backfill does": (submitted() | job(run=RUN) | run(cause=BACKFILL), MARCH),

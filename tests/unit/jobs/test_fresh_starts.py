@@ -15,7 +15,6 @@ from actors.core.scheduling.explain import explain
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.checkpoint import StateCopy
-from actors.model.codec import encode
 from actors.model.job import FreshStart
 from actors.model.job import Summary as Ended
 from actors.model.node import NodeProfile, NodeRecord
@@ -46,7 +45,6 @@ DAY_MS = 86_400_000
 
 def training_beside_another_node(checkpoint, away_ms=DAY_MS):
     given = Given()
-    given.set_level(9)
     given.commit(session.open_session(given.state, "n1", 1, "second", given.now))
     profile = NodeProfile(1, Resources(), ("command",), wait_ms=away_ms)
     for node, name in ((NODE, "first"), ("n1", "second")):
@@ -95,9 +93,8 @@ def test_a_node_that_returns_in_the_morning_has_time_to_take_its_job_back():
     assert waits_until(given, job_id) == given.now + 600_000
 
 
-def moved(level, tasks):
+def moved(tasks):
     given = Given()
-    given.set_level(level)
     job_id = given.accept(checkpoint=Checkpoint(), tasks=tasks)
     while txn := task_set.advance(given.state, job_id, given.now):
         given.commit(txn)
@@ -116,12 +113,7 @@ def warning_of(given, job_id):
 @pytest.mark.parametrize(("tasks", "attempt"), [(1, "attempt 2"), (2, "attempt 2 of task 0")])
 def test_the_warning_outlasts_the_attempt(tasks, attempt):
     expected = f"{attempt} started from scratch on node second, because node first,"
-    assert warning_of(*moved(8, tasks)).startswith(expected)
-
-
-def test_a_cluster_with_an_older_node_can_store_the_claim():
-    given, job_id = moved(7, 1)
-    assert encode(given.job(job_id))[0] <= 7
+    assert warning_of(*moved(tasks)).startswith(expected)
 
 
 @pytest.mark.parametrize(
@@ -135,7 +127,6 @@ def test_a_cluster_with_an_older_node_can_store_the_claim():
 )
 def test_a_checkpoint_that_a_pool_has_lost_leaves_a_warning(lacks_state, copy, parts):
     given = Given()
-    given.set_level(9)
     attempt = given.claim(job_id := given.accept(checkpoint=Checkpoint(copy_every_ms=1000)))
     if copy is not None:
         given.commit(hold(given.state, Summary("a" * 64, 1, 1), NODE, given.now))
@@ -147,7 +138,6 @@ def test_a_checkpoint_that_a_pool_has_lost_leaves_a_warning(lacks_state, copy, p
     given.claim(job_id)
     warning = warning_of(given, job_id)
     assert bool(warning) == lacks_state and all(part in warning for part in parts), warning
-    assert (encode(given.job(job_id))[0] == 9) == lacks_state
 
 
 def make_copy(given, attempt, letter, busy=""):
@@ -160,7 +150,6 @@ def make_copy(given, attempt, letter, busy=""):
 @pytest.mark.parametrize("older", ["quiet", "partial", "absent", "replaced"])
 def test_the_older_copy_is_offered_only_if_it_avoids_the_partial_start(older):
     given = Given()
-    given.set_level(9)
     first = given.claim(job_id := given.accept(checkpoint=Checkpoint(copy_every_ms=1000)))
     if older != "absent":
         make_copy(given, first, "a", busy="db" if older == "partial" else "")

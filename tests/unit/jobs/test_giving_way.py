@@ -9,12 +9,10 @@ from actors.core.scheduling.planner import Plan, plan
 from actors.core.scheduling.tenancy import Booking, ServerUse, Tenancy, Tenant
 from actors.core.scheduling.waiting import Asker
 from actors.core.scheduling.worker_tenants import WorkerTenants
-from actors.model import keys
 from actors.model.app import AppCall
 from actors.model.cause import Cause
 from actors.model.gpu import GpuWorker
-from actors.model.job import CALLERS, QUEUE_SCHEMA, Reservation
-from actors.model.level import Level
+from actors.model.job import CALLERS, Reservation
 from actors.model.trigger import ServerJob, ServeSource
 from tests.unit.jobs.scene import (
     CARD,
@@ -335,14 +333,8 @@ def test_what_a_waiting_job_is_told(holders, askers, texts):
             set(),
             ["s"],
         ),
-        "older nodes can't store a reservation": (
-            [{keys.LEVEL: Level(QUEUE_SCHEMA - 1)}, server("idle")],
-            [asks()],
-            set(),
-            ["s"],
-        ),
         "the first that can": (
-            [{keys.LEVEL: Level(QUEUE_SCHEMA)}, server("idle")],
+            [server("idle")],
             [asks()],
             {"job/x"},
             [],

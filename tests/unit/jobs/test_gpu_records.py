@@ -17,7 +17,6 @@ ATTEMPT = Attempt("a", 0, "s", 1, ("permit/x/0",))
 def test_only_what_names_a_gpu_needs_a_node_that_knows_them() -> None:
     with_gpu = msgspec.structs.replace(SPEC, gpu=GpuRequest(memory_bytes=2**30, mode="shared"))
     holding = msgspec.structs.replace(ATTEMPT, gpus=(GpuGrant("GPU-1", 2**30),))
-    assert [encode(record)[0] for record in (SPEC, with_gpu, ATTEMPT, holding)] == [1, 3, 1, 3]
     assert decode("spec", encode(with_gpu)) == with_gpu
     assert decode("attempt", encode(holding)) == holding
 

@@ -16,11 +16,10 @@ from actors.core.history.history import EndedJob, Position, read_items
 from actors.core.history.history_source import next_batch
 from actors.core.history.past_job import PastJob
 from actors.core.records import content
-from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn
 from actors.errors import Busy, TooLarge
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.ids import make_id
 from actors.model.level import Level
 from actors.model.spec import JobSpec
@@ -34,7 +33,7 @@ LARGE = {"commits": [{"id": f"{n:040x}", "message": "a change"} for n in range(1
 def given() -> Given:
     """A cluster whose nodes are all of this version."""
     given = Given()
-    given.commit(Txn((), ((keys.LEVEL, encode(Level(2))),)))
+    given.commit(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
     return given
 
 
@@ -134,22 +133,3 @@ def test_there_is_a_bound_for_all(given: Given, monkeypatch: pytest.MonkeyPatch)
     given.accept(has_input=True, input=LARGE)  # takes no more
     with pytest.raises(Busy, match="CONTENTS_BYTES"):
         given.accept(has_input=True, input=[LARGE])
-
-
-def test_it_waits_for_nodes_that_can_read_it() -> None:
-    given = Given()
-    accepts = [
-        job.accept(
-            given.state,
-            JobSpec(name="x", type="command", has_input=True, input=value),
-            make_id(given.now, 1),
-            now_ms=given.now,
-            principal="",
-            body_hash="",
-        )
-        for value in (1, LARGE)
-    ]
-    assert not_yet(given.state, accepts[0]) is None
-    assert "an older version that doesn't support this feature" in str(
-        not_yet(given.state, accepts[1])
-    )

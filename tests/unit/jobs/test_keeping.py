@@ -55,12 +55,6 @@ def test_a_deletion_loses_against_a_keep(given):
     assert given.conflicts(txn)
 
 
-def test_a_cluster_with_older_nodes_gets_only_the_event():
-    given = Given()
-    assert given.commit(deletion(given, given.accept())) == ["jobd:job:result_deleted"]
-    assert not given.state.count("deleted")
-
-
 @pytest.mark.limits("DELETIONS")
 def test_the_earliest_deletion_is_forgotten(given, monkeypatch):
     monkeypatch.setattr(limits, "DELETIONS", 2)

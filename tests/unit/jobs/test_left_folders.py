@@ -148,12 +148,8 @@ def test_a_folder_that_a_shorter_age_has_deleted_is_no_loss_when_the_age_is_rais
     assert assess_losses(given.state, given.now) is None
 
 
-def test_an_older_cluster_records_no_folder_and_its_custody_opens():
-    given = Trained()
-    given.set_level(10)
-    assert given.try_record(TAKER) is None
-    assert msgspec.convert([given.id, {}, [], {}, {}, [], {}], Custody) == Custody(given.id)
-    assert given.state.get(keys.custody(given.id)) is None
+def test_a_custody_without_folders_opens():
+    assert msgspec.convert(["job", {}, [], {}, {}, [], {}], Custody) == Custody("job")
 
 
 @pytest.mark.limits(RECORDED_FOLDERS=0)

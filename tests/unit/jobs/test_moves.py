@@ -16,7 +16,7 @@ from actors.core.retention.sole_copies import of_task
 from actors.core.scheduling.waiting import as_placed
 from actors.model import keys
 from actors.model.checkpoint import Custody, StateCopy
-from actors.model.codec import decode, encode
+from actors.model.codec import decode
 from actors.model.ids import make_id
 from actors.model.job_files import ArtifactRecord
 from actors.model.spec import Checkpoint
@@ -44,12 +44,11 @@ class Drained(Given):
 
 
 @pytest.mark.parametrize(
-    ("spec", "level", "place"),
-    [({}, 8, None), ({}, 7, NODE), ({"checkpoint": Checkpoint(folder=True), "cwd": "/a"}, 8, NODE)],
+    ("spec", "place"),
+    [({}, None), ({"checkpoint": Checkpoint(folder=True), "cwd": "/a"}, NODE)],
 )
-def test_a_job_leaves_a_drained_node_at_once_if_its_state_can(spec, level, place):
+def test_a_job_leaves_a_drained_node_at_once_if_its_state_can(spec, place):
     given = Drained(**spec)
-    given.set_level(level)
     assert given.place() == place
 
 
@@ -77,23 +76,22 @@ def test_half_written_saves_that_are_named_like_logs_leave_a_whole_copy(name, pe
     assert [each.taken_ms for each in kept] == [older, len(percents) - 1]
 
 
-@pytest.mark.parametrize(("level", "kept"), [(9, [(1, ""), (4, "db")]), (8, [(0, ""), (1, "")])])
-def test_the_last_quiet_copy_stays_beside_a_partial_copy(level, kept):
+def test_the_last_quiet_copy_stays_beside_a_partial_copy():
     given = Given()
-    given.set_level(level)
     attempt = given.claim(job_id := given.accept(checkpoint=Checkpoint(copy_every_ms=1000)))
     for n, busy in enumerate(("", "", "db", "db", "db")):
         copy = copies.copy_of(f"{n:064x}", n, {"last.pt": (9, n)}, busy)
         given.commit(hold(given.state, Summary(copy.set, 1, 1), NODE, given.now))
         given.commit(copies.record_copy(given.state, attempt, copy, given.now))
     of_job = given.state, job_id, given.job(job_id)
-    assert [(each.taken_ms, each.busy) for each in copies.copies_of(*of_job).kept] == kept
-    assert ("too old" in str(copies.copy_notice(*of_job))) == (level == 8)
+    assert [(each.taken_ms, each.busy) for each in copies.copies_of(*of_job).kept] == [
+        (1, ""),
+        (4, "db"),
+    ]
 
 
 def test_a_job_is_warned_while_its_copies_gain_nothing_because_of_a_busy_file():
     given = Given()
-    given.set_level(9)
     attempt = given.claim(job_id := given.accept(checkpoint=Checkpoint(copy_every_ms=1000)))
 
     def warning_after(minute, busy, save=0):
@@ -191,9 +189,9 @@ def kinds_on(given, job_id):
     return {node: [each.kind for each in items] for node, items in found.items()}
 
 
-def test_the_released_form_of_a_custody_is_read_and_still_written():
+def test_the_released_form_of_a_custody_is_read():
     old = msgspec.convert(["job", {NODE: [0]}, []], Custody)
-    assert (old.elsewhere, encode(old)[0]) == ({}, 7)
+    assert old.elsewhere == {}
 
 
 @pytest.mark.parametrize("busy", ["", "db"])

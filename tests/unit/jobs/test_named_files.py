@@ -15,7 +15,7 @@ from actors.core.job.files.file_sets import (
 from actors.core.job.files.lost_inputs import check_inputs
 from actors.core.job.files.output_records import may_record, record_output
 from actors.core.job.files.value_files import may_have_result_files, with_value_folders
-from actors.core.python.tags import FILE, VALUES_SCHEMA
+from actors.core.python.tags import FILE
 from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULTS, SMALL_OUTPUT
 from actors.core.store.txn import Txn
 from actors.core.supervisor.launch import Launch
@@ -51,7 +51,6 @@ from tests.unit.retention.records import (
     file_set,
     job,
     large_output,
-    level,
     node,
     read,
     removed,
@@ -218,10 +217,9 @@ def test_which_large_outputs_get_a_record_once(records, age_ms):
 
 @table(
     {
-        "its own node": (level(11), PC, True),
+        "its own node": ({}, PC, True),
         "a node with a copy": ({}, VOTER, False),
         "once the first is removed": (removed(PC), VOTER, True),
-        "beside older nodes": (level(10), PC, False),
     }
 )
 def test_who_records_a_large_output(records, on, expected):
@@ -235,8 +233,7 @@ IN_POOL, WITH_ARGUMENTS = Placement(pool="ray"), (FileSource(set=SET, target=ARG
     {
         "a plain call": (job(), {RESULTS}),
         "a step's result has no files": (job(run=RUN, cache=Cache(1)), set()),
-        "nor has any beside older nodes": (job() | level(VALUES_SCHEMA - 1), set()),
-        "a cached result": (job(cache=Cache(1)) | level(VALUES_SCHEMA), {RESULTS, SMALL_OUTPUT}),
+        "a cached result": (job(cache=Cache(1)), {RESULTS, SMALL_OUTPUT}),
         "a checked result": (job(output_schema={}), {RESULTS, SMALL_OUTPUT}),
         "a replayed result": (job(parent=OTHER), {RESULTS, SMALL_OUTPUT}),
         "large arguments": (job(files=WITH_ARGUMENTS), {RESULTS, ARGUMENTS}),
@@ -248,7 +245,7 @@ IN_POOL, WITH_ARGUMENTS = Placement(pool="ray"), (FileSource(set=SET, target=ARG
 )
 def test_which_folders_a_function_is_told_of(records, variables):
     wanted, record = records[keys.spec(JOB)], records[keys.job(JOB)]
-    launch = with_value_folders(Launch(argv=()), store(records), wanted, record, "/top")
+    launch = with_value_folders(Launch(argv=()), wanted, record, "/top")
     assert set(launch.environment) == variables
 
 

@@ -38,7 +38,7 @@ def test_a_check_cannot_hang_for_ever(own, limit_ms):
     spec = job(poll={"timeout": "1m"}, **own)
     attempt = {"job_id": "j", "task_index": 0, "n": 1, "fence": 1, "node": "pc"}
     attempt["trace"] = SpanContext("0" * 32, "0" * 16)
-    assert launch(spec, str, can=(), may_wait=False, **attempt).timeout_ms == limit_ms
+    assert launch(spec, str, may_wait=False, **attempt).timeout_ms == limit_ms
 
 
 @pytest.mark.limits("POLL_CHECKS")

@@ -11,7 +11,7 @@ from actors.core.job.attempt.launch import in_pool
 from actors.core.store.txn import Txn
 from actors.core.supervisor.launch import Launch
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
@@ -229,7 +229,7 @@ def test_a_cancel_during_a_takeover_adopts_the_attempt_before_killing_it():
 def test_a_launch_tells_the_pool_the_cluster_schema_version():
     cluster = Cluster()
     attempt = cluster.run()
-    for level in (5, 6):
+    for level in (SCHEMA - 1, SCHEMA):
         cluster.commit(Txn((), ((keys.LEVEL, encode(Level(level))),)))
         launch = in_pool(Launch(argv=("true",)), cluster.state, attempt, cluster.now, adopts=False)
         assert launch.pool.level == level

@@ -3,15 +3,12 @@
 import msgspec
 import pytest
 
-from actors.core import job
 from actors.core.scheduling.explain import explain
-from actors.core.store.level import not_yet
 from actors.model import keys
 from actors.model.codec import decode
 from actors.model.gpu import GpuRequest
 from actors.model.job import Job, Task
 from actors.model.spec import Checkpoint, Concurrency, NodeLost, Retry
-from tests.unit.jobs.given import Given
 from tests.unit.jobs.gpu_node import GIB, SLOTS, GpuNode, card
 
 HOUR_S = 3600
@@ -95,14 +92,6 @@ def test_the_explanation_of_an_interrupted_job_leads_with_the_present():
     assert (why["reason"], why["detail"]) == ("", "")
     assert [each["code"] for each in why["reasons"]] == ["no_room", "interrupted"]
     assert why["reasons"][-1]["message"] == "attempt 1 was interrupted (a game is using it)"
-
-
-def test_a_job_is_requeued_while_the_cluster_has_an_older_node():
-    given = Given()
-    given.set_level(6)
-    attempt = given.claim(given.accept())
-    txn = job.finish(given.state, attempt, job.Ending("preempted", "evicted"), now_ms=1, rand=0)
-    assert not_yet(given.state, txn) is None
 
 
 def test_the_records_of_version_0_3_open():

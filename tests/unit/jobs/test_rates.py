@@ -153,20 +153,6 @@ def test_a_bad_template_in_a_single_limit_is_located():
 def test_only_rate_limits_need_schema_6():
     assert decode("permit", b"\x01" + msgspec.msgpack.encode(["k", "a"])) == Permit("k", "a")
     assert msgspec.convert(["k", 2, "fail"], Concurrency) == Concurrency("k", 2, "fail")
-    assert [encode(Permit("k", "a", per_ms))[0] for per_ms in (0, 1)] == [1, 6]
-    assert encode(parsed(concurrency={"key": "k", "max": 1}))[0] == 1
-    assert encode(parsed(concurrency=WRITTEN))[0] == 6
-
-
-@pytest.mark.parametrize(
-    ("written", "schema"),
-    [([WRITTEN], 6), ({"key": "api", "max": 1}, 6), ([{"key": "api", "max": 1}], 1)],
-)
-def test_a_step_stays_away_from_nodes_that_cannot_read_its_limit(written, schema):
-    world = World({"a": {"type": "command", "cmd": "true", "concurrency": written}})
-    world.go_on()
-    assert world.spec_of("a").concurrency == parsed(concurrency=written).concurrency
-    assert encode(world.state.get(keys.definition(world.run.definition)).record)[0] == schema
 
 
 @pytest.mark.limits(RATE_PERMITS=2)

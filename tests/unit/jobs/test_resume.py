@@ -5,7 +5,7 @@ import pytest
 
 from actors import limits
 from actors.core.cluster import session
-from actors.core.job.files.checkpoint import give_up, is_kept, saved
+from actors.core.job.files.checkpoint import is_kept, saved
 from actors.core.job.files.checkpoint_wait import bound_to
 from actors.core.job.task_set import advance
 from actors.core.records.retention_policy import default_policy
@@ -13,18 +13,15 @@ from actors.core.retention.kept import Kept
 from actors.core.retention.room import DeletionRules
 from actors.core.retention.unit import Unit, measure_job
 from actors.core.scheduling.explain import explain
-from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn
 from actors.errors import Conflict
 from actors.model import keys
-from actors.model.codec import encode
 from actors.model.job_files import FileSource
-from actors.model.level import Level
 from actors.model.spec import Checkpoint, Placement
 from tests.unit.jobs.file_sets import A, store
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.gpu_node import GpuNode
-from tests.unit.jobs.resuming import NEWEST, failed, resume, try_resume
+from tests.unit.jobs.resuming import NEWEST, failed, resume
 
 REBOOT = {"outcome": "lost", "reason": "node_lost", "cause": "vanished"}
 
@@ -94,14 +91,6 @@ def test_a_resumed_job_waits_for_its_node_until_that_is_removed():
     assert new in node.running(), "its slot finds no checkpoint, and fails it"
     with pytest.raises(Conflict, match="no longer in the cluster"):
         resume(given, other)
-
-
-def test_an_older_cluster_keeps_and_frees_checkpoints_but_refuses_a_resume(given):
-    given.commit(Txn((), ((keys.LEVEL, encode(Level(6))),)))
-    old = failed(given)
-    assert is_kept(given.state, NODE, old, 0)
-    assert not_yet(given.state, try_resume(given, old))
-    assert not not_yet(given.state, give_up(given.state, old, NODE, 1, given.now))
 
 
 def test_a_job_with_a_checkpoint_is_evicted_last(given):

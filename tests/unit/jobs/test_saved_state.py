@@ -81,7 +81,6 @@ from tests.unit.retention.records import (
     custody,
     file_set,
     job,
-    level,
     marker,
     node,
     open_attempt,
@@ -234,7 +233,7 @@ def test_a_node_cannot_give_up_a_checkpoint_that_is_in_use(records):
 
 @pytest.mark.parametrize(("node", "references"), [(PC, 0), (VOTER, 1)])
 def test_the_copies_go_with_the_newest_checkpoint(node, references):
-    state = store(FAILURE | with_copies(copy()) | level(8))
+    state = store(FAILURE | with_copies(copy()))
     commit(state, give_up(state, JOB, node, None, END))
     assert (read(state, CUSTODY).freed, state.count("fileref")) == ((node,), references)
 
@@ -267,14 +266,13 @@ def test_the_eviction_of_a_job_with_a_checkpoint_loses_against_its_resume():
 @table(
     {
         "a checkpoint": ({}, {"checkpoint": CHECKPOINT, "cwd": "/srv"}, True),
-        "a resumable folder": (level(8), {"checkpoint": RESUMABLE}, True),
+        "a resumable folder": ({}, {"checkpoint": RESUMABLE}, True),
         "a command's own cwd": ({}, {"checkpoint": RESUMABLE, "cwd": "/srv"}, False),
         "a container's cwd": (
             {},
             {"checkpoint": RESUMABLE, "cwd": "/app", "type": "container"},
             True,
         ),
-        "older nodes": (level(7), {"checkpoint": CHECKPOINT}, False),
         "the node is off": (node(PC, "lost"), {"checkpoint": CHECKPOINT}, False),
         "it was removed": (removed(PC), {"checkpoint": CHECKPOINT}, False),
     }
@@ -286,7 +284,7 @@ def test_which_state_a_node_can_send(records, fields, expected):
 @table(
     {
         "the same node": (WAITING, PC, False, {}, {}, ""),
-        "another node fetches it": (WAITING | level(8), VOTER, False, ON_PC, {}, ""),
+        "another node fetches it": (WAITING, VOTER, False, ON_PC, {}, ""),
         "it starts without it": (WAITING, VOTER, True, {}, ON_PC, ""),
         "it starts from a copy": (WAITING | with_copies(copy()), VOTER, True, ON_PC, {}, SET),
         "a copy is only a fallback": (WAITING | with_copies(copy()), PC, False, {}, {}, ""),
@@ -298,7 +296,6 @@ def test_which_state_a_node_can_send(records, fields, expected):
             {},
             SET,
         ),
-        "older nodes can't record that": (WAITING | level(7), VOTER, False, {}, {}, ""),
         "there is no checkpoint": (job("pending", last=(ran(),)), VOTER, False, {}, {}, ""),
     }
 )
@@ -487,7 +484,7 @@ EVERY_MINUTE = Checkpoint(copy_every_ms=MINUTE)
     }
 )
 def test_which_jobs_get_copies(fields, every_ms, are_recorded):
-    assert (copy_every_ms(spec(**fields)), keeps_copies(store(), spec(**fields))) == (
+    assert (copy_every_ms(spec(**fields)), keeps_copies(spec(**fields))) == (
         every_ms,
         are_recorded,
     )
@@ -503,8 +500,8 @@ def test_a_job_falls_back_on_its_newest_copy_that_another_node_holds():
     assert restored(Copies((copy("a"), copy("b")), restores="a")) == Copies((copy("b"), copy("a")))
 
 
-def recorded(*copies, schema=9):
-    state = store(job("running", checkpoint=EVERY_MINUTE) | open_attempt() | level(schema))
+def recorded(*copies):
+    state = store(job("running", checkpoint=EVERY_MINUTE) | open_attempt())
     for each in copies:
         write(state, {} if isinstance(each, str) else file_set(VOTER, digest=each.set))
         commit(state, record_copy(state, ATTEMPT, each, END))
@@ -558,9 +555,7 @@ def test_when_copies_get_a_warning(copies, words):
     assert words in problem and bool(problem) is bool(words)
 
 
-def test_older_nodes_get_no_partial_copy_and_an_ended_attempt_records_none():
-    copies = recorded(copy("a"), partial("b"), "full", partial("c"), schema=8)
-    assert copies.kept == (copy("a"),) and "too old" in copies.problem
+def test_an_ended_attempt_records_no_copy():
     assert record_copy(store(FAILURE), ATTEMPT, "full", END) is None
     assert record_copy(store(open_attempt()), ATTEMPT, "full", END) is None
 

@@ -17,10 +17,8 @@ from actors.core.server.stopping import Served
 from actors.core.server.traffic import Command, Traffic
 from actors.core.store.txn import Txn
 from actors.errors import Unavailable
-from actors.model import keys
 from actors.model.ids import make_id
-from actors.model.job import CALLERS_SCHEMA, QUEUE_SCHEMA, Summary
-from actors.model.level import Level
+from actors.model.job import Summary
 from actors.model.spec import JobSpec, Retry
 from actors.model.target import Target
 from actors.model.trigger import ServerJob, ServeSource, TriggerRecord
@@ -390,14 +388,9 @@ def test_the_next_step_of_a_request(parts, awaited, state, expected):
             None,
         ),
         "the first schema with callers": (
-            [QUEUED, running("w"), {keys.LEVEL: Level(CALLERS_SCHEMA)}],
+            [QUEUED, running("w")],
             (True, ("w",)),
         ),
-        "the first with the mark": (
-            [QUEUED, running("w"), {keys.LEVEL: Level(QUEUE_SCHEMA)}],
-            (True, ()),
-        ),
-        "an older one": ([QUEUED, running("w"), {keys.LEVEL: Level(QUEUE_SCHEMA - 1)}], None),
     }
 )
 def test_a_job_marks_the_server_for_which_it_waits(parts, expected):

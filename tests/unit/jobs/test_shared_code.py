@@ -9,19 +9,16 @@ from actors.core import job
 from actors.core.history.history import EndedJob
 from actors.core.job.caching.cache_key import parts_of
 from actors.core.scheduling.waiting import spec_of
-from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.cache import Cache
 from actors.model.codec import encode
-from actors.model.level import Level
 from tests.unit.jobs.given import Given
 from tests.unit.jobs.large_inputs import contents, eviction
 
 BACKEND = {"code": "def f(): ...".ljust(20_000), "function": "f"}
 
 
-def call(given: Given, level: int = 7, **more) -> str:
-    given.commit(Txn((), ((keys.LEVEL, encode(Level(level))),)))
+def call(given: Given, **more) -> str:
     return given.accept(type="python", backend=BACKEND, **more)
 
 
@@ -44,9 +41,10 @@ def test_the_code_stays_until_its_last_call_or_retry_has_gone():
 
 def test_an_upgrade_keeps_the_cache_key():
     given = Given()
-    old, new = (spec_of(given.state, call(given, n, cache=Cache(1000))) for n in (6, 7))
-    assert old.backend == BACKEND and new.module_digest
-    assert old.cache_lookup.parts == new.cache_lookup.parts == parts_of(given.state, new)
+    new = spec_of(given.state, call(given, cache=Cache(1000)))
+    old = msgspec.structs.replace(new, backend=BACKEND, module_digest="")
+    assert new.module_digest
+    assert parts_of(given.state, old) == new.cache_lookup.parts == parts_of(given.state, new)
 
 
 def test_the_code_stays_in_the_spec_if_blobs_have_no_space(monkeypatch):
@@ -57,7 +55,8 @@ def test_the_code_stays_in_the_spec_if_blobs_have_no_space(monkeypatch):
 
 def test_a_record_in_the_history_of_an_older_release_opens():
     given = Given()
-    job_id = call(given, 6)
+    job_id = call(given)
     record, spec = given.state.get(keys.job(job_id)).record, spec_of(given.state, job_id)
+    spec = msgspec.structs.replace(spec, backend=BACKEND, module_digest="")
     old = msgspec.msgpack.encode(["job", job_id, 1, record, spec, None, None, b""])
     assert msgspec.msgpack.decode(old, type=EndedJob).spec.backend == BACKEND

@@ -6,7 +6,6 @@ from actors import addresses
 from actors.core import job
 from actors.core.job import steering, task_set
 from actors.core.job.files.checkpoint_wait import bound_to
-from actors.core.store.level import not_yet
 from actors.errors import Conflict
 from actors.execution.slot import SlotFree
 from actors.model import keys
@@ -145,21 +144,12 @@ def test_a_job_that_waits_for_its_time_can_not_be_next(node):
         node.steer(node.submit(trigger=Trigger(delay_ms=60_000)), steering.move_to_front)
 
 
-@pytest.mark.parametrize(("level", "is_capable"), [(6, True), (7, False)])
-def test_a_timeout_is_refused_if_the_supervisor_would_miss_it(level, is_capable):
+def test_a_timeout_is_refused_if_the_supervisor_would_miss_it():
     given = Given()
-    given.set_level(level)
-    claim = given.try_claim(job_id := given.accept(), can_set_timeout=is_capable)
-    assert not_yet(given.state, claim) is None
+    claim = given.try_claim(job_id := given.accept(), can_set_timeout=False)
     given.commit(claim)
     with pytest.raises(Conflict, match="before the upgrade"):
         given.try_steer(job_id, steering.update, timeout_ms=9_000)
     given.lose_node()
     with pytest.raises(Conflict, match="which is away"):
         given.try_steer(job_id, steering.update, timeout_ms=9_000)
-
-
-def test_a_hold_is_refused_while_an_older_node_would_ignore_it():
-    given = Given()
-    given.set_level(6)
-    assert not_yet(given.state, given.try_steer(given.accept(), steering.hold))

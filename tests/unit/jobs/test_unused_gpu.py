@@ -10,7 +10,7 @@ from actors.core.gpu.measurement import Measured, Process, Reading, Unmeasured
 from actors.core.job.outages.local_stops import LocalStops
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.execution.gpus import Gpus
-from actors.model import codec, keys
+from actors.model import keys
 from actors.model.gpu import GpuGrant, GpuRequest, GpuWorker
 from jobd.api.jobs.log_notices import notices_during
 from jobd.api.view_builders.jobs import job_view
@@ -131,12 +131,3 @@ def test_the_last_call_of_a_worker_gets_the_workers_warning(is_wsl, uses_gpu):
     own = (Process(7, "python", GIB, mark_of("an earlier call"), lineage=(7,)),) if uses_gpu else ()
     pc.measure(SHORT, None if is_wsl else own, 2 * GIB if uses_gpu else GIB)
     assert ("never used it" in str(pc.warning())) != uses_gpu
-
-
-@pytest.mark.parametrize("level", [8, 9])
-def test_the_record_needs_schema_9(level):
-    pc = Pc()
-    pc.node.given.set_level(level)
-    pc.measure(LONG)
-    stored = codec.encode(pc.node.given.record(pc.job))
-    assert (stored[0] == 9) == bool(pc.warning()) == (level == 9)

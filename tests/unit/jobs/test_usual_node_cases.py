@@ -34,7 +34,6 @@ from actors.model.codec import encode
 from actors.model.health import HealthFinding, HealthRecord
 from actors.model.ids import make_id
 from actors.model.job import Summary
-from actors.model.level import Level
 from actors.model.node import NodeProfile
 from actors.model.pipeline import Pipeline
 from actors.model.recurrence import Recurrence
@@ -76,10 +75,6 @@ FINDING = HealthFinding("moved", NOW - MINUTE, "it has moved", keys.job("earlier
 
 def mark(name):
     return zlib.crc32(name.encode())
-
-
-def level(schema):
-    return {keys.LEVEL: Level(schema)}
 
 
 def usual(record=ON_A, of=SCHEDULE, **changes):
@@ -155,8 +150,7 @@ def part(**fields):
 
 @cases({
     "a command shares the node": (ON_A, part(), {}, True),
-    "but not beside older nodes": (ON_A, part(), level(10), False),
-    "the first level that keeps commands": (ON_A, part(), level(11), True),
+    "the first level that keeps commands": (ON_A, part(), {}, True),
     "python needs a sign": (ON_A, part(**PYTHON), {}, False),
     "python with a sign": (ON_A, part(**PYTHON, **SIGN), {}, True),
     "a sign counts before a node is chosen": (UsualNode(), part(**SIGN), {}, True),
@@ -367,13 +361,6 @@ INSTEAD = "ran on node b instead of its usual node a"
         STEP, MOVED_RUN | node("b", "lost"), "a", Says("instead of node b with the run's earlier"),
         {"absent": ("b",), "is_news": True}, "a",
     ),
-    "older nodes get no record": (
-        FIRED | SIGN, usual() | AWAY | level(9), "b", Says("a"), {}, None
-    ),
-    "the first level with one": (
-        FIRED | SIGN, usual() | AWAY | level(10), "b", Says(INSTEAD),
-        {"absent": ("a",), "is_news": True}, None,
-    ),
 })  # fmt: skip
 def test_what_a_claim_says_and_records(fields, records, claimer, warning, changes, run_node):
     scene = cluster(job("j", **fields), records)
@@ -398,8 +385,7 @@ SIGNED_JOB, FULL = FIRED | SIGN, tuple(range(64))
 
 @cases({
     "the first success chooses": (SIGNED_JOB, {}, "b", ON_B),
-    "at the first level that has records": (SIGNED_JOB, level(10), "b", ON_B),
-    "not beside older nodes": (SIGNED_JOB, level(9), "b", None),
+    "at the first level that has records": (SIGNED_JOB, {}, "b", ON_B),
     "not for a deleted definition": (SIGNED_JOB, {SCHEDULE: None}, "b", None),
     "not for work that is free": (FIRED, {}, "b", None),
     "not for a single step": (STEP | SIGN, run() | NO_STEPS, "b", None),
@@ -473,8 +459,7 @@ def test_what_an_older_definitions_past_says(parts, record):
     "a pinned step": ([ended("x", "b", **STEP, **SIGN, **PINNED)], ""),
     "a fan-out": ([ended("x", "b", **STEP, **SIGN, tasks=2)], ""),
     "a lone node's fan-out": ([ended("x", "b", **STEP, tasks=2), usual(HELD, PIPELINE)], "b"),
-    "older nodes": ([ended("x", "b", **STEP, **SIGN), level(9)], ""),
-    "the first level": ([ended("x", "b", **STEP, **SIGN), level(10)], "b"),
+    "the first level": ([ended("x", "b", **STEP, **SIGN)], "b"),
     "where the run had moved": (
         [ended("x", "b", **STEP, **SIGN), ended("y", "a", **STEP, **SIGN), run(node="b")], "b"
     ),
@@ -529,17 +514,9 @@ def record_after(state, subject, txn):
     "a lone worker keeps nothing": ([ALONE, node("a", worker=True)], {}, AT_B, None),
     "what doesn't fit isn't settled": ([ALONE, NO_GPU], GPU, AT_B, replace(HELD, is_settled=False)),
     "a cordon is noted": ([ALONE, CORDONED], {}, AT_B, replace(KEPT, was_cordoned=True)),
-    "an older lone node keeps commands": (
-        [ALONE, level(11)], {}, AT_B, replace(HELD, holds_all=False)
-    ),
-    "and nothing else": ([ALONE, level(11)], PYTHON, AT_B, None),
-    "nor commands that don't fit": ([ALONE, level(11), NO_GPU], GPU, AT_B, None),
     "a command in a cluster is free": ([], {}, AT_B, replace(FREE, waits_for_worker=True)),
     "so is python": ([], PYTHON, AT_B, replace(FREE, waits_for_worker=True)),
     "a sign gets the saver's node": ([], SIGN, AT_B, CHOSEN),
-    "since level 11": ([level(11)], SIGN, AT_B, replace(CHOSEN, fitted=())),
-    "before that a success chooses": ([level(10)], SIGN, AT_B, FREE),
-    "and before that nothing": ([level(9)], SIGN, AT_B, None),
     "a laptop gets the receiver": (
         [], SIGN, VIA_B, replace(CHOSEN, doubt=Says("the node that received the request"))
     ),
@@ -606,7 +583,6 @@ SHOP, HELD_APP = app(mail={}), replace(HELD, fitted=MAIL)
 
 @cases({
     "on a lone node": ([ALONE], SHOP, False, HELD_APP),
-    "beside an older node": ([ALONE, level(11)], SHOP, False, None),
     "in a cluster": ([], SHOP, False, FREE),
     "a deleted namesake leaves nothing": ([usual(HELD, APP)], SHOP, False, FREE),
     "a deletion": ([SHOP, usual(HELD, APP)], {APP: None}, False, None),
@@ -639,8 +615,6 @@ TWO_NODES = [ended("x", "a", **FIRED, **SIGN), ended("y", "b", **FIRED, **SIGN),
 
 
 @cases({
-    "older nodes": ([SIGNED, usual(), level(9)], None),
-    "the first level": ([SIGNED, usual(), level(10)], ON_A),
     "still alone": ([schedule(), usual(HELD), ALONE], KEPT),
     "an upgraded lone node holds all": ([schedule(), usual(HELD, holds_all=False), ALONE], KEPT),
     "a join is noted": ([schedule(), usual(HELD)], JOINED),
@@ -673,15 +647,12 @@ TWO_NODES = [ended("x", "a", **FIRED, **SIGN), ended("y", "b", **FIRED, **SIGN),
     "the last rival": ([SIGNED, usual(RIVALS), *TWO_NODES, REMOVED, node("c")], ON_B),
     "an older sign on two nodes": ([SIGNED, *TWO_NODES], RIVALS),
     "an older sign on a lone node": ([SIGNED, ALONE], replace(ON_A, was_alone=True)),
-    "at level 11": ([SIGNED, ALONE, level(11)], replace(ON_A, was_alone=True)),
-    "at level 10": ([SIGNED, ALONE, level(10)], replace(UNSETTLED, was_alone=True)),
     "that doesn't fit": (
         [schedule(**SIGN, **GPU), ALONE, NO_GPU], replace(UNSETTLED, was_alone=True)
     ),
     "older python on a lone node": ([schedule(**PYTHON), ALONE], HELD),
     "older python after a restore": ([schedule(**PYTHON), RESTORED], FREE),
-    "older python beside an older node": ([schedule(**PYTHON), level(11)], None),
-    "an older command in a cluster": ([schedule(), level(11)], FREE),
+    "an older command in a cluster": ([schedule()], FREE),
     "older placed work": ([schedule(**SPREAD), ALONE], None),
 })  # fmt: skip
 def test_how_a_schedules_record_follows_the_cluster(parts, record):
@@ -694,7 +665,6 @@ def test_how_a_schedules_record_follows_the_cluster(parts, record):
 
 @cases({
     "a deleted app": ([usual(HELD, APP)], None),
-    "older nodes": ([SHOP, usual(HELD, APP), level(11)], None),
     "an older cluster's app": ([SHOP], FREE),
     "a lone worker": ([SHOP, ALONE, node("a", worker=True)], None),
     "a join": ([SHOP, usual(HELD, APP)], replace(HELD_APP, joined_ms=NOW)),
@@ -895,11 +865,8 @@ CALLS = {"type": "python", "deployed": "shop/mail"}
 
 
 @cases({
-    "a consumer": ([consumer(**SIGN), level(11)], TRIGGER, "/srv/www"),
-    "older nodes would delete its record": ([consumer(**SIGN), level(10)], TRIGGER, ""),
-    "another trigger beside them": (
-        [consumer(**LISTENS), trigger(), level(10)], TRIGGER, "localhost"
-    ),
+    "a consumer": ([consumer(**SIGN)], TRIGGER, "/srv/www"),
+    "another trigger beside them": ([consumer(**LISTENS), trigger()], TRIGGER, "localhost"),
     "a server names its own address": (
         [consumer(**LISTENS), trigger(serve=ServeSource(80))], TRIGGER, ""
     ),

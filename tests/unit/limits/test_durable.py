@@ -12,7 +12,6 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.call import CallRecord
 from actors.model.codec import SCHEMA, decode, encode
-from actors.model.job import Job
 from actors.model.job_files import ArtifactRecord
 from actors.model.level import Level
 from tests.integration.node_process import Refused, until
@@ -111,7 +110,6 @@ def test_a_step_keeps_its_first_outcome_up_to_the_limit(node, parent) -> None:
         parent.call(1, "charge", outcome="12345")
     for outcome in ("1234", "5"):
         assert parent.call(1, "charge", outcome=outcome)["output_json"] == "1234"
-    assert encode(CallRecord("charge", "", outcome="1"))[0] == 7
 
 
 def test_the_files_of_a_result_stay_as_long_as_finished_jobs_do(node, parent) -> None:
@@ -173,20 +171,11 @@ def test_settings_that_cannot_be_replayed_are_refused(node, parent) -> None:
             parent.call(1, JOB | more)
 
 
-def test_only_children_and_suspended_jobs_need_the_new_schema() -> None:
-    plain = {"state": "waiting", "since_ms": 1, "name": "n", "type": "python", "submitted_ms": 1}
-    for more, schema in (({}, 1), ({"parent": "p"}, 6), ({"awaits": 1}, 6)):
-        stored = encode(job := Job(**plain, **more))
-        assert (stored[0], decode("job", stored)) == (schema, job)
-
-
 def test_a_job_keeps_the_rules_of_replay_that_it_began_with(node, parent) -> None:
     options = {"input": "9f86"}
     assert parent.call(1, options=options)["options"] == options
-    node.do(node.node.commit, Txn((), ((keys.LEVEL, encode(Level(6))),)))
     older = Parent(node)
-    assert older.call(1, options=options)["options"] == {}
-    node.do(node.node.commit, Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    assert older.call(1)["options"] == {}  # as in an early release
     assert [each.call(2, options=options)["options"] for each in (parent, older)] == [options, {}]
     stored = b"\x06" + msgspec.msgpack.encode(["f", "9f86", "j", 0, False])
     assert decode("call", stored) == CallRecord("f", "9f86", "j")

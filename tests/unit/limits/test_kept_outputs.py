@@ -22,10 +22,7 @@ from actors.execution.folder_service.kept import Membership
 from actors.execution.results.kept_outputs import KeptOutputs
 from actors.execution.results.run_log import RunLog
 from actors.model import keys
-from actors.model.codec import encode
 from actors.model.job import Output
-from actors.model.keeping import OUTPUTS_SCHEMA
-from actors.model.level import Level
 from tests.integration.node_process import Refused
 from tests.unit.limits.kept import DAY_S, HOUR_S
 from tests.unit.limits.kept_files import deletions, keep, left
@@ -39,9 +36,8 @@ COSTLY_S = limits.COSTLY_WORK_S
 class Outputs:
     """Gives a node in memory real output files, of which it keeps two of cheap work."""
 
-    def __init__(self, node, directory, level=OUTPUTS_SCHEMA):
+    def __init__(self, node, directory):
         self.node, self.files, inner = node, OutputFiles(directory / "artifacts"), node.node
-        self.set_level(level)
         inner.outputs.path = self.files.path
         node.do(
             inner.host.spawn,
@@ -53,9 +49,6 @@ class Outputs:
 
     def _ask(self, message):
         return self.node.node.host.ask("/outputs", message)
-
-    def set_level(self, level):
-        self.node.do(self.node.node.commit, Txn((), ((keys.LEVEL, encode(Level(level))),)))
 
     def write(self, ran_s=0, **spec):
         """Run a job, and return its id and its output."""
@@ -137,19 +130,6 @@ def test_only_a_longer_keep_changes_the_date_of_an_output(outputs):
     for age, day in (("1h", "2027-01-22"), ("30d", "2027-02-14")):
         job_id, _ = outputs.write(COSTLY_S, artifacts={"paths": ["out"], "keep": age})
         assert outputs.shown(job_id, "kept")[0]["until"].startswith(day)
-
-
-def test_a_costly_output_waits_as_a_file_until_all_nodes_are_upgraded(node, tmp_path):
-    outputs = Outputs(node, tmp_path, OUTPUTS_SCHEMA - 1)
-    job_id, value = outputs.write(COSTLY_S)
-    outputs.pass_time(30 * DAY_S)
-    assert (node.stored("result"), outputs.files.jobs()) == ([], {job_id})
-    assert outputs.read(job_id) == value
-    assert outputs.shown(job_id, "kept") and not outputs.shown(job_id, "deleted")
-    outputs.set_level(OUTPUTS_SCHEMA)
-    outputs.pass_time(60)
-    assert not outputs.files.jobs()
-    assert outputs.read(job_id) == value
 
 
 def test_outputs_follow_the_current_age_and_outlive_a_wrong_clock(outputs, node):

@@ -20,7 +20,6 @@ from actors.files.finished_sets import FinishedSets
 from actors.files.spare_sets import SpareSets
 from actors.model import keys
 from actors.model.codec import SCHEMA, decode, encode
-from actors.model.job_files import ArtifactRecord
 from actors.model.level import Level
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
@@ -238,11 +237,6 @@ def test_a_record_of_0_5_0_is_costly_if_its_job_was(node) -> None:
     node.call("POST", "/cluster/retention", {"artifacts": "1h"})
     node.pass_time(0)
     assert deletions(node) == [(model, "age")]
-
-
-def test_only_a_costly_record_needs_the_new_schema() -> None:
-    record = ArtifactRecord(set="a", files=1, size_bytes=1)
-    assert (encode(record)[0], encode(msgspec.structs.replace(record, is_costly=True))[0]) == (5, 9)
 
 
 # -- limits

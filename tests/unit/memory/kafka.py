@@ -7,11 +7,9 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from jobd.config_sections.kafka import KAFKA_SCHEMA
 from jobd.kafka.listener import KafkaListener
 from jobd.kafka.session import Service
 from tests.integration.kafka.broker import Wire
-from tests.unit.http.members import set_level
 from tests.unit.limits.node import ControlledNode
 from tests.unit.memory.topics import topics_of
 
@@ -33,7 +31,6 @@ def listener_of(node: ControlledNode, directory: Path, partitions: int = 1) -> I
         return wire
 
     with topics_of(node, directory), ExitStack() as stack:
-        set_level(node, KAFKA_SCHEMA)
         node.call("PUT", "/streams/t", {"partitions": partitions})
         service = node.do(
             Service, node.node.gateway, node.node.clock.now_ms, "c1", needs_token=True

@@ -44,6 +44,7 @@ from actors.core.store.txn import Committed, Txn
 from actors.core.supervisor.log_record import STDERR, STDOUT, LogRecord
 from actors.errors import Conflict, NotFound, ReadOnly
 from actors.execution.gpus import Gpus
+from actors.execution.results.outbox_sender import AskSending, SendingState
 from actors.execution.results.run_log import RunLog
 from actors.execution.scheduler import Scheduler
 from actors.files.node_files import NodeFiles
@@ -53,6 +54,7 @@ from actors.model.certificate import Authority
 from actors.model.codec import SCHEMA, encode
 from actors.model.event import LAST_K, Event
 from actors.model.gpu import Card
+from actors.model.level import Level
 from actors.model.node import NodeRecord
 from actors.model.reports import Report, ReportAttempt
 from actors.model.session import Session
@@ -188,6 +190,9 @@ class Elsewhere:
             return
         if isinstance(request, Report | ReportAttempt):
             letter.reply.fail(NotFound("it has no such actor"))
+            return
+        if isinstance(request, AskSending):
+            letter.reply.set(SendingState(0))
             return
         assert isinstance(request, ApiRequest)
         self._asked.append((self._node, request.operation, request.params, request.query))
@@ -389,7 +394,8 @@ class MemoryNode:
 
     def open_session(self) -> None:
         session = Session("up", 1, self.host.clock.now_ms(), self.name)
-        self.commit(Txn((), ((keys.session(self.name), encode(session)),)))
+        level = () if self.state.get(keys.LEVEL) else ((keys.LEVEL, encode(Level(SCHEMA))),)
+        self.commit(Txn((), ((keys.session(self.name), encode(session)), *level)))
 
     def record_profile(self) -> None:
         """Store what the node offers, as its agent would."""

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import msgspec
 
-from actors.core import dag
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import decode, encode
-from actors.model.level import Level
+from actors.model.level import FLOOR, Level
 from actors.model.node import NodeRecord
+from actors.model.pipeline import Definition
 from tests.unit.jobs.file_sets import A, leave
 from tests.unit.pipelines.world import World
 
@@ -28,22 +28,14 @@ def test_each_hit_of_a_map_has_a_result_of_its_own():
     assert given.state.count(keys.ARTIFACTS) == 6
 
 
-def test_a_cached_step_and_a_run_without_the_cache_need_schema_6():
-    given = World({"a": {"type": "command", "cmd": "true", "cache": "1h"}})
-    assert encode(given.state.get(keys.definition(given.run.definition)).record)[0] == 6
-    assert encode(given.run)[0] == 1
-    run_id = given.new_id()
-    begun = dag.trigger(given.state, "p", run_id=run_id, inputs={}, now_ms=0, no_cache=True)
-    assert dict(begun.ops)[keys.run(run_id)][0] == 6
-
-
 def test_records_from_before_the_cache_are_read_whole():
     given = World({"a": {"type": "command", "cmd": "true"}})
     given.go_on()
     head = given.state.get(keys.definition(given.run.definition)).record
+    head = Definition(*msgspec.structs.astuple(head)[:4])
     for kind, record, added in (
         ("spec", given.spec_of("a"), "cache"),
-        ("run", given.run, "no_cache"),
+        ("run", msgspec.structs.replace(given.run, date=""), "no_cache"),
         ("definition", head, "needs_schema_6"),
     ):
         older = msgspec.structs.astuple(record)[: record.__struct_fields__.index(added)]
@@ -51,11 +43,13 @@ def test_records_from_before_the_cache_are_read_whole():
 
 
 def test_a_step_fails_with_the_reason_if_a_template_needs_a_newer_schema():
-    web = {"type": "container", "image": "web:1", "ports": ["${inputs.port}"]}
+    web = {"type": "container", "image": "web:1", "artifacts": "${inputs.kept}"}
+    kept = {"paths": ["a"], "changes": [{"path": "/a", "to": "a"}]}
     given = World(
-        {"web": web}, given={"port": 8080}, inputs={"type": "object", "properties": {"port": {}}}
+        {"web": web}, given={"kept": kept}, inputs={"type": "object", "properties": {"kept": {}}}
     )
-    older = (keys.node("n"), encode(NodeRecord("pc", level=5))), (keys.LEVEL, encode(Level(5)))
+    pc = NodeRecord("pc", level=FLOOR)
+    older = (keys.node("n"), encode(pc)), (keys.LEVEL, encode(Level(FLOOR)))
     given.commit(Txn((), older))
     given.go_on()
     assert given.step("web").state == "failed"

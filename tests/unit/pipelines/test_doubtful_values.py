@@ -7,8 +7,6 @@ from typing import Any
 import pytest
 
 from actors.core.spec.job import job_warnings
-from actors.model import keys
-from actors.model.job import Output
 from tests.unit.pipelines.world import JOB, World, after, messages
 
 SKIPPED = JOB | {"if": "false"}
@@ -120,14 +118,6 @@ def test_a_gap_in_the_outputs_of_a_run() -> None:
     assert messages(run) == (f'{GAP}"{PATH}"',)
 
 
-def test_a_cluster_with_old_nodes_stores_no_warnings() -> None:
-    world = World({"a": SKIPPED, "b": JOB | {"args": [PATH]}}, outputs={"path": PATH})
-    world.go_on()
-    world.end_job("b")
-    world.go_on()
-    assert (world.run.state, world.run.warnings, world.step("b").warnings) == ("succeeded", (), ())
-
-
 @pytest.mark.parametrize(
     ("name", "value", "count"),
     [
@@ -146,12 +136,3 @@ def test_malformed_dates(name: str, value: str, count: int) -> None:
     world.begin(given)
     assert [text.partition(":")[0] for text in messages(world.run)] == ["inputs.days[0]"] * count
     assert len(list(job_warnings(JOB | {"input_schema": schema, "input": given}))) == count
-
-
-def test_a_cluster_with_old_nodes_stores_an_output_in_its_old_form() -> None:
-    world = World({"a": JOB})
-    world.go_on()
-    job_id = world.step("a").job
-    world.finish(world.claim(job_id), "succeeded", output=Output(b"1", 1, ignores_json=True))
-    entry = world.state.get(keys.output(job_id, 0))
-    assert entry is not None and entry.record == Output(b"1", 1)

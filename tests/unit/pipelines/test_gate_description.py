@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from actors.core import dag
 from actors.core.pipeline_spec import pipeline_from_mapping
 from tests.unit.pipelines.over_http import advance
@@ -15,16 +13,12 @@ def pipeline(**gate):
     return {"name": "p", "jobs": {"ask": {"gate": gate}}}
 
 
-def digest_and_schema(**gate):
-    digest, ((_, head), *_) = dag.define(pipeline_from_mapping(pipeline(**gate), now_ms=0).spec)
-    return digest, head[0]
+def digest_of(**gate):
+    return dag.define(pipeline_from_mapping(pipeline(**gate), now_ms=0).spec)[0]
 
 
 def test_only_a_description_changes_the_stored_form():
-    assert digest_and_schema() == (DIGEST_IN_0_1_0, 1)
-    digest, schema = digest_and_schema(description="Deploys")
-    assert digest != DIGEST_IN_0_1_0
-    assert schema == 5
+    assert digest_of() == DIGEST_IN_0_1_0 != digest_of(description="Deploys")
 
 
 def test_a_run_shows_its_own_description_and_who_decided(served):
@@ -53,16 +47,3 @@ def test_a_pipeline_and_every_kind_of_step_have_a_description(served):
     run = served.api("POST", "/pipelines/p/trigger", {}).json["run_id"]
     graph = served.api("GET", f"/runs/{run}").json["graph"]
     assert [step["description"] for step in graph] == ["A", "B", "C"]
-
-
-@pytest.mark.parametrize(
-    "keys",
-    [
-        {"description": "P"},
-        {"schedule": {"every": "1h", "inputs": {"a": 1}}},
-        {"finally": {"b": {"gate": {}, "if": "run.date == 'x'"}}},
-    ],
-)
-def test_keys_that_older_nodes_would_miss_need_schema_7(keys):
-    _, ((_, head), *_) = dag.define(pipeline_from_mapping(pipeline() | keys, now_ms=0).spec)
-    assert head[0] == 7

@@ -18,7 +18,7 @@ from actors.core.dag import definition
 from actors.core.records.buckets import HOUR_MS
 from actors.core.store.txn import Txn
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.job import Output
 from actors.model.level import Level
 from tests.support.payloads import github_push, stripe_invoice
@@ -30,7 +30,7 @@ ANY: dict[str, Any] = {"properties": {"push": {}}}
 
 def world(jobs: dict[str, Any], given: Any, **more: Any) -> World:
     run = World(jobs, given=given, **more)
-    run.commit(Txn((), ((keys.LEVEL, encode(Level(2))),)))
+    run.commit(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
     run.go_on()
     return run
 

@@ -6,7 +6,7 @@ from actors.core import dag
 from actors.core.dag.reused_steps import Reuse
 from actors.core.store.txn import Txn
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
 from tests.unit.jobs.file_sets import A, B, store
 from tests.unit.pipelines.world import JOB, World
@@ -144,9 +144,8 @@ def test_a_resumed_step_gets_its_longer_timeout():
     assert world.spec_of("train").timeout_ms == 9000
 
 
-def with_sub_run(level, outcome):
+def with_sub_run(outcome):
     world = World({"inner": {"pipeline": "child"}})
-    world.commit(Txn((), ((keys.LEVEL, encode(Level(level))),)))
     world.define("child", STEPS)
     world.go_on()
     outer, world.run_id = world.run_id, world.step("inner").run
@@ -161,16 +160,15 @@ def with_sub_run(level, outcome):
 
 
 @pytest.mark.parametrize(
-    ("level", "outcome", "asked", "is_kept"),
+    ("outcome", "asked", "is_kept"),
     [
-        (7, "failed", {}, True),
-        (7, "succeeded", {"latest": True}, True),
-        (7, "failed", {"since": "inner"}, False),
-        (6, "failed", {}, False),
+        ("failed", {}, True),
+        ("succeeded", {"latest": True}, True),
+        ("failed", {"since": "inner"}, False),
     ],
 )
-def test_a_sub_pipeline_keeps_its_unchanged_steps(level, outcome, asked, is_kept):
-    world = with_sub_run(level, outcome)
+def test_a_sub_pipeline_keeps_its_unchanged_steps(outcome, asked, is_kept):
+    world = with_sub_run(outcome)
     world.run_again(**asked)
     world.run_id = world.step("inner").run
     world.go_on()
@@ -182,7 +180,7 @@ def test_a_sub_pipeline_keeps_its_unchanged_steps(level, outcome, asked, is_kept
 def test_ignoring_a_warning_repeats_neither_a_step_nor_a_sub_run(change, is_kept):
     steps = {"train": JOB, "inner": {"pipeline": "child"}, "upload": UPLOAD}
     world, ignore = World(steps), {"ignore": ["unused_gpu"]}
-    world.commit(Txn((), ((keys.LEVEL, encode(Level(11))),)))
+    world.commit(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
     world.define("child", {"train": JOB})
     world.go_on()
     outer, world.run_id = world.run_id, world.step("inner").run

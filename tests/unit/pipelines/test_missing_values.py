@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from actors.model.codec import decode, encode
+from actors.model.codec import decode
 from actors.model.run import Step
 from tests.unit.pipelines.shop import Shop
 from tests.unit.pipelines.world import JOB, World, after, messages
@@ -98,4 +98,3 @@ def test_a_map_passes_on_the_warnings_of_its_sub_runs(node) -> None:
 def test_a_step_of_0_5_0_opens() -> None:
     stored = bytes.fromhex("019da97375636365656465640100a0a0a0a000ffc2a0a000")
     assert decode("step", stored) == Step(state="succeeded", since_ms=1)
-    assert encode(Step(state="skipped", since_ms=1, warnings=("x",)))[0] == 9

@@ -10,7 +10,7 @@ from actors.core.store.txn import Txn
 from actors.errors import TooLarge
 from actors.limits import GIT_COMMITS_BYTES
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.job_files import FileSource, without_origins
 from actors.model.level import Level
 from tests.unit.pipelines.world import JOB, World
@@ -61,7 +61,7 @@ def test_files_of_0_3_0_open_and_keep_their_cache_keys():
 )
 def test_a_sub_run_keeps_its_steps_only_with_the_same_commit(asked, is_kept):
     world = World({"inner": {"pipeline": "child"}})
-    world.commit(Txn((), ((keys.LEVEL, encode(Level(7))),)))
+    world.commit(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
     world.define("child", {"a": JOB, "b": JOB}, files=[{"git": APP.git}])
     world.go_on()
     outer, world.run_id = world.run_id, world.step("inner").run

@@ -7,10 +7,10 @@ from datetime import datetime
 import pytest
 
 from actors.core import schedule
-from actors.core.job.origin.run_date import DATE_SCHEMA, date_of
+from actors.core.job.origin.run_date import date_of
 from actors.core.store.txn import Txn
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.event import EventDraft
 from actors.model.level import Level
 from tests.unit.pipelines.over_http import advance
@@ -21,7 +21,7 @@ STEP = JOB | {"args": ["${run.date}"]}
 
 def test_scheduled_and_manual_runs_have_the_local_date(served):
     node, timed = served.node, {"cron": "30 0 10 3 *", "timezone": "Europe/Berlin"}
-    served.do(node.commit, Txn((), ((keys.LEVEL, encode(Level(DATE_SCHEMA))),)))
+    served.do(node.commit, Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
     node.clock.time_ms = int(datetime.fromisoformat("2031-03-09T23:29:30Z").timestamp() * 1000)
     served.api("PUT", "/pipelines/p", {"name": "p", "schedule": timed, "jobs": {"a": STEP}})
     served.api("POST", "/pipelines/p/trigger", {})

@@ -83,10 +83,8 @@ def test_sharing_needs_a_key(served):
 
 
 def test_only_sharing_changes_the_stored_form():
-    def digest_and_schema(**limit):
+    def digest_of(**limit):
         spec = pipeline_from_mapping(pipeline("a", **limit), now_ms=0).spec
-        digest, ((_, head), *_) = dag.define(spec)
-        return digest, head[0]
+        return dag.define(spec)[0]
 
-    assert digest_and_schema() == (DIGEST_IN_0_3_0, 1)
-    assert digest_and_schema(shared=True)[1] == 7
+    assert digest_of() == DIGEST_IN_0_3_0 != digest_of(shared=True)

@@ -14,7 +14,7 @@ from actors.core.pipeline_spec import pipeline_from_mapping, written_form
 from actors.core.store.txn import Txn
 from actors.errors import InvalidSpec
 from actors.model import keys
-from actors.model.codec import decode, encode
+from actors.model.codec import decode
 from actors.model.event import Event, EventDraft
 from tests.integration.node_process import Refused
 from tests.support.jobctl import InProcess
@@ -290,15 +290,14 @@ def test_a_trigger_that_no_step_can_have_is_rejected(step, message):
     assert [message in each.message for each in raised.value.problems] == [True]
 
 
-def test_a_definition_reads_back_and_needs_the_newest_nodes():
+def test_a_definition_reads_back():
     done = {"event": "jobd:job:completed", "filter": {"job": "${steps.a.job}"}}
     jobs = {"a": JOB, "b": JOB | {"trigger": done, "gate": {"timeout": "1h"}}}
     read = pipeline_from_mapping({"name": "p", "jobs": jobs}, now_ms=0)
     assert not read.warnings
     assert pipeline_from_mapping(written_form(read.spec), now_ms=0).spec == read.spec
-    assert dag.define(read.spec)[1][0][1][0] == 9
 
 
 def test_a_run_of_0_5_0_opens():
     run = decode("run", b"\x01" + msgspec.msgpack.encode(["running", 1, "p", "digest", 1, 1]))
-    assert (run.after, encode(run)[0]) == (None, 1)
+    assert run.after is None

@@ -10,7 +10,6 @@ import pytest
 
 from actors.core import dag
 from actors.core.dag.reuses import Reuses
-from actors.core.dag.step_schema import schema_of_pipeline
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry
 from actors.core.pipeline_spec import pipeline_from_mapping
@@ -18,7 +17,7 @@ from actors.core.retention.artifacts import expiry_of
 from actors.core.store.txn import Txn
 from actors.errors import InvalidSpec, NotFound
 from actors.model import keys
-from actors.model.codec import decode, encode
+from actors.model.codec import SCHEMA, decode, encode
 from actors.model.level import Level
 from actors.model.run import Step
 from tests.unit.jobs.file_sets import A, B, leave, store
@@ -121,13 +120,6 @@ def test_the_shorter_timeout_ends_a_sub_run(own: str | None, of_step: str) -> No
     assert "timeout of 1m" in world.run.detail
 
 
-@pytest.mark.parametrize(
-    "step", [{"timeout_secs": 5}, {"on_failure": {"type": "retry", "max_attempts": 2}}]
-)
-def test_older_nodes_would_ignore_a_policy(step: dict[str, Any]) -> None:
-    assert [schema_of_pipeline(read(**each).spec) for each in ({}, step)] == [1, 8]
-
-
 def test_a_policy_is_checked_like_that_of_a_job() -> None:
     with pytest.raises(InvalidSpec) as raised:
         read(timeout="soon")
@@ -167,7 +159,6 @@ def with_artifacts(entry: dict[str, str], **sub: Any) -> World:
 def test_a_sub_run_passes_on_the_artifacts_of_its_steps(entry, sub, placed) -> None:
     world = with_artifacts(entry, **sub)
     assert [(each.set, each.target) for each in world.spec_of("use").files] == placed
-    assert schema_of_pipeline(dag.plan_of(world.state, world.run.definition).spec) == 8
 
 
 def test_an_artifact_comes_from_whichever_step_has_left_it(monkeypatch) -> None:
@@ -191,7 +182,7 @@ def test_its_artifacts_stay_while_the_enclosing_run_may_need_them() -> None:
 
 def test_a_rerun_repeats_a_sub_run_whose_artifacts_are_gone() -> None:
     world = with_artifacts({})
-    world.commit(Txn((), ((keys.LEVEL, encode(Level(8))),)))
+    world.commit(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
     world.end_job("use", "failed")
     world.go_on()
     store(world, A, holders=())

@@ -8,14 +8,10 @@ from itertools import chain
 
 import pytest
 
-from actors.core.dag.definition import define
 from actors.core.pipeline_spec import parse_pipeline
 from actors.core.spec import parse_job, pools
 from actors.core.spec.broadcast import parse_broadcast
 from actors.errors import ConfigError, InvalidSpec
-from actors.model.added_keys import with_added_keys
-from actors.model.codec import encode
-from actors.model.spec_needs import capabilities_of_spec
 from jobd.api.jobs.written_job import written_job
 from jobd.config import load
 from tests.docs.pages import ROOT
@@ -28,18 +24,10 @@ def parsed(spec, parse=parse_job):
     return parse(json.dumps(spec).encode(), now_ms=0)
 
 
-def test_a_pool_is_the_executor_and_needs_the_newest_schema():
+def test_a_pool_is_the_executor():
     spec = parsed(COMMAND | {"resources": {"gpu": 2}})
-    assert (spec.executor, spec.local_gpu, encode(spec)[0]) == ("pool/big", None, 5)
+    assert (spec.executor, spec.local_gpu) == ("pool/big", None)
     assert parsed(written_job(spec)) == spec
-    assert encode(parsed(COMMAND | {"placement": {}}))[0] == 1
-
-
-@pytest.mark.parametrize(("placement", "schema"), [({"pool": "big"}, 5), ({"node": "n"}, 1)])
-def test_a_pipeline_with_a_step_in_a_pool_needs_the_newest_schema(placement, schema):
-    step = {"type": "command", "cmd": "true", "placement": placement}
-    _, ((_, head), *_) = define(parsed({"name": "p", "jobs": {"a": step}}, parse_pipeline).spec)
-    assert head[0] == schema
 
 
 @pytest.mark.parametrize(
@@ -96,9 +84,7 @@ def test_a_hint_is_accepted_with_a_warning(keys, executor, warned):
     spec = parsed(step | {"name": "j"}, partial(parse_job, warnings=warnings))
     assert (spec.executor, spec.preempt, "reuse" in spec.backend) == (executor, False, False)
     assert sorted(each.path for each in warnings) == warned
-    pipeline = parsed({"name": "p", "jobs": {"a": step}}, parse_pipeline).spec
-    _, ((_, head), *_) = define(with_added_keys(pipeline))
-    assert head[0] == 8
+    parsed({"name": "p", "jobs": {"a": step}}, parse_pipeline)
 
 
 @pytest.mark.parametrize(
@@ -131,10 +117,9 @@ def test_a_resumable_pod_that_starts_outside_its_folder_gets_a_warning(keys, war
         {"checkpoint": {"copy_every": "1m"}},
     ],
 )
-def test_an_older_holder_never_gets_files_that_it_would_leave_out(keys):
+def test_a_pool_takes_files_and_checkpoints(keys):
     spec = parsed(COMMAND | keys)
     assert parsed(written_job(spec)) == spec
-    assert (encode(spec)[0], "pool_files" in capabilities_of_spec(spec)) == (8, True)
 
 
 def test_the_manual_lists_every_key_that_a_pool_refuses_or_does_not_follow():

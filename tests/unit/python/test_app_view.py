@@ -7,13 +7,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from datetime import timedelta
 
-import msgspec
 import pytest
 
 import jobd
-from actors.model.app import AppCall
-from actors.model.codec import SCHEMA, encode
-from actors.model.spec import JobSpec
+from actors.model.codec import SCHEMA
 from jobd.client import Client
 from tests.integration.node_process import until
 from tests.support.jobctl import InProcess
@@ -204,12 +201,6 @@ def test_an_expiry_that_would_have_no_effect_is_refused(node):
     assert "duration" in str(node.api("POST", path, {"expires": "soon"}).json)
     put_version(node, placement={"pool": "big"})
     assert "schedule_timeout" in node.api("POST", path, {"expires": "1m"}).json["remedy"]
-
-
-def test_only_a_call_with_its_own_expiry_needs_the_newest_nodes():
-    released = msgspec.convert(["shop", "send", "", None, 1, 1, 1], AppCall)
-    calls = (released, AppCall("shop", "send", expires_ms=1))
-    assert [encode(JobSpec(name="f", type="python", app_call=call))[0] for call in calls] == [8, 10]
 
 
 def embed(): ...

@@ -26,7 +26,6 @@ from actors.core.python.marked_json import read_marked, with_hidden_marks
 from actors.core.python.plain_json import to_json
 from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidSpec
-from actors.model.spec_needs import schema_of_spec
 
 T = TypeVar("T")
 NOW = datetime(2026, 1, 2, 3, tzinfo=UTC)
@@ -143,7 +142,6 @@ def test_conversion_is_a_key_of_the_spec_and_of_the_cache():
     spec = job_from_mapping(written, now_ms=0)
     assert spec.input["tom"] == {"Lives": 9}
     assert "convert" in parts_of(None, spec)
-    assert schema_of_spec(spec) == 6  # an older node would pass plain JSON
     with pytest.raises(InvalidSpec, match="set `function`"):
         job_from_mapping({"name": "a", "type": "python", "code": "pass", "convert": True}, now_ms=0)
 

@@ -7,14 +7,11 @@ import random
 
 import pytest
 
-from actors.core.dag.definition import define
 from actors.core.spec.effort import TooManyStepsError, within
 from actors.core.spec.job import job_from_mapping
 from actors.core.spec.job_types.requirements import Needs, script_needs
 from actors.errors import InvalidSpec
 from actors.limits import SPEC_DEPTH
-from actors.model.codec import encode
-from actors.model.pipeline import PipelineSpec, StepSpec
 from jobd.api.jobs.written_job import written_job
 
 _BLOCK = """\
@@ -109,11 +106,3 @@ def test_a_damaged_script_block_is_read_or_refused():
             text[rng.randrange(len(text))] = rng.choice(["", *"\n#/[]'\"=;@(.*\\é "])
         with contextlib.suppress(InvalidSpec):
             _spec(code="".join(text))
-
-
-def test_older_nodes_are_not_given_python_jobs_or_their_pipelines():
-    assert encode(_spec())[0] == 5
-    for type_, schema in (("python", 5), ("command", 1)):
-        step = StepSpec(name="a", job={"type": type_})
-        _, ((_, head), *_) = define(PipelineSpec(name="p", steps=(step,)))
-        assert head[0] == schema

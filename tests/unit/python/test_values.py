@@ -19,8 +19,6 @@ from pydantic import BaseModel
 import jobd
 from actors import limits
 from actors.core.python.conversion import conversion_of
-from actors.core.spec.job import job_from_mapping
-from actors.model.spec_needs import schema_of_spec
 from actors.values.file import File
 from actors.values.tagging import to_tagged_json, untagged
 from actors.values.value_files import ValueFiles
@@ -143,11 +141,6 @@ def test_a_tag_names_only_the_files_of_its_call(tmp_path):
     (tmp_path / "other").touch()
     with pytest.raises(jobd.NotJson, match="wasn't sent"):
         untagged({"jobd.value": "bytes", "jobd.file": str(tmp_path / "other")}, "x", ValueFiles())
-
-
-def test_only_a_call_with_tags_needs_the_new_schema():
-    specs = (values.same.spec(1.0), values.chart.spec(b"\xff"), values.same.spec(math.nan))
-    assert [schema_of_spec(job_from_mapping(each, now_ms=0)) for each in specs] == [5, 6, 7]
 
 
 def test_a_test_gets_the_same_values_without_a_node():

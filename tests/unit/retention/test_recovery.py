@@ -45,7 +45,6 @@ from tests.unit.retention.records import (
     drained,
     file_set,
     job,
-    level,
     node,
     read,
     removed,
@@ -196,9 +195,9 @@ def test_which_work_a_worker_misses_while_it_is_off(change, missed):
 def test_the_backup_is_judged_first_and_only_with_a_recovery_key():
     assert recoverability(store(), VOTERS) is None
     assert recoverability(store(WITHOUT_KEY), VOTERS) == Recoverability(False, False, {})
-    judged = recoverability(store(WITH_KEY | LOCAL | UPLOADED | level(8)), VOTERS)
+    judged = recoverability(store(WITH_KEY | LOCAL | UPLOADED), VOTERS)
     assert list(judged.workers.items()) == [(PC, ["app shop"]), (LAPTOP, ["app shop"])]
-    assert judged.has_settings and not judged.has_topics
+    assert not judged.has_topics
 
 
 @pytest.mark.parametrize(("holders", "named"), [([VOTER], ("photos",)), ([VOTER, PC], ())])

@@ -23,7 +23,6 @@ from actors.core.retention.uptime import add_hours, away_ms, postponed_ms
 from actors.core.worth import Result, Worth, worth_of
 from actors.errors import Conflict
 from actors.model import keys
-from actors.model.codec import encode
 from actors.model.job import Output
 from actors.model.keeping import FOREVER_MS, ResultKind
 from actors.model.node import NodeProfile
@@ -59,7 +58,6 @@ from tests.unit.retention.records import (
     large_output,
     last_success,
     left,
-    level,
     node,
     policy,
     ran,
@@ -434,9 +432,8 @@ CHEAP_OUTPUT = job() | large_output()
         "it has a record": (OUTPUT | STORED_OUTPUT, WEEK, None),
         "it is in the store": (job() | WITH_VALUES, WEEK, None),
         "its job will run again": (job("pending", last=(ran(),)) | large_output(), WEEK, None),
-        "costly work without a record": (OUTPUT | level(11), WEEK, ("age", WEEK)),
-        "beside older nodes, it gets none": (OUTPUT | level(10), WEEK, None),
-        "cheap work never gets one": (CHEAP_OUTPUT | level(10), WEEK, ("age", WEEK)),
+        "costly work without a record": (OUTPUT, WEEK, ("age", WEEK)),
+        "cheap work never gets one": (CHEAP_OUTPUT, WEEK, ("age", WEEK)),
     }
 )
 def test_why_a_large_output_is_gone(records, age_ms, expected):
@@ -580,23 +577,11 @@ RAISED = policy(logs_ms=2 * WEEK, raised={"logs_ms": 5})
         "it is raised further": (RAISED, 3 * WEEK, {"logs_ms": 5}),
         "it is restored": (RAISED, WEEK, {}),
         "a lowered age is raised": (policy(logs_ms=DAY), 2 * WEEK, {}),
-        "the first schema with the note": (level(11), 2 * WEEK, {"logs_ms": END}),
-        "older nodes could delete nothing costly": (level(10) | CHEAP, 2 * WEEK, {}),
-        "they could delete artifacts": (
-            level(10) | artifacts(is_costly=True),
-            2 * WEEK,
-            {"logs_ms": END},
-        ),
-        "they could delete a log": (
-            level(10) | job(last=COSTLY) | job(id_=OTHER),
-            2 * WEEK,
-            {"logs_ms": END},
-        ),
     }
 )
 def test_the_policy_notes_when_a_default_age_was_raised(records, logs_ms, raised):
     changed = changed_policy(store(records), {"logs_ms": logs_ms}, END)
-    assert (changed.raised, encode(changed)[0]) == (raised, 11 if raised else 6)
+    assert changed.raised == raised
 
 
 WITH_FOLDER = job(left=left())
@@ -677,16 +662,10 @@ LIMITS = (
         "a folder": (node(PC, profile=PROFILE), "folder", True, ["overdue results", "folders on"]),
         "its node was removed": (removed(PC), "folder", True, ["overdue results", "folders on"]),
         "under WSL": (
-            UNDER_WSL | level(11),
+            UNDER_WSL,
             "folder",
             True,
             ["Windows drive", "overdue results", "folders on"],
-        ),
-        "beside older nodes": (
-            UNDER_WSL | level(10),
-            "folder",
-            True,
-            ["older version", "overdue results", "folders on"],
         ),
     }
 )

@@ -19,6 +19,7 @@ from actors.model import keys
 from actors.model.codec import SCHEMA
 from actors.model.job_files import ArtifactRecord
 from actors.model.leftovers import Leftovers, Unsaved
+from actors.model.level import FLOOR
 from jobd.cli.base.client import Client as CommandClient
 from jobd.client import Client
 from jobd.repl.job import Jobs
@@ -130,7 +131,7 @@ class Desk:
             (top / folder).mkdir()
             monkeypatch.chdir(top / folder)
             self._site = _Site(served, jobctl, caplog, case.of_site)
-        set_level(served, 10 if case.between == "upgrade" else SCHEMA)
+        set_level(served, FLOOR if case.between == "upgrade" else SCHEMA)
         with self.client() as client:
             self._result = ArtifactRecord(set=client.upload(top / "result"), files=1, size_bytes=1)
         self._more = {"artifacts": ["model"]} if case.keeps_files else {}

@@ -38,7 +38,7 @@ from jobd.transport import http_connection
 from tests.integration.python.conftest import write_wheel
 from tests.unit.http.members import hears, populate
 from tests.unit.memory.topics import topics_of
-from tests.unit.rules.work import JOB, set_level, settle
+from tests.unit.rules.work import JOB, settle
 
 RESUMABLE = {"checkpoint": {}}
 LOCKED_SCRIPT = "# /// script\n# dependencies = ['one']\n# ///\ndef main(): ...\n"
@@ -120,7 +120,7 @@ def machine_in_script(desk):
 
 
 def file_times_lost(desk):
-    set_level(desk.served, 8)
+    desk.monkeypatch.setattr("actors.limits.FILE_TIMES", 0)
     Path("Makefile").touch()
     spec = JOB | {"name": "j", "files": ["."]}
     return "run -d --send . make", lambda client: client.submit(spec)

@@ -15,7 +15,6 @@ from actors.core import job
 from actors.core.cluster import session
 from actors.core.spec.job_types import JOB_TYPES
 from actors.model import keys
-from actors.model.codec import SCHEMA
 from actors.model.gpu import Card
 from tests.support.crossing import crossed
 from tests.unit.limits.node import ControlledNode
@@ -30,7 +29,6 @@ from tests.unit.rules.parents import (
     Case,
     Family,
 )
-from tests.unit.rules.work import set_level
 
 pytestmark = pytest.mark.slow
 TIMEOUTS = ("timeout", "idle_timeout", "total_timeout")
@@ -93,16 +91,13 @@ def end(family, attempt, event):
     "case",
     [
         *cases(("cancel", *TIMEOUTS), kinds=AWAITED),
-        *cases(("cancel", *TIMEOUTS, *INTERRUPTIONS, "upgrade")),
+        *cases(("cancel", *TIMEOUTS, *INTERRUPTIONS)),
     ],
 )
 def test_only_a_cancellation_or_a_timeout_cancels_the_awaited_call(family, case):
-    if case.event == "upgrade":
-        set_level(family.node, 10)
     saves = {"checkpoint": {}} if case.event == "hold" else {}
     attempt = family.begin(case, {"total_timeout": "10m"} | saves, NOWHERE)
     parent, call = keys.attempt_parts(attempt)[0], family.submit(attempt)
-    set_level(family.node, SCHEMA)
     end(family, attempt, case.event)
     family.node.pass_time(0)
     is_taken_along = case.kind in AWAITED and case.event in ("cancel", *TIMEOUTS)
@@ -162,13 +157,9 @@ def test_a_suspended_function_names_its_child_at_its_total_timeout(family):
 # Priorities
 
 
-@pytest.mark.parametrize(
-    "case", cases(("unset", "50", "70", "upgrade"), places=PLACES[:1], clients=["http"])
-)
+@pytest.mark.parametrize("case", cases(("unset", "50", "70"), places=PLACES[:1], clients=["http"]))
 def test_a_call_without_a_priority_has_its_parents(family, case):
     own = {"priority": int(case.event)} if case.event.isdigit() else {}
-    if case.event == "upgrade":
-        set_level(family.node, 10)
     attempt = family.begin(case, {"priority": 10}, own)
     inherits = case.event == "unset" and not case.is_detached
     wanted = 10 if inherits else own.get("priority", 50)
@@ -252,11 +243,9 @@ def retried(family, function=None):
 )
 def test_a_failed_call_is_repeated_once(family, case):
     node, story = family.node, case.event
-    set_level(node, 10 if story == "upgrade" else SCHEMA)
     attempt = family.begin(case, RETRY if "later" in story else {})
     parent = keys.attempt_parts(attempt)[0]
     failed_call(family, attempt)
-    set_level(node, SCHEMA)
     if story == "the parent is cancelled":
         end(family, attempt, "cancel")
     elif story != "the parent goes on":

@@ -35,7 +35,8 @@ from actors.model.cause import CauseKind
 from actors.model.codec import SCHEMA
 from actors.model.job_files import ArtifactRecord
 from actors.model.leftovers import Leftovers
-from actors.model.notice import NOTICES_SCHEMA, Notice
+from actors.model.level import FLOOR
+from actors.model.notice import Notice
 from actors.model.spec import Trigger
 from jobd.client import Client
 from tests.support.crossing import crossed
@@ -106,7 +107,7 @@ class Story:
     def run(self, more, *, is_upgraded=False):
         site, self._warns = self.site, "environment" in more
         if self.between == "upgrade" and not is_upgraded:
-            set_level(site.served, NOTICES_SCHEMA - 1)
+            set_level(site.served, FLOOR)
         if site.case.has_folder:
             more = more | {"artifacts": ["out", "absent"] if self._warns else ["out"]}
             self._artifacts = self._new_result()

@@ -510,15 +510,6 @@ def test_an_older_command_that_has_succeeded_on_several_nodes_keeps_spreading(ma
 
 
 @pytest.mark.slow
-def test_before_all_nodes_are_upgraded_the_saving_promises_nothing(make):
-    cluster = make("pc")
-    set_level(cluster.served, 10)
-    cluster.told = cluster.save({"name": "work"} | BACKUP | HOURLY)
-    assert cluster.place_told() == ANY
-    assert "[unpinned]" in cluster.told
-
-
-@pytest.mark.slow
 def test_an_older_definition_does_not_wait_for_its_worker(make):
     cluster = make("pc")
     set_level(cluster.served, 10)

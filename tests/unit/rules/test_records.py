@@ -33,6 +33,7 @@ from actors.core.topic.requests import Produce
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import SCHEMA, encode
+from actors.model.level import FLOOR
 from actors.model.pool import PoolLease
 from actors.model.session import Session
 from actors.model.trigger import StreamSource
@@ -273,7 +274,7 @@ def test_each_record_is_processed_or_counted_with_its_recovery(shop, case):
     shop.write(JOBS[case.files] | pool, on_failure=case.on_failure)
     shop.apply()
     if case.between == "upgrade":
-        set_level(shop.served, 10)
+        set_level(shop.served, FLOOR)
     if is_unread := case.trouble == "isn't read":
         shop.jobctl("pause", "ship", code=0)
         shop.call("PUT", "/streams/orders", {"retention": "1h"})

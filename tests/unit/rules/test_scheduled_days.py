@@ -217,10 +217,8 @@ def test_each_day_runs_or_is_named_with_its_backfill(
 
 
 @pytest.mark.limits("LISTED_DAYS_S")
-@pytest.mark.parametrize("level", [10, SCHEMA])
-def test_the_recovery_names_the_days_and_status_keeps_them_for_a_week(served, jobctl, level):
+def test_the_recovery_names_the_days_and_status_keeps_them_for_a_week(served, jobctl):
     cluster = Cluster(served, jobctl)
-    set_level(served, level)
     cluster.suffer("worker away")
     assert f"for node {cluster.node.name}, which is away" in cluster.alerts[0]
     cluster.look()
@@ -264,14 +262,6 @@ def test_the_recovery_and_get_name_the_days_that_failed(served, jobctl, kind):
     cluster.look()
     assert not cluster.without_a_run()
     assert not named_in(jobctl("get", definition, code=0).text)
-
-
-def test_failed_days_wait_for_the_last_older_node(served, jobctl):
-    cluster = Cluster(served, jobctl)
-    set_level(served, 11)
-    cluster.exit_code = 1
-    cluster.pass_hours(48)
-    assert encode(cluster.node.state.get(keys.health(keys.schedule("etl"))).record)[0] <= 11
 
 
 @pytest.mark.parametrize("trouble", TROUBLES)

@@ -18,7 +18,6 @@ import msgspec
 import pytest
 
 from actors.core import dag
-from actors.core.dag.step_schema import schema_of_pipeline
 from actors.core.files.holders import hold
 from actors.core.files.listing import Summary
 from actors.core.job import Ending
@@ -26,7 +25,6 @@ from actors.core.job.files import copies
 from actors.core.job.usual_node.nodes import usual_of
 from actors.core.notice_codes import deploys, specs
 from actors.core.pipeline_spec import pipeline_from_mapping
-from actors.core.python.variables import PYLOCK
 from actors.core.spec.entry_parameters import extra_parameters
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -225,10 +223,10 @@ def dataset(digest):
     return put
 
 
-def second_node(level=11):
+def second_node():
     def join(clients):
         records = [
-            (keys.node(name), encode(NodeRecord(name, level=level))) for name in ("n1", "n2")
+            (keys.node(name), encode(NodeRecord(name, level=SCHEMA))) for name in ("n1", "n2")
         ]
         clients.served.do(clients.served.node.commit, Txn((), tuple(records)))
 
@@ -424,7 +422,6 @@ ROWS = {
         MANUAL | {"input": {"a": 2}},
         ["latest"],
     ),
-    "older_nodes": job(FUNCTION | {"environment": {PYLOCK: "a"}}, ALONE, [second_node(level=6)]),
     "outdated_spec": retry(of_saved_job(MANUAL), MANUAL | {"cmd": "false"}),
     "partial_copy": retry(with_partial_copies, flags=["resume", "older_copy"]),
     "past_time": document(PIPELINE, pipeline(trigger={"at": "2020-01-01T00:00:00Z"})),
@@ -638,15 +635,9 @@ def test_ignore_is_no_setting_that_a_later_spec_could_drop(clients):
     assert clients.http("POST /jobs", NIGHTLY) == []
 
 
-def test_only_a_pipeline_with_ignore_needs_the_new_schema():
-    def read(spec):
-        return pipeline_from_mapping(spec, now_ms=0).spec
-
-    plain, ignore = read(pipeline(notify=True)), {"ignore": ["unused_gpu"]}
+def test_a_pipeline_keeps_its_digest():
+    plain = pipeline_from_mapping(pipeline(notify=True), now_ms=0).spec
     assert dag.define(plain)[0] == "a54c0fbb47c51daa9964b45999347b47"  # as 0.7.0 computes it
-    assert schema_of_pipeline(plain) == 8
-    for spec in (pipeline(**ignore), pipeline(JOB | ignore), pipeline({"gate": {}} | ignore)):
-        assert schema_of_pipeline(read(spec)) == 11
 
 
 @pytest.mark.parametrize(("share", "codes"), [(0.5, []), (0.9, ["unshared_worker"])])

@@ -27,7 +27,6 @@ from actors.core.placement import NodeCapacity, NodeRoom
 from actors.core.retention.sole_copies import SoleCopy, of_task, of_workspace, takers, why_unfit
 from actors.core.scheduling.explain import explain
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, Forbidden, NotFound
 from actors.model import keys
@@ -39,7 +38,7 @@ from actors.model.spec import JobSpec, Placement, Retry, Trigger
 from jobd.cli.base.progress import why_lines
 from jobd.files.workspaces.local_workspace import LocalWorkspace
 from tests.sim.jobs.workspace import ID, IN_WORKSPACE
-from tests.unit.jobs.given import NODE, Given
+from tests.unit.jobs.given import NODE
 from tests.unit.jobs.resuming import resume, try_resume
 from tests.unit.rules.work import change, on_terminal, set_level
 from tests.unit.rules.workspace_project import OTHER, Project
@@ -302,11 +301,6 @@ def test_each_disk_alert_has_room_for_the_line_of_the_largest_workspace(used):
     line = f"4.0 GiB; the workspace of birds takes 3.0 GiB, and `jobctl workspace delete {ID} PATH`"
     assert alerts and all(line in text and "checkpoint-0500" in text for text in alerts), alerts
     assert max(map(len, alerts)) <= limits.HEALTH_DETAIL_CHARS
-
-
-def test_a_workspace_needs_every_node_to_be_upgraded():
-    (old := Given()).set_level(10)
-    assert not_yet(old.state, workspace_life.create(old.state, ID, "", old.now))
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,6 @@ from actors.core.schedule.moment import nominal_time
 from actors.core.store.txn import Txn
 from actors.errors import Busy, Conflict, InvalidInput, NotFound
 from actors.model.cause import Cause, retried
-from actors.model.codec import encode
 from actors.model.ids import make_id
 from actors.model.schedule import Backfill
 from actors.model.target import Target
@@ -165,11 +164,10 @@ def test_a_backfill_fires_each_nominal_time_of_the_past_once() -> None:
     assert (given.schedule.backfills, given.schedule.fires) == ((), 0)
 
 
-@pytest.mark.parametrize(("value", "schema", "token"), [(None, 1, "t"), (0, 8, "asker")])
-def test_whoever_gives_a_backfill_an_input_answers_for_its_jobs(value, schema, token) -> None:
+@pytest.mark.parametrize(("value", "token"), [(None, "t"), (0, "asker")])
+def test_whoever_gives_a_backfill_an_input_answers_for_its_jobs(value, token) -> None:
     given, hour = Scheduled(), "2026-06-01T02:00:00Z"
     given.commit(_backfill(given, hour, hour, given_input=value, principal="asker"))
-    assert encode(given.schedule)[0] == schema
     given.settle()
     assert [given.job(job_id).principal for job_id in given.jobs] == [token]
 

@@ -18,4 +18,4 @@ def spec_of(keys: dict[str, Any]) -> JobSpec:
 def launch_of(keys: dict[str, Any]) -> Launch:
     attempt = {"job_id": "j", "task_index": 0, "n": 1, "fence": 1, "node": "n"}
     trace = SpanContext("0" * 32, "0" * 16)
-    return launch(spec_of(keys), str, can=(), may_wait=True, trace=trace, **attempt)
+    return launch(spec_of(keys), str, may_wait=True, trace=trace, **attempt)

@@ -11,7 +11,6 @@ from actors.core.job.caching.cache_key import parts_of
 from actors.core.placement import NodeRoom, feasible, fits, shape_of
 from actors.core.supervisor.isolation import offered
 from actors.errors import InvalidSpec
-from actors.model.spec_needs import schema_of_spec
 from jobd.api.jobs.written_job import written_job
 from jobd.client.spec_changes import changed
 from jobd.config import Config, ExecutionSection
@@ -34,13 +33,11 @@ def test_the_name_depends_on_the_inputs_but_not_on_their_spelling():
 
 
 def test_a_build_needs_new_nodes_and_reads_back():
-    assert schema_of_spec(built()) == 10
     assert written_job(built())["build"] == SENT
 
 
 def test_no_cache_needs_new_nodes_and_changes_neither_the_image_nor_the_cache_key():
     fresh = built(SENT | {"no_cache": True})
-    assert schema_of_spec(fresh) == 11
     assert fresh.image == built().image
     assert parts_of(None, fresh) == parts_of(None, built())
 

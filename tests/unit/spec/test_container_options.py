@@ -10,7 +10,6 @@ from actors.backends.job_supervisor.containers.docker.request import create_requ
 from actors.backends.job_supervisor.containers.engine import Image
 from actors.core.spec import job_from_mapping
 from actors.errors import InvalidSpec
-from actors.model.spec_needs import schema_of_spec
 from jobd.api.jobs.written_job import written_job
 from tests.unit.spec.containers import launch_of, spec_of
 
@@ -21,16 +20,6 @@ NEW = [
     {"ulimits": {"memlock": -1}},
     {"volumes": ["/a:/b:Z"]},
 ]
-
-
-@pytest.mark.parametrize("keys", NEW)
-def test_an_earlier_release_never_gets_an_option_that_it_would_mishandle(keys) -> None:
-    assert schema_of_spec(spec_of(keys)) == 5
-
-
-def test_a_job_without_these_options_still_runs_on_an_earlier_release() -> None:
-    keys = {"volumes": ["/a:/b:ro"], "network": "shop", "kill_signal": "TERM"}
-    assert schema_of_spec(spec_of(keys)) == 1
 
 
 @pytest.mark.parametrize("keys", [*NEW, {"kill_signal": "TERM"}, {"kill_signal": "INT"}])
@@ -62,7 +51,6 @@ def test_a_mistake_gets_a_remedy(keys, message) -> None:
 def test_a_free_port_needs_newer_nodes() -> None:
     spec = spec_of({"ports": [8888, "80:80"]})
     assert spec == spec_of({"ports": ["8888", "80:80"]})
-    assert (schema_of_spec(spec), schema_of_spec(spec_of({"ports": ["80:80"]}))) == (6, 1)
 
 
 def test_memory_may_be_locked_without_a_limit() -> None:

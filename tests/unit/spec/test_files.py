@@ -8,10 +8,8 @@ from actors.core.dag.graph import graph_of
 from actors.core.pipeline_spec import pipeline_from_mapping, written_form
 from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidSpec
-from actors.model.added_keys import with_added_keys
 from actors.model.codec import decode, encode
 from actors.model.job_files import Artifacts, FileSource
-from actors.model.spec_needs import schema_of_spec
 from jobd.api.jobs.written_job import written_job
 
 SET = {"set": "a" * 64}
@@ -52,12 +50,6 @@ def test_s3_urls_are_stored_and_written_back():
     assert [each.to for each in spec.artifacts.uploads] == ["s3://models/a/", "s3://models/b/"]
     assert decode("spec", encode(spec)) == spec
     assert job_from_mapping(written_job(spec), now_ms=0) == spec
-
-
-def test_older_nodes_never_see_a_spec_with_files():
-    specs = (with_added_keys(read(**keys)) for keys in ({"files": [SET]}, {"artifacts": ["a"]}))
-    assert [encode(spec)[0] for spec in specs] == [5, 5]
-    assert encode(read(files=[]))[0] == 1
 
 
 @pytest.mark.parametrize(
@@ -163,8 +155,3 @@ def test_a_script_gets_only_the_defaults_that_it_can_use(files, of_script):
 
 def test_files_that_no_step_would_get_are_a_mistake():
     assert "no step gets these files" in problems(pipeline, files=[SET], jobs={"a": SCRIPT})[0]
-
-
-def test_only_an_absolute_artifact_needs_the_newer_schema():
-    assert schema_of_spec(read(**CONTAINER, artifacts=["/app/model", "*.csv"])) == 10
-    assert schema_of_spec(read(**CONTAINER, artifacts=["model"])) < 10

@@ -6,7 +6,6 @@ import pytest
 
 from actors.core.spec import job_from_mapping
 from actors.errors import InvalidSpec
-from actors.model.codec import encode
 from jobd.api.jobs.written_job import written_job
 
 SCRIPT = {"name": "a", "type": "python", "module": "a.py"}
@@ -14,21 +13,6 @@ SCRIPT = {"name": "a", "type": "python", "module": "a.py"}
 
 def spec_with(**keys):
     return job_from_mapping(SCRIPT | {"function": "f"} | keys, now_ms=0)
-
-
-@pytest.mark.parametrize(
-    ("keys", "schema"),
-    [
-        ({"reuse": True}, 7),
-        ({"reuse": True, "resources": {"gpu": 1}}, 9),
-        ({"reuse": True, "idle": "1h"}, 10),
-        ({"setup": "a.b:c"}, 7),
-        ({"around": "a:b.c"}, 8),
-        ({"reuse": False}, 5),
-    ],
-)
-def test_the_keys_need_a_newer_schema_unless_they_are_off(keys, schema):
-    assert encode(spec_with(**keys))[0] == schema
 
 
 @pytest.mark.parametrize(

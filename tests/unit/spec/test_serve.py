@@ -10,14 +10,12 @@ import pytest
 from actors.core.pipeline_spec import parse_pipeline
 from actors.core.spec import job_from_mapping
 from actors.core.spec.job import job_warnings
-from actors.core.trigger.definition import define_trigger
 from actors.errors import InvalidSpec
 from actors.model.codec import decode, encode
 from actors.model.job import Attempt
 from actors.model.spec import JobSpec
-from actors.model.trigger import ServerJob, ServeSource, TriggerRecord
+from actors.model.trigger import ServeSource, TriggerRecord
 from jobd.api.jobs.written_job import written_job
-from tests.unit.jobs.given import Given
 
 COMMAND = {"type": "command", "cmd": "true"}
 CONTAINER = {"type": "container", "image": "ollama/ollama"}
@@ -93,22 +91,17 @@ def test_a_pipeline_is_no_server() -> None:
         ("attempt", Attempt("n", 0, "s", 1), "port"),
     ],
 )
-def test_only_a_servers_records_need_schema_6(kind: str, plain: Any, added: str) -> None:
-    value = {"serve": ServeSource(), "server": ServerJob(ServeSource(), 7), "port": 80}[added]
-    assert encode(msgspec.structs.replace(plain, **{added: value}))[0] == 6
+def test_records_from_before_servers_open(kind: str, plain: Any, added: str) -> None:
     stored = encode(plain)
     older = msgspec.msgpack.decode(stored[1:])[: plain.__struct_fields__.index(added)]
-    assert stored[0] < 6
-    assert decode(kind, stored[:1] + msgspec.msgpack.encode(older)) == plain
+    assert decode(kind, b"\x05" + msgspec.msgpack.encode(older)) == plain
 
 
-def test_only_another_yield_after_than_that_of_older_nodes_needs_schema_7() -> None:
+def test_a_server_without_a_stored_yield_after_opens() -> None:
     usual = TriggerRecord(principal="p", created_ms=1, updated_ms=1, serve=ServeSource())
     older = msgspec.msgpack.decode(encode(usual)[1:])
     older[usual.__struct_fields__.index("serve")] = [0, "/", 600_000, 120_000, 1_800_000]
     assert decode("trigger", b"\x06" + msgspec.msgpack.encode(older)) == usual
-    quick = ServeSource(yield_after_ms=0)
-    assert encode(msgspec.structs.replace(usual, serve=quick))[0] == 7
 
 
 @pytest.mark.parametrize(
@@ -118,12 +111,3 @@ def test_the_time_that_an_interrupted_job_waits_survives_an_export(serve, warm_s
     spec = read(serve)
     assert spec.trigger.serve.warm_ms == warm_s * 1000
     assert job_from_mapping(written_job(spec), now_ms=0).trigger == spec.trigger
-
-
-@pytest.mark.parametrize(("level", "schema", "warm_s"), [(7, 6, 10), (8, 8, 300)])
-def test_a_cluster_with_older_nodes_stores_the_old_default(level, schema, warm_s) -> None:
-    given = Given()
-    given.set_level(level)
-    record = TriggerRecord(principal="p", created_ms=1, updated_ms=1, serve=read({}).trigger.serve)
-    ((_, stored),) = define_trigger(given.state, "s", record).ops
-    assert (stored[0], decode("trigger", stored).serve.warm_ms) == (schema, warm_s * 1000)

@@ -9,7 +9,6 @@ from actors.core.spec import job_from_mapping, parse_job
 from actors.core.spec.upload_folders import with_upload_folders
 from actors.model.job_files import Artifacts, Upload
 from actors.model.spec import JobSpec
-from actors.model.spec_needs import schema_of_spec
 from jobd.api.jobs.written_job import written_job
 
 
@@ -26,14 +25,13 @@ def parsed(folder, **keys):
     ["{date}", "$DATE", "${DATE}", "$JOBD_DATE_x", "$(date +%F)", "%Y", "${run.date}", "{{ ds }}"],
 )
 def test_another_placeholder_gets_one_warning(folder):
-    spec, [warning] = parsed(folder)
+    _, [warning] = parsed(folder)
     assert "use $JOBD_DATE or $JOBD_JOB_ID" in warning
-    assert schema_of_spec(spec) < 10
 
 
-def test_variables_need_nodes_that_fill_them_in():
+def test_variables_are_filled_in():
     spec, warnings = parsed("${JOBD_DATE}_$JOBD_JOB_ID", environment={"JOBD_DATE": "other/place"})
-    assert (warnings, schema_of_spec(spec)) == ([], 10)
+    assert warnings == []
     assert job_from_mapping(written_job(spec), now_ms=0) == spec
     [upload] = with_upload_folders(spec, "id", "2030-01-02").artifacts.uploads
     assert upload.to == "s3://bucket/2030-01-02_id/"
@@ -42,5 +40,4 @@ def test_variables_need_nodes_that_fill_them_in():
 def test_a_spec_of_an_earlier_release_keeps_its_folder():
     stored = msgspec.convert(["a", "s3://bucket/$JOBD_DATE/"], Upload)
     spec = JobSpec(name="j", type="command", artifacts=Artifacts(("a",), uploads=(stored,)))
-    assert schema_of_spec(spec) < 10
     assert with_upload_folders(spec, "id", "2030-01-02") == spec

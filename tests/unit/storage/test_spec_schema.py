@@ -1,54 +1,36 @@
-"""A stored spec needs the schema of the newest field that it sets."""
+"""A stored value has the previous release's schema, unless it uses something newer."""
 
 from __future__ import annotations
 
 import pytest
 
-from actors.core.spec.job_types import JOB_TYPES
-from actors.core.supervisor.supervisor_protocol import CAPABILITIES
+from actors.core import dag
+from actors.core.pipeline_spec import pipeline_from_mapping
+from actors.core.spec import job_from_mapping
+from actors.model.added_keys import with_added_keys
 from actors.model.codec import SCHEMA, encode
-from actors.model.gpu import GpuRequest
-from actors.model.spec import Checkpoint, JobSpec
-from actors.model.spec_needs import declared_keys, keys_with_needs
-from actors.model.topic import Batch
-from actors.model.type_keys import TYPE_KEYS
+from actors.model.key_facts import declared_keys
+from actors.model.level import FLOOR
+from actors.model.spec import JobSpec
+
+CONTAINER = {"type": "container", "image": "web:1"}
 
 
-def test_every_field_after_the_first_schema_declares_its_version():
+def test_every_appended_field_has_an_empty_default_which_fingerprints_leave_out():
     later = list(declared_keys(JobSpec).items())[JobSpec.__struct_fields__.index("input_digest") :]
-    oldest = 1
-    for name, key in later:
-        if name == "added":  # it is always stored empty
-            continue
-        field = f"JobSpec.{name} in actors/model/spec.py"
-        assert key.requires, f"Declare the schema of {field} with Requires."
-        schema = key.requires[0].schema
-        assert schema >= oldest, f"Move {field} or the new field before it to the end."
-        assert schema <= SCHEMA, f"Raise SCHEMA in actors/model/codec.py for {field}."
-        assert not key.default, f"Give {field} an empty default, which fingerprints leave out."
-        oldest = schema
-
-
-@pytest.mark.parametrize("name", JOB_TYPES)
-def test_the_job_supervisor_has_every_declared_capability(name):
-    assert TYPE_KEYS.get(name) is JOB_TYPES[name].keys or not declared_keys(JOB_TYPES[name].keys)
-    declared = {need.capability for key in keys_with_needs(name).values() for need in key.requires}
-    missing = sorted(declared - {"", *CAPABILITIES})
-    assert not missing, f"Add {missing} to actors/core/supervisor/supervisor_protocol.py."
+    assert [name for name, key in later if key.default] == []
 
 
 @pytest.mark.parametrize(
-    ("fields", "schema"),
+    ("keys", "schema"),
     [
-        ({}, 1),
-        ({"priority": 9, "secrets": {"A": "a"}}, 1),
-        ({"input_digest": "d"}, 2),
-        ({"gpu": GpuRequest()}, 3),
-        ({"checkpoint": Checkpoint()}, 3),
-        ({"module_digest": "d"}, 3),
-        ({"source": "name: a", "input_digest": "d"}, 3),
-        ({"batch": Batch("t", "g", "p", 0, 1, 1), "source": "name: a"}, 4),
+        ({}, FLOOR),
+        ({"artifacts": ["model"]}, FLOOR),
+        ({"artifacts": {"paths": ["a"], "changes": [{"path": "/a", "to": "a"}]}}, SCHEMA),
     ],
 )
-def test_the_newest_field_that_is_set_decides(fields, schema):
-    assert encode(JobSpec(name="a", type="command", **fields))[0] == schema
+def test_a_key_needs_the_same_schema_in_a_job_and_in_a_step(keys, schema):
+    job = job_from_mapping({"name": "a"} | CONTAINER | keys, now_ms=0)
+    pipeline = pipeline_from_mapping({"name": "p", "jobs": {"a": CONTAINER | keys}}, now_ms=0).spec
+    _, ((_, head), *_) = dag.define(with_added_keys(pipeline))
+    assert (encode(with_added_keys(job))[0], head[0]) == (schema, schema)

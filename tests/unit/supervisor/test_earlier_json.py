@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from actors.backends.job_supervisor.output import find_output
-from actors.model.codec import decode, encode
+from actors.model.codec import decode
 from actors.model.job import Output
 
 
@@ -33,4 +33,3 @@ def test_earlier_lines(tmp_path, written, expected):
 
 def test_an_output_of_0_6_0_opens():
     assert decode("output", b"\x01" + msgspec.msgpack.encode([b"1", 1, None])) == Output(b"1", 1)
-    assert encode(Output(b"1", 1, ignores_json=True))[0] == 10

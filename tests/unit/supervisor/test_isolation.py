@@ -11,7 +11,6 @@ from actors.core.supervisor.isolation import IsolationRules, isolated_variables
 from actors.core.supervisor.launch import Isolation, Launch
 from actors.errors import Conflict
 from actors.model.spec import JobSpec, Placement
-from actors.model.spec_needs import schema_of_spec
 
 PATHS = Isolation(data="/data")
 SPEC = JobSpec(name="a", type="command")
@@ -32,10 +31,6 @@ def test_such_a_node_refuses_another_user():
     assert isolation_of(replace(SPEC, user="ann"), is_forced=False) is None
     with pytest.raises(Conflict, match=r"execution\.isolate"):
         isolation_of(replace(SPEC, user="ann"), is_forced=True)
-
-
-def test_no_released_node_can_get_an_isolated_job():
-    assert schema_of_spec(replace(SPEC, isolated=True)) == 8
 
 
 def test_the_caches_of_other_jobs_are_not_inherited():

@@ -118,4 +118,3 @@ def test_a_seat_of_schema_5_has_no_rebalance_timeout_and_stays_in_its_schema():
     world, seat = World([1], "range"), msgspec.msgpack.decode(stored, type=Seat)
     world.apply(seats.take_seat(world.groups[0], Member("a", "n1", 1, 1000, seat=seat), (), 0))
     assert seats.ask_to_join(world.groups[0], "a", 1, 1) is None
-    assert encode(world.groups[0].group)[0] == 5

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from msgspec.structs import astuple, replace
+from msgspec.structs import astuple
 
 from actors import limits
 from actors.core.health.unprocessed import record_problems
@@ -17,19 +17,16 @@ from actors.core.topic.unprocessed import (
     survey,
     unprocessed_of,
 )
-from actors.model import keys
 from actors.model.codec import decode, encode
-from actors.model.health import HealthFinding, HealthRecord
-from actors.model.level import Level
+from actors.model.health import HealthRecord
 from actors.model.topic import Cursor, Group
-from actors.model.unprocessed import Unprocessed
 from tests.sim.consumers.world import KEY, TOPIC, World
 
 
-def having_skipped(offsets, cursor=10_000, level=11):
+def having_skipped(offsets, cursor=10_000):
     world = World(0)
     world.end = 10_000
-    world.apply(Txn((), ((keys.LEVEL, encode(Level(level))), (KEY, encode(Cursor(cursor))))))
+    world.apply(Txn((), ((KEY, encode(Cursor(cursor))),)))
     passed = [Passed("skipped", offset, offset + 1, "exit code 1", "j") for offset in offsets]
     world.apply(note_passed(world.state, world.source, TOPIC.partition_id(0), passed, world.now_ms))
     return world
@@ -71,19 +68,10 @@ def test_a_reset_leaves_the_skipped_records_before_it():
     assert "--to 0=3`" in listed(world)["1 skipped record"]
 
 
-def test_beside_an_older_node_nothing_is_stored():
-    world = having_skipped([3], cursor=4, level=10)
-    world.start = 9
-    assert not listed(world)
-
-
 def test_the_records_of_release_0_7_0_are_read():
     group = decode("group", b"\x04\x98\xa4jobs\x01\xa6orders\x00\x01\x90\x90\x00")
-    assert group == Group("jobs", 1, "orders", changed_ms=1) and encode(group)[0] == 4
-    assert encode(replace(group, unprocessed=Unprocessed(letters=1)))[0] == 11
+    assert group == Group("jobs", 1, "orders", changed_ms=1)
 
     health = HealthRecord(created_ms=1, failures=2)
     old_fields = astuple(health)[: HealthRecord.__struct_fields__.index("skipped")]
     assert decode("health", b"\x07" + encode(old_fields)[1:]) == health
-    assert encode(replace(health, records=HealthFinding("unprocessed", 1)))[0] == 11
-    assert encode(replace(health, told_of_records={"phone/url": 1}))[0] == 11

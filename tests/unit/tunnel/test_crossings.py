@@ -8,24 +8,13 @@ import pytest
 
 from actors.core.cluster.peers import Peers
 from actors.core.store.state import State
-from actors.core.tunnel import TUNNEL_LEVEL, Port
-from actors.errors import AskTimeout, Conflict, JobdError
+from actors.core.tunnel import Port
+from actors.errors import AskTimeout, JobdError
 from jobd.tunnel.crossings import Crossings
 
 
-def test_tunnels_between_nodes_wait_for_the_upgrade_of_all_nodes():
-    async def run():
-        crossings = Crossings(None, State(), Peers("cloud"), "machine", str)
-        async with crossings.leg_to("pc", "attempt", 1, Port(80), ("token a",)):
-            pass
-
-    with pytest.raises(Conflict, match="an older version without tunnels"):
-        asyncio.run(run())
-
-
 @pytest.mark.parametrize(("is_asleep", "tickets"), [(False, 100), (True, 16)])
-def test_a_burst_of_tunnels_gets_its_tickets_a_few_at_a_time(monkeypatch, is_asleep, tickets):
-    monkeypatch.setattr("jobd.tunnel.crossings.level_of", lambda _: TUNNEL_LEVEL)
+def test_a_burst_of_tunnels_gets_its_tickets_a_few_at_a_time(is_asleep, tickets):
     waiting, counts = set(), []
 
     class Host:

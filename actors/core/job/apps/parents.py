@@ -13,10 +13,9 @@ from msgspec.structs import replace
 
 from actors.core.job.apps.deployed import has_own_priority
 from actors.core.job.waiting.priority import DEFAULT
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.job import OWNER, SUBMITTER_SCHEMA, Job
+from actors.model.job import OWNER, Job
 from actors.model.spec import JobSpec
 
 
@@ -32,7 +31,7 @@ def tied(view: View, job: Job, spec: JobSpec, claim: Claim) -> Job:
     """Return a new job with its submitter and its parent's priority, unless it is detached."""
     is_apart = spec.idempotency_key is not None or spec.trigger.at_ms or spec.trigger.delay_ms
     is_detached = is_apart and not job.parent and OWNER not in spec.labels
-    if is_detached or level_of(view) < SUBMITTER_SCHEMA:
+    if is_detached:
         return job
     job = replace(job, submitter=claim.attempt, replaces=claim.replaces)
     if claim.has_priority or spec.priority != DEFAULT:

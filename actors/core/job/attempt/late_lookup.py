@@ -7,12 +7,10 @@ from msgspec.structs import replace
 from actors.core.job.caching import cache
 from actors.core.job.finish import Ending, finish
 from actors.core.job.work import load, put
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.cache import CACHED
-from actors.model.cache_lookup import LATE_LOOKUP_SCHEMA
 
 
 def look_up_late(view: View, attempt: str, now_ms: int) -> Txn | None:
@@ -21,7 +19,7 @@ def look_up_late(view: View, attempt: str, now_ms: int) -> Txn | None:
     work, attempt_key = load(view, job_id, index), keys.attempt(job_id, index, n)
     if work is None or work.stopping or view.get(attempt_key) is None:
         return None
-    if not cache.awaits_commits(work.spec, work.job) or level_of(view) < LATE_LOOKUP_SCHEMA:
+    if not cache.awaits_commits(work.spec, work.job):
         return None
     lookup = cache.look_up_again(view, work, now_ms)
     if not lookup.parts:

@@ -6,7 +6,7 @@ These functions are pure: the slot actor supplies the inputs and sends the resul
 from __future__ import annotations
 
 import zlib
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 import msgspec
@@ -46,12 +46,11 @@ from actors.core.supervisor.supervisor_protocol import (
     ExitRecord,
 )
 from actors.core.upgrade.earlier import released_cause
-from actors.errors import Conflict, JobdError, TooLarge, Unavailable
+from actors.errors import JobdError, TooLarge, Unavailable
 from actors.model import keys
 from actors.model.call import SUSPENDED
 from actors.model.job import Output
 from actors.model.spec import Checkpoint, JobSpec
-from actors.model.spec_needs import capabilities_of_spec
 from actors.model.trace import SpanContext
 from actors.model.used_image import UsedImage
 
@@ -76,7 +75,6 @@ def launch(
     spec: JobSpec,
     open_secret: Callable[[str], str],
     *,
-    can: Collection[str],
     may_wait: bool,
     job_id: str,
     task_index: int,
@@ -98,13 +96,11 @@ def launch(
     the GPUs that the attempt was granted, and `job_types` are the types as this node has configured
     them.
 
-    The launch is a refusal if a secret is unavailable, or if a job in a pool needs a capability
-    that is not in `can`. With `may_wait`, it raises Unavailable instead while this node is still
-    waiting for the encryption key.
+    The launch is a refusal if a secret is unavailable. With `may_wait`, it raises Unavailable
+    instead while this node is still waiting for the encryption key.
     """
     job_type = job_types[spec.type]
     try:
-        _check_pool(spec, can)
         common = Launch(
             argv=spec.argv,
             environment=_given(TRACEPARENT=trace.traceparent, JOBD_DATE=date)  # a spec may set them
@@ -266,17 +262,6 @@ def has_newer_secret(view: View, attempt: str) -> bool:
 def _given(**variables: str) -> dict[str, str]:
     """Return the variables that aren't empty."""
     return {name: value for name, value in variables.items() if value}
-
-
-def _check_pool(spec: JobSpec, can: Collection[str]) -> None:
-    """Raise Conflict if a pool's supervisor lacks a capability. No other old one gets new jobs."""
-    if spec.placement.pool is None:
-        return
-    if lacking := [need for need in capabilities_of_spec(spec) if need not in can]:
-        raise Conflict(
-            "this node's job supervisor is from an earlier release and can't run jobs with "
-            f"{', '.join(lacking)}; to replace it, restart the node while no jobs are running"
-        )
 
 
 def _opened(spec: JobSpec, open_secret: Callable[[str], str]) -> SecretValues:

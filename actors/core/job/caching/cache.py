@@ -166,7 +166,7 @@ def store(
     # Of identical jobs that overlap, the first to finish writes the record.
     if old is not None and old.revision > accepted.revision and not spec.cache.refresh:
         return Change(), ""
-    if inputs and (obstacle := child_inputs.why_uncacheable(view, inputs, spec.cache)):
+    if inputs and (obstacle := child_inputs.why_uncacheable(inputs, spec.cache)):
         return Change() if old is None else _deletion(view, key, old), obstacle
     held = keep_output(view, key, data)
     needs_room = old is None or old.record.output != output
@@ -180,7 +180,7 @@ def store(
         expires_ms=now_ms + spec.cache.ttl_ms,
         output=output,
         artifacts=artifacts,
-        child_inputs=inputs if child_inputs.are_stored(view) else None,
+        child_inputs=inputs,
     )
     room = _make_room(view, key, blob) if old is None else _deletion(view, key, old, blob)
     written = Change(ops=(put(key, record), put(keys.cache_name(spec.name), keys.last(key))))

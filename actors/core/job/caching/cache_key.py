@@ -17,9 +17,9 @@ from actors.core.spec.job_types.js import JS
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.cache import CachedResult
+from actors.model.key_facts import declared_keys
 from actors.model.keys import Key
 from actors.model.spec import JobSpec
-from actors.model.spec_needs import declared_keys
 
 _ENCODER: Final = msgspec.json.Encoder(order="deterministic")
 

@@ -20,25 +20,19 @@ from actors.core.job.children.calls import children_of
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change, combined
 from actors.core.spec.cache import unseen_inputs
-from actors.core.store.level import level_of
 from actors.core.store.txn import Check, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.cache import Cache
-from actors.model.call import CHILDREN_SCHEMA, ChildInputs
+from actors.model.call import ChildInputs
 from actors.model.cause import Cause
 from actors.model.job import TERMINAL, Job
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
-_UNCACHEABLE: Final = "jobd.uncacheable"  # a label instead of inputs that older nodes can't store
-_OLDER_NODES: Final = "older nodes can't check its children's inputs; upgrade every node"
+_UNCACHEABLE: Final = "jobd.uncacheable"  # early releases stored this label instead of the inputs
+_UNRECORDED: Final = "an older version of JobD didn't record its children's inputs"
 _MIXED: Final = "mixed"  # the version of an input that changed while the function ran
-
-
-def are_stored(view: View) -> bool:
-    """Return whether every node can store the inputs of children."""
-    return level_of(view) >= CHILDREN_SCHEMA
 
 
 def collect(view: View, job_id: str) -> ChildInputs:
@@ -53,20 +47,16 @@ def add_to_ancestors(view: View, spec: JobSpec, job: Job) -> Change:
         if work.spec.cache is None:
             continue
         known = work.job.child_inputs or ChildInputs()
-        inputs, record = merged((known, _own_inputs(view, spec), job.child_inputs)), work.job
-        if not are_stored(view):
-            if why_uncacheable(view, inputs, work.spec.cache):
-                record = replace(record, labels=record.labels | {_UNCACHEABLE: "true"})
-        elif inputs != known and not known.gap:
-            record = replace(record, child_inputs=inputs)
-        if record != work.job:
+        inputs = merged((known, _own_inputs(view, spec), job.child_inputs))
+        if inputs != known and not known.gap:
+            record = replace(work.job, child_inputs=inputs)
             changes.append(Change(tuple(work.checks()), (put(work.key, record),)))
     return combined(*changes)
 
 
 def added_to(job: Job) -> ChildInputs | None:
     """Return the inputs that `add_to_ancestors` has recorded for a job."""
-    return ChildInputs(gap=_OLDER_NODES) if _UNCACHEABLE in job.labels else job.child_inputs
+    return ChildInputs(gap=_UNRECORDED) if _UNCACHEABLE in job.labels else job.child_inputs
 
 
 def _ancestors(view: View, cause: Cause | None) -> Iterator[Work]:
@@ -129,21 +119,17 @@ def mixture_notice(inputs: ChildInputs) -> Notice | None:
     return None
 
 
-def why_uncacheable(view: View, inputs: ChildInputs, cache: Cache) -> str:
+def why_uncacheable(inputs: ChildInputs, cache: Cache) -> str:
     """Return why a result with these inputs could go stale unnoticed, or ""."""
     if inputs.unseen and not cache.version:
         return f"JobD can't tell when {inputs.unseen} changes for a child; set cache.version"
-    if inputs.versions and not are_stored(view):
-        return _OLDER_NODES
     return inputs.gap
 
 
 def why_outdated(view: View, inputs: ChildInputs | None, kept: Mapping[str, str]) -> str:
     """Return why new children would get other inputs, or "". `kept` overrides datasets."""
     if inputs is None:
-        if are_stored(view):
-            return "an older version of JobD didn't record its children's inputs"
-        return ""
+        return _UNRECORDED
     for key, version in inputs.versions.items():
         name = keys.last(key)
         if keys.kind(key) == "dataset":

@@ -25,12 +25,11 @@ from actors.core.job.states import move
 from actors.core.job.work import Work, load_job, put
 from actors.core.security.expired_tokens import has_ended
 from actors.core.security.succession import standing
-from actors.core.store.level import level_of
 from actors.core.store.txn import Op, Txn, absent, at
 from actors.core.store.view import View
 from actors.errors import Conflict, TooLarge
 from actors.model import keys
-from actors.model.call import CHILDREN_SCHEMA, CallRecord
+from actors.model.call import CallRecord
 from actors.model.job import TERMINAL, Attempt, Job, Task
 from actors.model.keys import Key
 from actors.model.notice import Notice
@@ -78,7 +77,7 @@ def record_call(
 def records_options(view: View, job_id: str) -> bool:
     """Return whether a job records its calls' options. It keeps the rule that it began with."""
     first = view.get(keys.call(job_id, 1))
-    return level_of(view) >= CHILDREN_SCHEMA if first is None else bool(first.record.options)
+    return first is None or bool(first.record.options)
 
 
 def children_of(view: View, job_id: str) -> list[str]:

@@ -10,11 +10,10 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.job.work import put
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.job import UNUSED_GPU_SCHEMA, Job, UnusedGpu
+from actors.model.job import Job, UnusedGpu
 from actors.model.notice import Notice
 
 
@@ -22,7 +21,7 @@ def record_unused_gpu(view: View, attempt: str, idle_s: int, now_ms: int) -> Txn
     """Return the transaction that updates a job, if any. An attempt on a GPU has `idle_s` 0."""
     job_id, task, n = keys.attempt_parts(attempt)
     entry = view.get(key := keys.job(job_id))
-    if entry is None or 0 < idle_s < limits.GPU_UNUSED_S or level_of(view) < UNUSED_GPU_SCHEMA:
+    if entry is None or 0 < idle_s < limits.GPU_UNUSED_S:
         return None
     old = entry.record.unused_gpu
     new = UnusedGpu(task, n, idle_s >= limits.GPU_UNUSED_RUNNING_S) if idle_s else None

@@ -21,14 +21,12 @@ from actors.core.job.children.calls import is_needed
 from actors.core.job.work import Work, is_costly_run, load
 from actors.core.records.content import Change
 from actors.core.records.retention_policy import policy_of
-from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import Entry, View
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job import Summary
 from actors.model.job_files import ArtifactRecord, Artifacts
-from actors.model.keeping import KEEPING_SCHEMA
 from actors.model.keys import Key
 from actors.model.run import Run
 
@@ -41,7 +39,7 @@ def keep_artifacts(
         return Change()
     wanted = work.spec.artifacts or Artifacts(())
     key = keys.artifacts(work.job_id, work.task_index)
-    is_marked = _is_costly(work, record, *ended) and level_of(view) >= KEEPING_SCHEMA
+    is_marked = _is_costly(work, record, *ended)
     record = replace(
         record,
         tasks=work.spec.tasks,

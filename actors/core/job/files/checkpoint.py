@@ -23,12 +23,11 @@ from actors.core.files.references import drop_for_good, gain
 from actors.core.job.files.workspace import workspace_of
 from actors.core.job.work import Work, load, load_job, put
 from actors.core.records.content import Change, combined
-from actors.core.store.level import level_of
 from actors.core.store.txn import Check, Txn, absent, at, exists
 from actors.core.store.view import View
 from actors.errors import Conflict
 from actors.model import keys
-from actors.model.checkpoint import CUSTODY_SCHEMA, Copies, Custody, TasksByNode
+from actors.model.checkpoint import Copies, Custody, TasksByNode
 from actors.model.job import TERMINAL, Job, Task
 
 CHECKPOINT_GONE: Final = "checkpoint"  # why a resumed job fails if its checkpoint is lost
@@ -168,8 +167,7 @@ def node_of_task(view: View, owner: Work, index: int) -> str:
 def give_up(view: View, job_id: str, node: str, size_bytes: int | None, now_ms: int) -> Txn:
     """Return the transaction after which a node may delete a job's checkpoints.
 
-    An expiry has no `size_bytes`, and emits no event. A cluster that can't store a custody can't
-    resume either. Raises Conflict.
+    An expiry has no `size_bytes`, and emits no event. Raises Conflict.
     """
     work = load_job(view, job_id)
     if work is None:
@@ -185,7 +183,7 @@ def give_up(view: View, job_id: str, node: str, size_bytes: int | None, now_ms: 
     event = work.event("checkpoint_deleted", node=node, size_bytes=size_bytes)
     return Txn(
         (*work.checks(), *freed.checks),
-        freed.ops if level_of(view) >= CUSTODY_SCHEMA else (),
+        freed.ops,
         (event,) if size_bytes is not None else (),
         now_ms,
     )

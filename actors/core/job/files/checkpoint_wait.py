@@ -43,12 +43,11 @@ from actors.core.job.stopping.end_causes import cause_of
 from actors.core.job.work import Work, load, waits_since_ms
 from actors.core.placement import Reason
 from actors.core.spec.quantity import duration_text
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, NOT_STARTED
 from actors.model import keys
-from actors.model.checkpoint import PARTIAL_SCHEMA, StateCopy
-from actors.model.job import FRESH_START_SCHEMA, TERMINAL, FreshStart, Job, Summary, Task
+from actors.model.checkpoint import StateCopy
+from actors.model.job import TERMINAL, FreshStart, Job, Summary, Task
 from actors.model.notice import Notice
 from actors.model.spec import Checkpoint, JobSpec, Placement
 
@@ -173,7 +172,7 @@ def survives_loss(spec: JobSpec, summary: Summary) -> bool:
 
 def fresh_start(view: View, work: Work, node: str, n: int) -> FreshStart | None:
     """Return the warning to store if a node claims attempt `n` without its checkpoint."""
-    if work.spec.checkpoint is None or work.job.workspace or level_of(view) < FRESH_START_SCHEMA:
+    if work.spec.checkpoint is None or work.job.workspace:
         return None
     holder = saved_on(view, work.job_id, work.job, work.task_index, work.record)
     if holder in ("", node) or can_send(view, holder, work.spec):
@@ -189,7 +188,7 @@ def fresh_start(view: View, work: Work, node: str, n: int) -> FreshStart | None:
     left = name_of(view, holder) if is_member(view, holder) else ""
     start = FreshStart(work.task_index, n, name_of(view, node), left, has_older, has_copy)
     copy = next((e for e in copies_of(view, work.job_id, work.job).kept if e.set == digest), None)
-    return _from_copy(view, start, copy, _earlier_attempts(view, work))
+    return _from_copy(start, copy, _earlier_attempts(view, work))
 
 
 def start_after_pool_loss(view: View, work: Work, node: str, n: int) -> FreshStart | None:
@@ -201,10 +200,10 @@ def start_after_pool_loss(view: View, work: Work, node: str, n: int) -> FreshSta
         return None
     saved_ms = max((each.ended_ms for each in earlier if not each.lacks_state), default=0)
     copy = next((each for each in reversed(copies.kept) if each.taken_ms > saved_ms), None)
-    has_copy = copy is not None or not keeps_copies(view, work.spec)
+    has_copy = copy is not None or not keeps_copies(work.spec)
     has_older = bool(saved_ms or (work.job.resumes and work.record.last))
     start = FreshStart(work.task_index, n, name_of(view, node), "", has_older, has_copy, True)
-    return _from_copy(view, start, copy, earlier)
+    return _from_copy(start, copy, earlier)
 
 
 def _earlier_attempts(view: View, work: Work) -> list[Summary]:
@@ -216,10 +215,8 @@ def _earlier_attempts(view: View, work: Work) -> list[Summary]:
     return [each for each in last if each.reason != NOT_STARTED]
 
 
-def _from_copy(
-    view: View, start: FreshStart, copy: StateCopy | None, earlier: list[Summary]
-) -> FreshStart:
-    if copy is None or not earlier or level_of(view) < PARTIAL_SCHEMA:
+def _from_copy(start: FreshStart, copy: StateCopy | None, earlier: list[Summary]) -> FreshStart:
+    if copy is None or not earlier:
         return start
     return replace(start, copy_age_ms=max(1, earlier[-1].ended_ms - copy.taken_ms), busy=copy.busy)
 

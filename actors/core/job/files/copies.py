@@ -17,12 +17,11 @@ from actors.core.files.settling import LONGEST_SAVE_S, Stamps, is_log, latest_lo
 from actors.core.job.files.checkpoint import change_custody, custody_of, directory_of
 from actors.core.job.work import Work, brief, load
 from actors.core.records.content import Change
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, exists
 from actors.core.store.view import View
 from actors.core.supervisor.pools.kubernetes import unkept_start
 from actors.model import keys
-from actors.model.checkpoint import PARTIAL_SCHEMA, Copies, StateCopy
+from actors.model.checkpoint import Copies, StateCopy
 from actors.model.job import Job
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
@@ -97,8 +96,6 @@ def record_copy(view: View, attempt: str, outcome: StateCopy | str, now_ms: int)
     if work is None or view.get(attempt) is None:
         return None
     old = copies_of(view, work.job_id, work.job)
-    if isinstance(outcome, StateCopy) and outcome.busy and level_of(view) < PARTIAL_SCHEMA:
-        outcome = f"the job keeps changing {outcome.busy}, and some nodes are too old to allow that"
     if isinstance(outcome, str):
         new = replace(old, problem=brief(outcome))
     else:

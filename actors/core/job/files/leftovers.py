@@ -14,18 +14,14 @@ from actors.core.files.kept import WrittenFile
 from actors.core.job.files.checkpoint import change_custody, custody_of, directory_of
 from actors.core.job.notice_groups import storable
 from actors.core.job.work import Work, load
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.core.text.named_paths import NAMED_PATHS, named_paths, shown_path
 from actors.core.text.tensorboard_names import is_event_file
 from actors.model import keys
-from actors.model.checkpoint import FOLDERS_SCHEMA, Custody
+from actors.model.checkpoint import Custody
 from actors.model.job import Job, Task
 from actors.model.leftovers import (
-    CACHES_SCHEMA,
-    LEFTOVERS_SCHEMA,
-    UNSAVED_SCHEMA,
     LeftFiles,
     Leftovers,
     SkippedCache,
@@ -107,23 +103,19 @@ def is_in_job_folder(spec: JobSpec, left: LeftFiles) -> bool:
     return left.place == "checkpoint" or spec.is_resumable
 
 
-def with_leftovers(view: View, spec: JobSpec, record: Job | Task, new: Leftovers) -> Job | Task:
-    """Add an attempt's leftovers to a record, if the cluster can store them."""
+def with_leftovers(spec: JobSpec, record: Job | Task, new: Leftovers) -> Job | Task:
+    """Add an attempt's leftovers to a record."""
     earlier = record.left.files if record.left is not None else ()
     files = (*(each for each in earlier if not is_in_job_folder(spec, each)), *new.files)
-    left = replace(new, files=files[-_ENTRIES:], warnings=storable(view, new.warnings))
-    if level_of(view) < UNSAVED_SCHEMA:
-        left = replace(left, unsaved=None)
-    if level_of(view) < CACHES_SCHEMA:
-        left = replace(left, caches=())
-    is_stored = left != Leftovers() and level_of(view) >= LEFTOVERS_SCHEMA
+    left = replace(new, files=files[-_ENTRIES:], warnings=storable(new.warnings))
+    is_stored = left != Leftovers()
     return replace(record, left=left if is_stored else None)
 
 
 def record_folder(view: View, attempt: str, left: LeftFiles, now_ms: int) -> Txn | None:
     """Return the transaction that says who has the folder of an attempt that has already ended."""
     work = load(view, *keys.attempt_parts(attempt)[:2])
-    if work is None or level_of(view) < FOLDERS_SCHEMA:
+    if work is None:
         return None
     old = custody_of(view, directory := directory_of(work.job_id, work.job))
     folders = old.folders | {attempt: left}

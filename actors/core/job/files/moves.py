@@ -36,11 +36,10 @@ from actors.core.job.files.workspace_life import arrived
 from actors.core.job.work import Work, load, put
 from actors.core.records.content import Change
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.checkpoint import MOVES_SCHEMA, Custody, TasksByNode
+from actors.model.checkpoint import Custody, TasksByNode
 from actors.model.job import TERMINAL, Job
 from actors.model.spec import JobSpec
 
@@ -57,29 +56,27 @@ class Move(NamedTuple):
     earlier: Literal["", "abandoned", "aside"] = ""  # which of the source's earlier states
 
 
-def why_immovable(view: View, spec: JobSpec) -> str:
+def why_immovable(spec: JobSpec) -> str:
     """Return why a job's saved state can't leave its node, or ""."""
-    if level_of(view) < MOVES_SCHEMA:
-        return "some nodes of the cluster are too old to move checkpoints"
     if spec.is_resumable and spec.cwd and JOB_TYPES[spec.type].files == "directory":
         return "the job saves its progress in its own `cwd`"
     return ""
 
 
-def keeps_copies(view: View, spec: JobSpec) -> bool:
+def keeps_copies(spec: JobSpec) -> bool:
     """Return whether a job's copies are recorded. If not, a pool's holder has only the latest."""
-    return bool(copy_every_ms(spec)) and spec.tasks == 1 and not why_immovable(view, spec)
+    return bool(copy_every_ms(spec)) and spec.tasks == 1 and not why_immovable(spec)
 
 
 def can_send(view: View, node: str, spec: JobSpec) -> bool:
     """Return whether another node could fetch a job's saved state from this node now."""
     session = view.get(keys.session(node))
-    return session is not None and session.record.state == "up" and not why_immovable(view, spec)
+    return session is not None and session.record.state == "up" and not why_immovable(spec)
 
 
 def at_claim(view: View, work: Work, node: str, *, is_fresh: bool) -> Change:
     """Return the part of a claim that says where the attempt gets its state."""
-    if work.spec.checkpoint is None or level_of(view) < MOVES_SCHEMA:
+    if work.spec.checkpoint is None:
         return Change()
     directory, index = directory_of(work.job_id, work.job), work.task_index
     old = custody_of(view, directory)

@@ -4,8 +4,8 @@ Rules:
 1. An attempt leaves a large or rejected output as a plain file on its node. If the work was costly,
    the node then moves that file into a file set, and records the set under `keys.stored_output`.
    From then on, every rule for artifacts applies to the output.
-2. Until then the output is *pending*, which lasts as long as the cluster has older nodes. The file
-   and its job's record stay, unless the output has expired.
+2. Until then the output is *pending*. The file and its job's record stay, unless the output has
+   expired.
 3. A spec's `artifacts.keep` can lengthen the life of an output, but not shorten it.
 """
 
@@ -19,13 +19,11 @@ from actors.core.cluster.lacked_sets import is_member
 from actors.core.files.references import gain
 from actors.core.job.files.artifact_records import was_costly
 from actors.core.job.work import load, put
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, absent, exists
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import TERMINAL
 from actors.model.job_files import KEEP_MS, ArtifactRecord, Artifacts
-from actors.model.keeping import OUTPUTS_SCHEMA
 
 OUTPUT_NAME: Final = "output"  # of the only file in the set
 
@@ -67,8 +65,7 @@ def is_settled(view: View, job_id: str, task: int) -> bool:
 
 def may_record(view: View, pending: ArtifactRecord, node: str) -> bool:
     """Return whether a node should store a pending output. A copy counts once its node is gone."""
-    is_responsible = pending.node == node or not is_member(view, pending.node)
-    return is_responsible and level_of(view) >= OUTPUTS_SCHEMA
+    return pending.node == node or not is_member(view, pending.node)
 
 
 def record_output(

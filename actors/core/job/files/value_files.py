@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from actors.core.files.work_port import FILES
 from actors.core.job.work import part_of
-from actors.core.python.tags import FILE, VALUES_SCHEMA
+from actors.core.python.tags import FILE
 from actors.core.python.variables import (
     ARGUMENT_FILES,
     ARGUMENTS,
@@ -18,13 +18,10 @@ from actors.core.python.variables import (
     RESULTS,
     SMALL_OUTPUT,
 )
-from actors.core.store.level import level_of
-from actors.core.store.view import View
 from actors.core.supervisor.launch import InPool, Launch
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.model.job import Job
 from actors.model.spec import JobSpec
-from actors.model.spec_needs import POOL_FILES
 
 
 def is_call(spec: JobSpec) -> bool:
@@ -32,13 +29,13 @@ def is_call(spec: JobSpec) -> bool:
     return spec.type == "python" and "function" in spec.backend
 
 
-def with_value_folders(launch: Launch, view: View, spec: JobSpec, job: Job, top: str) -> Launch:
+def with_value_folders(launch: Launch, spec: JobSpec, job: Job, top: str) -> Launch:
     """Name the folders of a call. `top` is its attempt's directory, which may not exist."""
-    has_files = not part_of(job) and level_of(view) >= VALUES_SCHEMA
+    has_files = not part_of(job)
     is_small = spec.cache is not None or spec.output_schema is not None or job.parent
     variables = {SMALL_OUTPUT: "1"} if has_files and is_small else {}
     if spec.placement.pool is not None:  # its worker chooses the folders
-        if not has_files or level_of(view) < POOL_FILES.schema:
+        if not has_files:
             return launch
         return replace(launch, environment=launch.environment | variables, pool=InPool(results=top))
     if any(each.target == ARGUMENT_FILES for each in spec.files):

@@ -16,7 +16,7 @@ from actors.core.spec.template import fill
 from actors.core.store.view import View
 from actors.errors import InvalidInput, InvalidSpec
 from actors.model import keys
-from actors.model.codec import stored_size
+from actors.model.codec import encode
 from actors.model.spec import JobSpec
 
 
@@ -71,7 +71,7 @@ def keep_input(
     owner = keys.spec(job_id)
     if spec.input_digest:
         return spec, content.hold_again(view, owner, spec.input_digest)
-    if not spec.has_input or stored_size(spec) <= limits.SPEC_BYTES:
+    if not spec.has_input or len(encode(spec)) <= limits.SPEC_BYTES:
         return spec, content.Change()
     digest, change = content.hold(
         view, owner, "the input", msgspec.json.encode(spec.input), is_under_way=is_step

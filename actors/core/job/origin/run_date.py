@@ -10,19 +10,14 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 from functools import lru_cache
-from typing import Final
 
 from actors import limits
 from actors.core.recurrence.zone import stretch_at
-from actors.core.store.level import level_of
 from actors.core.store.view import Entry, View
 from actors.model import keys
 from actors.model.event import Event, cause_of
 from actors.model.job import Job
 from actors.model.run import Run
-from actors.model.trigger import INHERITED_DATE_SCHEMA
-
-DATE_SCHEMA: Final = 7
 
 
 def date_of(view: View, record: Job | Run) -> str:
@@ -56,7 +51,7 @@ def inherited_date(view: View, record: Job | Run) -> str:
         source = _submitter(view, record)
         if source is None or not _is_of_backfill(view, source.record):
             return ""  # other jobs may run for days, and submit the work of each day
-    if source is None or level_of(view) < INHERITED_DATE_SCHEMA:
+    if source is None:
         return ""
     return date_of(view, source.record)
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import hashlib
 from functools import lru_cache
-from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -16,18 +15,10 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.job.origin.modules import with_module
 from actors.core.records.content import Change, hold, hold_again, lack_of_space
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.spec import JobSpec
-
-_SCHEMA: Final = 7  # an older node would retry such a job without referring to its blob
-
-
-def can_share_code(view: View) -> bool:
-    """Return whether every node handles shared code."""
-    return level_of(view) >= _SCHEMA
 
 
 def has_shared_code(spec: JobSpec) -> bool:
@@ -43,7 +34,7 @@ def share_code(view: View, job_id: str, spec: JobSpec) -> tuple[JobSpec, Change]
     code, owner = spec.shareable_code, keys.spec(job_id)
     if has_shared_code(spec):
         return spec, hold_again(view, owner, spec.module_digest)
-    if not (code and can_share_code(view)):
+    if not code:
         return spec, Change()
     digest, data = _blob(code)
     if view.get(keys.content(digest)) is not None:

@@ -32,7 +32,7 @@ from actors.core.files.listing import Summary as SetSummary
 from actors.core.files.references import holders_of, is_referenced
 from actors.core.job.files.checkpoint import is_kept
 from actors.core.job.finish import LOST, finish, with_cause
-from actors.core.job.stopping.end_causes import cause_of, sentence, storable
+from actors.core.job.stopping.end_causes import cause_of, sentence
 from actors.core.job.work import load, load_job, put
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
@@ -183,8 +183,8 @@ def _skip_to(view: View, node: str, attempt: str, now_ms: int) -> Txn | None:
         return None
     if work is None or work.record.state == "running":
         return _skip_in_all_tasks(view, job_id, n, now_ms)
-    detail, cause = sentence("restore"), storable(view, "restore")
-    undone = Summary(n, "lost", LOST.reason, node, now_ms, now_ms, detail=detail, cause=cause)
+    detail = sentence("restore")
+    undone = Summary(n, "lost", LOST.reason, node, now_ms, now_ms, detail=detail, cause="restore")
     last = (*work.record.last, undone)[-limits.ATTEMPT_SUMMARIES :]
     return Txn(work.checks(), (put(work.key, replace(work.record, n=n, last=last)),), (), now_ms)
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 import msgspec
 
 from actors.core.job.states import move
-from actors.core.job.stopping.end_causes import storable
 from actors.core.job.stopping.stop_reasons import CANCELLED, cancel_text
 from actors.core.job.work import brief, event, pipeline_of, put
 from actors.core.store.txn import Txn, at
@@ -41,7 +40,7 @@ def request_stop(
     entry = view.get(key)
     if entry is None or entry.record.state in TERMINAL or entry.record.cancel_ms:
         return None
-    job = msgspec.structs.replace(entry.record, stop_cause=storable(view, cause))
+    job = msgspec.structs.replace(entry.record, stop_cause=cause)
     reason = brief(reason)
     if job.state == "running":
         return flag(job_id, job, entry.revision, reason, now_ms)

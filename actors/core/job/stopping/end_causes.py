@@ -8,10 +8,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from actors.core.store.level import level_of
-from actors.core.store.view import View
 from actors.core.upgrade.earlier import released_cause
-from actors.model.end_cause import END_CAUSE_SCHEMA, EndCause
+from actors.model.end_cause import EndCause
 from actors.model.job import Summary
 
 SENTENCES: Final[dict[EndCause, str]] = {
@@ -45,8 +43,3 @@ def cause_of(summary: Summary) -> EndCause:
     if summary.cause or summary.outcome not in ("preempted", "lost"):
         return summary.cause
     return released_cause(summary.reason, summary.detail)
-
-
-def storable(view: View, cause: EndCause) -> EndCause:
-    """Return a cause, or "" while some node of the cluster couldn't read it."""
-    return cause if cause and level_of(view) >= END_CAUSE_SCHEMA else ""

@@ -16,13 +16,12 @@ from actors.core.job.usual_node.ties import as_part, definition_of, tie_of
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
 from actors.core.spec.machine_signs import sign_of
-from actors.core.store.level import level_of
 from actors.core.store.txn import as_read
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthRecord
 from actors.model.run import Run, Step
-from actors.model.usual_node import USUAL_SCHEMA, UsualNode
+from actors.model.usual_node import UsualNode
 
 _STEPS_READ: Final = 32  # of each recent run
 _CHILDREN: Final = 64  # each costs a write, and a job may give all its children different names
@@ -38,7 +37,7 @@ def record_job_success(view: View, work: Work, node: str) -> Change:
 
 def record_success(view: View, subject: str, node: str) -> Change:
     """Return the change that goes with the success of a job or a run that has a usual node."""
-    if level_of(view) < USUAL_SCHEMA or view.get(subject) is None:
+    if view.get(subject) is None:
         return Change()
     stored = usual_of(view, subject)
     usual = _after_success(view, stored or late_record(view, subject), node)
@@ -82,7 +81,7 @@ def late_record(view: View, subject: str, health: HealthRecord | None = None) ->
 def beside_reused_steps(view: View, run: Run, reused: Iterable[Step]) -> Run:
     """Keep a rerun on the node on which the steps that it reuses have left their files."""
     nodes = list(_nodes_of(view, (step.job for step in reused), with_commands=False))
-    if not nodes or level_of(view) < USUAL_SCHEMA:
+    if not nodes:
         return run
     earlier = view.get(keys.run(run.parent_run))
     if earlier is not None and earlier.record.node in nodes:
@@ -149,5 +148,5 @@ def _nodes_of(view: View, job_ids: Iterable[str], *, with_commands: bool) -> Ite
         if job.run and part.is_fan_out and not tie_of(view, job, spec):
             continue
         is_tied = sign_of(spec) or (job.run and tie_of(view, job, spec))
-        if is_tied or (with_commands and is_command(view, part)):
+        if is_tied or (with_commands and is_command(part)):
             yield job.last[-1].node

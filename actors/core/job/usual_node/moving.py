@@ -13,20 +13,17 @@ from actors.core.job.usual_node.part import child_part
 from actors.core.job.work import Work, put
 from actors.core.records.content import Change
 from actors.core.spec.machine_signs import sign_of
-from actors.core.store.level import level_of
 from actors.core.store.txn import Op, as_read
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import MOVED, HealthFinding, shortened
-from actors.model.usual_node import USUAL_SCHEMA, UsualNode
+from actors.model.usual_node import UsualNode
 
 _REMEMBERED: Final = 32  # absent nodes, and unfit jobs; older entries may alert again
 
 
 def record_claim(view: View, work: Work, choice: Choice, node: str, now_ms: int) -> Change:
     """Return the changes that go with a node's claim."""
-    if level_of(view) < USUAL_SCHEMA:
-        return Change()
     ops = _run_ops(view, work, choice, node)
     usual = _after_claim(view, work, choice, node, now_ms)
     if usual != choice.usual:

@@ -17,11 +17,10 @@ from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.spec.job import readable_part
 from actors.core.spec.machine_signs import sign_in, sign_of
 from actors.core.spec.problems import TooManyProblemsError
-from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.model.pipeline import StepSpec
 from actors.model.spec import JobSpec
-from actors.model.usual_node import SAVING_SCHEMA, UsualNode
+from actors.model.usual_node import UsualNode
 
 
 @dataclass
@@ -90,7 +89,7 @@ def stays(view: View, usual: UsualNode, part: Part) -> bool:
 
     A part with a sign counts even before there is such a node, since its success chooses one.
     """
-    if not is_covered(view, usual, part):
+    if not is_covered(usual, part):
         return False
     if usual.node and (part.mark in usual.fitted or part.mark in usual.children):
         return True
@@ -102,21 +101,21 @@ def stays(view: View, usual: UsualNode, part: Part) -> bool:
     return bool(usual.node) and (not part.is_step or part.fits(view, usual.node))
 
 
-def is_covered(view: View, usual: UsualNode, part: Part) -> bool:
+def is_covered(usual: UsualNode, part: Part) -> bool:
     """Return whether a usual node is meant for a part, which may not fit there."""
     if not part.may_stay:
         return False
     if usual.holds_all:
         return True
-    return not part.is_fan_out and (is_command(view, part) or bool(part.sign))
+    return not part.is_fan_out and (is_command(part) or bool(part.sign))
 
 
-def is_command(view: View, part: Part) -> bool:
+def is_command(part: Part) -> bool:
     """Return whether a part without a sign shares a usual node that doesn't hold all work."""
     if not part.may_stay or part.is_fan_out or part.is_consumer:
         return False
     job_type = part.work.type if isinstance(part.work, JobSpec) else part.work.job["type"]
-    return job_type == "command" and level_of(view) >= SAVING_SCHEMA
+    return job_type == "command"
 
 
 def function_part(function: str, queue: str, spec: JobSpec, *, may_stay: bool = True) -> Part:

@@ -69,7 +69,7 @@ _FORM: Final = {
     "tagged_input": Field(
         "tagged_input",
         BOOLEAN,
-        "set by the library for an input, such as an array, that older nodes would misread",
+        "set by the library for an input, such as an array, that JSON can't represent",
         "false",
     ),
     "durable": Field(

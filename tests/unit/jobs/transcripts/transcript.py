@@ -19,7 +19,7 @@ from actors.core.store.txn import ABSENT, Txn
 from actors.model import keys
 from actors.model.codec import decode
 from actors.model.spec import Concurrency, NodeLost, Retry, Trigger
-from tests.unit.jobs.given import NOW, Given
+from tests.unit.jobs.given import LEVEL, NOW, Given
 
 
 class Recorder(Given):
@@ -35,7 +35,7 @@ class Recorder(Given):
         assert isinstance(txn, Txn)
         self.lines.append(f"r{self.state.revision} at {self.now - NOW} ms")
         self.lines += [f"  if   {self._check(*check)}" for check in txn.checks]
-        for key, value in txn.ops:
+        for key, value in (op for op in txn.ops if op != LEVEL):
             old = before[key]
             self.lines.append(f"  then {self._op(key, value, old.record if old else None)}")
         for draft in txn.events:
