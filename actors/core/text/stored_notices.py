@@ -21,3 +21,11 @@ def stored_notice(stored: StoredNotice, beside: Iterable[Notice] = ()) -> Notice
 def message_of(stored: StoredNotice) -> str:
     """Return a stored notice as one line."""
     return stored if isinstance(stored, str) else stored.message
+
+
+def without_repeats(detail: str, notices: Iterable[Notice]) -> str:
+    """Return a success's `detail` without the notices that earlier releases have added to it."""
+    rest = f"; {detail}"
+    for notice in notices:
+        rest = rest.replace(f"; warning: {notice.message}", "").replace(f"; {notice.text}", "")
+    return rest.removeprefix("; ")

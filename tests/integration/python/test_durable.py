@@ -122,6 +122,6 @@ def test_repeated_and_dropped_work_leaves_warnings(client, caplog, size):
     log = str(list(client.logs(call)))
     assert log.count("warning: echo()") == log.count("warning: predict()") == 1
     assert log.count("[repeated_call]") == 2
-    assert "so they were cancelled: echo" in client.get_job(call).notices[0].text
+    assert "so they were cancelled: echo" in client.get_job(call).notices[-1].text
     assert "so they were cancelled" in caplog.text
     assert "every replay: echo(), predict();" in client.get_job(call).detail

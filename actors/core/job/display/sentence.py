@@ -10,6 +10,7 @@ from typing import Final
 
 from actors.core.cluster.node_names import name_of
 from actors.core.job.display.display_name import named
+from actors.core.job.display.notices import job_notices
 from actors.core.job.files.moves import awaited_by
 from actors.core.job.files.workspace import awaited_run
 from actors.core.job.stopping.end_causes import cause_of
@@ -20,6 +21,7 @@ from actors.core.job.usual_node.ties import may_be_tied
 from actors.core.job.waiting.permits import in_use
 from actors.core.job.waiting.poll import is_unmet_check
 from actors.core.store.view import View
+from actors.core.text.stored_notices import without_repeats
 from actors.model import keys
 from actors.model.end_cause import EndCause
 from actors.model.ids import short_id
@@ -45,7 +47,7 @@ _TASKS_SEARCHED: Final = 16  # a list has a sentence for each of its jobs
 def sentence_of(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
     """Return a sentence without its subject, such as `interrupted at 20% for the server llm`."""
     if job.state in TERMINAL:
-        return _finished(job) + _of_failed_task(view, job_id, job)
+        return _finished(view, job_id, job) + _of_failed_task(view, job_id, job)
     if job.cancel_ms or job.stop:
         return "stopping"
     if job.is_held:
@@ -77,8 +79,11 @@ def handed_to(pool: str) -> str:
     return f"handed to pool {pool}"
 
 
-def _finished(job: Job) -> str:
+def _finished(view: View, job_id: str, job: Job) -> str:
     why = job.detail
+    if why and job.state == "succeeded":
+        groups = job_notices(view, job_id, job, reads_tasks=False)
+        why = without_repeats(why, (group.first for group in groups))
     if job.state == "failed":
         why = failure_text(job) or job.reason.replace("_", " ")
     return f"{job.state}: {' '.join(why.split())}" if why and why != job.state else job.state
