@@ -187,7 +187,7 @@ def _answered_though_full(real: Any) -> Any:
         if batch is None:
             return real(self)
         self._journal.give_back()
-        self._is_durable(batch)
+        self._is_durable(batch, self._journal.last + 1)
         return []
 
     return not_synced
