@@ -35,10 +35,10 @@ from actors.core.ownership.homes import Homes
 from actors.core.placement import NodeCapacity
 from actors.core.security.fetch_port import Outgoing
 from actors.core.server.stopping import Served
+from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.timing.cluster_clock import ClusterClock
-from actors.core.upgrade.gate import is_open
 from actors.execution.agent import NodeAgent
 from actors.execution.assembly import assemble
 from actors.execution.local_stop_keeper import LocalStopKeeper
@@ -49,6 +49,7 @@ from actors.history.recorder import History
 from actors.model import keys
 from actors.model.codec import SCHEMA
 from actors.model.gpu import Card
+from actors.model.level import FLOOR
 from actors.model.node import NodeRecord
 from actors.runtime.engine.actor import Behaviour
 from actors.store.event_bus import EventBus
@@ -185,7 +186,7 @@ class Process:
     @property
     def is_ready(self) -> bool:
         agent: NodeAgent = self.actor(addresses.AGENT)
-        return not agent.waits_for and is_open(self.state)
+        return not agent.waits_for and level_of(self.state) >= FLOOR
 
     def kill(self) -> None:
         self._port.kill()

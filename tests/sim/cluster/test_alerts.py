@@ -31,7 +31,7 @@ class Alerting(Simulation):
             machine.receiver, machine.watches_health = self.receiver, True
         self.boot()
         assert self.run_until(lambda: self.is_ready, 20)
-        key = self.monitor.keys.hook("phone")
+        key = keys.hook("phone")
         self.owner, self.sender, _ = ranked(tuple(self.names), key)
         hook = HookRecord(
             principal="me",

@@ -34,7 +34,7 @@ class Upgrade(Simulation):
     def __init__(self, seed):
         super().__init__(seed, faults=LOSSY if seed % 2 else None, order=TempoOrder)
         for machine in self.machines.values():
-            machine.level = FLOOR
+            machine.level, machine.watches_health = FLOOR, True
         self.boot()
         self.wait(lambda: self.is_ready and self.level == FLOOR)
         for mapping in (_CHILD, draw_pipeline(self.rng, "drawn")):
