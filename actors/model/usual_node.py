@@ -2,15 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 import msgspec
 
 from actors.model.health import HealthFinding
-
-USUAL_SCHEMA: Final = 10
-SAVING_SCHEMA: Final = 11  # an older node would let a command without a sign run anywhere
-HOLDING_SCHEMA: Final = 12  # an older node would let other job types and calls run anywhere
 
 
 class UsualNode(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

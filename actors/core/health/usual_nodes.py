@@ -23,7 +23,6 @@ from actors.core.places.lone_node import (
 )
 from actors.core.places.parts import covered_parts, fits_on, parts_of, sign_of_definition
 from actors.core.places.saving import with_chosen_node
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.model import keys
@@ -31,15 +30,13 @@ from actors.model.codec import encode
 from actors.model.health import HealthRecord
 from actors.model.job import Job
 from actors.model.trigger import TriggerRecord
-from actors.model.usual_node import HOLDING_SCHEMA, SAVING_SCHEMA, USUAL_SCHEMA, Saver, UsualNode
+from actors.model.usual_node import Saver, UsualNode
 
 
 def record_saved(
     before: View, after: View, subject: str, namesakes: Sequence[str], saver: Saver | None
 ) -> Txn | None:
     """Return the change for a saved definition, which inherits from the namesake it replaces."""
-    if level_of(before) < USUAL_SCHEMA:
-        return None
     usual = _inherited(before, after, subject, namesakes)
     # The classes and schedules of an app go with the app, so a rollback decides nothing for them.
     is_new = not any(before.get(key) for key in namesakes)
@@ -53,8 +50,6 @@ def record_saved(
 
 def record_deployed(before: View, after: View, subject: str, *, is_rollback: bool) -> Txn | None:
     """Return the change for an app that has another version, or has been deleted."""
-    if level_of(before) < HOLDING_SCHEMA:
-        return None
     if after.get(subject) is None:
         return put_usual(before, subject, None)
     usual = usual_of(before, subject) if before.get(subject) else UsualNode()
@@ -69,10 +64,8 @@ def refreshed(
     view: View, subject: str, now_ms: int, work: SubjectWork, health: HealthRecord | None = None
 ) -> UsualNode | None:
     """Return the record that a definition or an app should have now."""
-    if level_of(view) < USUAL_SCHEMA:
-        return None
     usual, is_app = usual_of(view, subject), subject.startswith(keys.APPS)
-    if is_app and (level_of(view) < HOLDING_SCHEMA or view.get(subject) is None):
+    if is_app and view.get(subject) is None:
         return None
     if usual is None:  # an earlier release may have saved it
         return (
@@ -114,14 +107,13 @@ def _saved_by_signs(
 ) -> UsualNode | None:
     """Return the record of a saved definition that no lone node holds."""
     has_sign = bool(sign_of_definition(after, subject))
-    can_choose = level_of(before) >= SAVING_SCHEMA
     is_free = usual is None or not (usual.node or usual.rivals or usual.is_retired)
     if has_sign and is_free:
-        usual = replace(first_record(before, subject), waits_for_worker=can_choose)
+        usual = replace(first_record(before, subject), waits_for_worker=True)
     elif usual is None and (usual := _record_without_sign(after, subject)):
-        usual = replace(usual, waits_for_worker=can_choose)
+        usual = replace(usual, waits_for_worker=True)
     is_open = usual and not usual.rivals and not (usual.is_settled and is_member(after, usual.node))
-    if usual and is_open and has_sign and can_choose:
+    if usual and is_open and has_sign:
         own = Saver(usual.node, is_on_machine=True) if is_member(after, usual.node) else saver
         return with_chosen_node(after, subject, usual, own)
     return usual
@@ -146,7 +138,7 @@ def _with_waits(view: View, subject: str, usual: UsualNode) -> UsualNode:
     """Return the record with the waits for an absent node that an edited definition's jobs have."""
     if covered_parts(view, subject, usual):
         if usual.is_retired:  # so it is like a new definition
-            return replace(usual, waits_for_worker=level_of(view) >= SAVING_SCHEMA)
+            return replace(usual, waits_for_worker=True)
         return usual
     if _asks_to_spread(view, subject):  # its waiting jobs move with the usual warning and alert
         return replace(usual, waits_for_worker=False, was_alone=False)
@@ -205,8 +197,7 @@ def _first_of_definition(view: View, subject: str, health: HealthRecord | None) 
 def _record_of_signs(view: View, subject: str, health: HealthRecord | None) -> UsualNode:
     """Return the first record of a definition with a sign that got none when it was saved."""
     usual, lone = late_record(view, subject, health), lone_node_of(view, subject)
-    can_choose = usual.was_alone and level_of(view) >= SAVING_SCHEMA
-    if can_choose and fits_on(view, subject, usual, lone):
+    if usual.was_alone and fits_on(view, subject, usual, lone):
         return replace(usual, node=lone, name=name_of(view, lone), is_settled=True)
     return usual
 
@@ -221,10 +212,9 @@ def _record_without_sign(
     if any(is_command(part) for part in parts_of(view, subject)):
         if usual := _record_of_commands(view, subject, health):
             return usual
-    elif level_of(view) < HOLDING_SCHEMA or not _may_stay(view, subject):
+    elif not _may_stay(view, subject):
         return None
-    is_known = level_of(view) >= HOLDING_SCHEMA and has_had_several_nodes(view)
-    return UsualNode() if is_known else None
+    return UsualNode() if has_had_several_nodes(view) else None
 
 
 def _record_of_commands(view: View, subject: str, health: HealthRecord | None) -> UsualNode | None:

@@ -25,6 +25,7 @@ from actors.model.codec import SCHEMA
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from actors.model.session import Session
+from actors.model.usual_node import UsualNode
 from jobd.client.endpoints import Ops
 from jobd.functions.app_progress import follow
 from tests.unit.memory.health import deliver_alerts, record_health
@@ -102,6 +103,18 @@ class Cluster(starts.Site):
 
     def cordon(self, name):
         self.served.do(lambda: change(self.node, keys.node(name), cordoned=True))
+
+    def forget_usual_nodes(self):
+        """Leave the definitions without a record of their node, as an older release did."""
+
+        def forget():
+            stored = self.node.state.scan("usual/")
+            self.node.commit(Txn((), tuple((key, None) for key, _ in stored)))
+
+        self.served.do(forget)
+
+    def put_usual_node(self, subject, **fields):
+        self.put(keys.usual_node(subject), UsualNode(**fields))
 
     def look(self):
         """Play the actor `/health`, and return the alerts that it sends."""

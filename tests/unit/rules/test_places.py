@@ -29,7 +29,7 @@ from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn
 from actors.core.text.placement_advice import spread_advice
 from actors.model import keys
-from actors.model.codec import SCHEMA, decode
+from actors.model.codec import decode
 from actors.model.job import Job
 from actors.model.usual_node import UsualNode
 from tests.support.crossing import covering, crossed
@@ -47,7 +47,7 @@ from tests.unit.rules.places import (
     SAVERS,
     Cluster,
 )
-from tests.unit.rules.work import change, on_terminal, open_tasks, set_level
+from tests.unit.rules.work import change, on_terminal, open_tasks
 
 ONE_OFFS = ("hand", "delay", "sweep", "call", "broadcast", "retry", "resume")
 PLACEMENTS = {"none": {}, "pin": {"node": "cloud"}, "spread": {"spread": True}}
@@ -329,7 +329,7 @@ def _topics_for(served, start):
 
 def _happen(cluster, case):
     if case.between == "upgrade":
-        set_level(cluster.served, SCHEMA)
+        cluster.forget_usual_nodes()
         cluster.look()
     if case.saved_on == "lone node":
         cluster.join("cloud", "pc")
@@ -363,8 +363,6 @@ def _play(cluster, case):
 def test_a_definition_runs_where_its_saving_said_or_alerts(make, served, case):
     with _topics_for(served, case.start):
         cluster = make(case.saved_on, type_=case.type, saver=case.saver, start=case.start)
-        if case.between == "upgrade":
-            set_level(served, 10)
         cluster.between = lambda: _happen(cluster, case)
         offered, run = [], cluster.run
 
@@ -493,16 +491,14 @@ def test_a_script_that_is_too_large_to_keep_its_node_gets_a_warning(
 @pytest.mark.parametrize("kind", ["job", "pipeline"])
 def test_an_older_command_that_has_succeeded_on_several_nodes_keeps_spreading(make, kind):
     cluster = make("lone node")
-    set_level(cluster.served, 10)
     cluster.save(pipeline(a=COMMAND) if kind == "pipeline" else {"name": "work"} | COMMAND | HOURLY)
+    cluster.forget_usual_nodes()
     path = "/pipelines/work/trigger" if kind == "pipeline" else "/schedules/work/fire"
     start(cluster, path)
     cluster.node.clock.time_ms += MINUTE_MS
     cluster.join(pc := cluster.node.new_id())
     cluster.cordon("n1")
     assert [*start(cluster, path).values()] == [pc]
-    cluster.look()
-    set_level(cluster.served, SCHEMA)
     cluster.look()
     assert [*start(cluster, path).values()] == [pc]
     assert (cluster.claims[0].waited_ms, cluster.claims[0].notices) == (0, [])
@@ -512,11 +508,10 @@ def test_an_older_command_that_has_succeeded_on_several_nodes_keeps_spreading(ma
 @pytest.mark.slow
 def test_an_older_definition_does_not_wait_for_its_worker(make):
     cluster = make("pc")
-    set_level(cluster.served, 10)
     cluster.save(spec := {"name": "work"} | BACKUP | HOURLY)
+    cluster.put_usual_node(keys.schedule("work"))
     cluster.cordon("cloud")
     assert start(cluster, "/schedules/work/fire") == {"": "pc"}
-    set_level(cluster.served, SCHEMA)
     cluster.told = cluster.save(spec | {"args": ["/mnt"]})
     assert cluster.place_told() == "pc"
     cluster.sleep("pc")
@@ -664,6 +659,8 @@ def call(cluster, function="run"):
 
 
 # How to save each kind of work with some keys, and the request that starts it.
+# The record with which a lone node of 0.8.0 has kept the commands of a definition.
+OF_COMMANDS = {"node": "n1", "name": "n1", "is_settled": True, "was_alone": True}
 KINDS = {
     "job": (lambda cluster, more: cluster.save(MANUAL | SCRIPT | more), "/triggers/work/fire"),
     "fan-out": (
@@ -775,10 +772,9 @@ def test_a_cordoned_node_keeps_only_work_that_has_run_there_or_has_a_sign(make, 
 )
 def test_an_upgrade_changes_the_place_of_nothing(make, kind, steps):
     cluster = make("lone node")
-    set_level(cluster.served, 11)
     KINDS[kind][0](cluster, {})
     actions = {
-        "upgrade": lambda: set_level(cluster.served, SCHEMA),
+        "upgrade": cluster.forget_usual_nodes,
         "join": lambda: cluster.join("pc"),
         "restore": lambda: restore(cluster),
     }
@@ -791,11 +787,9 @@ def test_an_upgrade_changes_the_place_of_nothing(make, kind, steps):
 @pytest.mark.slow
 def test_the_commands_of_0_8_0_keep_their_usual_node_and_its_other_steps_stay_free(make):
     cluster = make("lone node")
-    set_level(cluster.served, 11)
     cluster.save(steps := pipeline(a=COMMAND, b=SCRIPT))
+    cluster.put_usual_node(keys.pipeline("work"), **OF_COMMANDS)
     cluster.join("pc")
-    cluster.look()
-    set_level(cluster.served, SCHEMA)
     cluster.look()
     cluster.told = cluster.save(steps | {"description": "edited"})
     assert [cluster.place_told(step) for step in "ab"] == ["n1", ANY]
@@ -977,12 +971,13 @@ def test_the_child_of_a_durable_function_stays(make):
 )
 def test_the_children_of_other_work_run_on_any_node(make, parent):
     cluster = make("n1" if parent == "saved in a cluster" else "lone node")
-    set_level(cluster.served, 11 if "0.8.0" in parent else SCHEMA)
     cluster.save(MANUAL | BACKUP)
     cluster.deploy({})
+    if "0.8.0" in parent:
+        cluster.forget_usual_nodes()
+        cluster.put_usual_node(keys.trigger("work"), **OF_COMMANDS)
     if not cluster.node.workers:
         cluster.join("pc")
-    set_level(cluster.served, SCHEMA)
     cluster.look()
     if parent == "broadcast":
         cluster.http("POST /broadcast?wait=1ms", FUNCTION | {"labels": {"jobd.app": "shop"}})
