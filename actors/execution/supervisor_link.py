@@ -368,7 +368,8 @@ class SupervisorLink(LoopActor):
         return self._tell_workers(message)
 
     def _tell_workers(self, listed: GpuWorkers) -> list[Effect]:
-        self._stays_for_workers = listed.must_stay
+        # Without the link, the scheduler would never hear that a worker has freed its GPUs.
+        self._stays_for_workers = listed.must_stay or bool(listed.workers)
         had_workers, self._has_gpu_workers = self._has_gpu_workers, bool(listed.workers)
         return [Tell(addresses.SCHEDULER, listed)] if had_workers or listed.workers else []
 

@@ -5,8 +5,10 @@ from __future__ import annotations
 import pytest
 
 from actors import addresses, limits
+from actors.core.supervisor.supervisor_protocol import GpuWorkers
 from actors.execution.supervisor_link import LinkLost, Reach
 from actors.model import keys
+from actors.model.gpu import WORKER_PREFIX, GpuWorker
 from actors.model.spec import Placement
 from tests.unit.pools.holder import UPKEEP_S, Holder
 
@@ -53,6 +55,17 @@ def test_a_supervisor_with_an_attempt_stays():
     node.submit(Placement())
     node.settle(3 * limits.SUPERVISOR_IDLE_S)
     assert node.local.exits == 0
+
+
+def test_a_supervisor_stays_until_it_has_reported_the_exit_of_its_gpu_worker():
+    node = Holder(may_exit=True)
+    call = keys.attempt("gone", 0, 1)
+    node.host.tell(LINK, GpuWorkers((GpuWorker(f"{WORKER_PREFIX}0", 1, "kind", (), call),)))
+    node.settle(limits.SUPERVISOR_IDLE_S + 1)
+    assert node.local.exits == 0
+    node.host.tell(LINK, GpuWorkers())
+    node.settle(limits.SUPERVISOR_IDLE_S)
+    assert node.local.exits == 1
 
 
 def test_a_supervisor_returns_for_its_upkeep():
