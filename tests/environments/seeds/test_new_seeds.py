@@ -25,6 +25,7 @@ CAMPAIGNS = [
     f"env JOBD_TEST_SEEDS={FIRST}+100 scripts/test tests/integration/calling_apps",
     f"env JOBD_TEST_SEEDS={FIRST}+20 scripts/test tests/integration/week/test_week.py",
     f"env JOBD_TEST_SEEDS={FIRST}+30 scripts/test tests/integration/week/test_workspace_week.py",
+    f"env JOBD_TEST_SEEDS={FIRST}+20 scripts/test tests/integration/losses",
     "env JOBD_TEST_SEEDS=0+1 scripts/test tests/integration/week/test_folder_rule.py",
     "env JOBD_TEST_SEEDS=0+1 scripts/test tests/integration/python/test_locks.py",
     "env JOBD_TEST_SEEDS=0+1 scripts/test tests/integration/python/test_packages.py",

@@ -51,7 +51,7 @@ class Machine:
             f"import site; site.addsitedir({packages!r})\n"
         )
 
-    def install(self, invite=None, patch=""):
+    def install(self, invite=None, patch="", environment=()):
         """Start a node that serves TLS. With an invite, it joins as a worker."""
         joining = [f"--join={invite}"] if invite else []
         self.node = public_node(self.folder / self.name, *joining, has_keys=not invite)
@@ -63,6 +63,7 @@ class Machine:
             "JOBD_CFG_CLUSTER__HEARTBEAT_INTERVAL_MS": "200",
             "JOBD_CFG_NODE__WAIT_WHEN_AWAY": "24h",
         }
+        self.node.environment.update(environment)
         self.switch_on()
 
     def switch_on(self):
@@ -132,21 +133,21 @@ class Calendar:
     def __init__(self, machines, days):
         self._machines = machines
         self._first_s = (int(time.time()) // _DAY_S - days - 7) * _DAY_S
-        self._offset_s = self._offset_at(0, 12)
+        self.offset_s = self._offset_at(0, 12)
         self.advance(0)
 
     def advance(self, seconds):
-        self._offset_s += seconds
+        self.offset_s += seconds
         for machine in self._machines:
-            machine.set_clocks(self._offset_s, seconds)
+            machine.set_clocks(self.offset_s, seconds)
 
     def jump(self, day, hour):
         """Move to a later time. The machines stand still meanwhile, so their clocks agree."""
         awake = [machine for machine in self._machines if not machine.is_asleep]
         for machine in awake:
             machine.signal(signal.SIGSTOP)
-            machine.date_new_files(time.time() + self._offset_s)
-        self.advance(self._offset_at(day, hour) - self._offset_s)
+            machine.date_new_files(time.time() + self.offset_s)
+        self.advance(self._offset_at(day, hour) - self.offset_s)
         for machine in awake:
             machine.signal(signal.SIGCONT)
 

@@ -1,0 +1,1 @@
+"""Seeded stories in which JobD must lose no file without a reason."""
