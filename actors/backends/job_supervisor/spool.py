@@ -25,7 +25,6 @@ import os
 import re
 import stat
 import time
-from collections.abc import Iterable
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -128,14 +127,24 @@ def logged_seq(directory: Path) -> int:
         seq = record.seq + line_count(record.data)
 
 
-def left_directory(directory: str, ignored: Iterable[str] = ()) -> str:
-    """Return the temporary working directory in an attempt's directory, or "" if it is empty."""
+def left_directory(directory: str, module: str = "") -> str:
+    """Return the temporary working directory in an attempt's directory, or "" if it is empty.
+
+    The path of a `module` that the runner writes there doesn't count, and neither does bytecode.
+    """
     work = f"{directory}/work"
     try:
-        names = set(os.listdir(work))  # noqa: PTH208 - hot path
+        return work if _has_files(work, module) else ""
     except OSError:
         return ""
-    return work if names.difference(ignored) else ""
+
+
+def _has_files(folder: str, module: str) -> bool:
+    names = set(os.listdir(folder))  # noqa: PTH208 - hot path
+    top, _, inner = module.partition("/")
+    if names.difference((top, "__pycache__") if module else ()):
+        return True
+    return bool(inner) and top in names and _has_files(f"{folder}/{top}", inner)
 
 
 def read_exit(spool: Path, attempt: str) -> ExitRecord | None:

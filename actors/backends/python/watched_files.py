@@ -56,10 +56,11 @@ class WatchedFiles(SentFiles):
                 continue
             if path.endswith(SQLITE_LOG) and not version[1]:  # a reader has created it
                 continue
-            if version[0] == self._linked.get(path):  # the earlier link has the new contents too
-                continue
             link = folder + path.removeprefix(self._top)
             with suppress(OSError):
+                # An earlier link has the new contents too, until its folder is deleted.
+                if version[0] == self._linked.get(path) and os.lstat(path).st_nlink > 1:
+                    continue
                 os.makedirs(link.rpartition("/")[0], exist_ok=True)  # noqa: PTH103
                 os.link(path, link, follow_symlinks=False)
                 self._linked[path] = version[0]

@@ -15,7 +15,7 @@ import jobd
 from actors.backends.job_supervisor.commands.cgroup import Cgroups
 from jobd.client import Client
 from tests.integration.isolation.conftest import need_isolation
-from tests.integration.job_files.conftest import kept_files, upload
+from tests.integration.job_files.conftest import kept_files, upload, work_directories
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.integration.python import workflows
 from tests.integration.python.jobs import log_of, submit_code
@@ -395,6 +395,25 @@ def test_the_files_that_a_call_leaves_in_its_worker_outlive_the_worker(calls, no
     assert kept_files(node, second["id"]) == {"out/new/2.pdf": b"1\n2\n"}
     assert kept_files(node, crash["id"], "path=out/3.pdf") == {"out/3.pdf": b"3\n"}
     assert not node.call("GET", f"/jobs/{idle['id']}/folders")["items"]
+
+
+@pytest.mark.parametrize("reuse", [False, True])
+def test_a_call_keeps_the_files_that_it_writes_in_its_own_package(calls, node, reuse):
+    calls.keys |= {"module": "shop/tasks.py", "reuse": reuse}
+    if reuse:
+        calls.keys["files"] = [upload(node, {"shop/sent": b"old"})]
+    idle = calls.job("0")
+    job = calls.job("open('shop/new', 'w').write('new')")
+    assert kept_files(node, job["id"]) == {"shop/new": b"new"}
+    assert not node.call("GET", f"/jobs/{idle['id']}/folders")["items"]
+
+
+def test_a_file_that_calls_append_to_outlives_the_folder_of_its_first_call(calls, node):
+    append = "open('_log', 'a').write('a')"
+    first = calls.job(append)["id"]
+    node.call("DELETE", f"/jobs/{first}")
+    until(lambda: not work_directories(node, first))
+    assert kept_files(node, calls.job(append)["id"]) == {"_log": b"aa"}
 
 
 def test_a_map_that_changes_a_sent_file_fails(client, tmp_path):

@@ -321,8 +321,7 @@ class Process:
             return left_directory(self.attempt.directory)
         if launch.python.code is None:  # its module is among its worker's files
             return left_directory(self.attempt.directory)
-        written_by_runner = (launch.python.module.partition("/")[0], "__pycache__")
-        return left_directory(self.attempt.directory, written_by_runner)
+        return left_directory(self.attempt.directory, launch.python.module)
 
     def _why(self, code: int) -> tuple[ExitReason, str]:
         """Return the reason of the end, and a sentence where the reason alone says too little."""
