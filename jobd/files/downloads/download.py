@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from itertools import filterfalse
 from pathlib import Path
 from typing import Final
 
@@ -124,7 +125,7 @@ class Download:
         for folder in success.whole_folders(self._patterns):
             local_folder = f"{self._inside}/{folder}".strip("/")
             rest.update(rest_of_replaced_runs(received, job.job_id, local_folder, listed))
-        in_reach = sorted(filter(self._is_in_reach, rest))
+        in_reach = sorted(filter(self._is_in_reach, filterfalse(self._sent.had_in_volume, rest)))
         going = list(without_deleted(in_reach, received, job, success))
         move_aside(received, going, place)
         if going and self._workspace is not None:

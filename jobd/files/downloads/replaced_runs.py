@@ -4,7 +4,8 @@ Rules:
 - Only the complete download of a successful job takes anything away.
 - It does so only in a folder that is named without a pattern, both among the job's artifacts and
   for the download. Each such folder is judged by itself.
-- The rest of a run are the files and folders of its download that the newer job lacks.
+- The rest of a run are the files and folders of its download that the newer job lacks. The
+  job doesn't lack what it was sent in a relative volume, although only its changes there return.
 - A failed or running job's download, or an interrupted one, leaves that to the next complete
   download to the same paths.
 - A download from a workspace stays if a user has deleted it there, because it may be the only

@@ -7,6 +7,7 @@ use.
 
 from __future__ import annotations
 
+import glob
 import os
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -18,7 +19,7 @@ import msgspec
 
 from actors.core.files.links import Links
 from actors.core.files.listing import FileEntry, is_digest, read_listing, select
-from actors.core.files.patterns import names_of
+from actors.core.files.patterns import Patterns, names_of
 from actors.errors import ActorUnavailable, JobdError
 from actors.folders.packing import Packed
 from actors.model.build import BuildKeys
@@ -85,6 +86,7 @@ class Sent:
         self._folder = folder
         self._ask = ask
         homes = changes_of(spec or {})
+        self._volumes = Patterns(map(glob.escape, homes.values()))
         places = [(source, homes.get(source.target, source.target)) for source in sources]
         self._sets = [
             (source.set, "/".join(names_of(place)))
@@ -95,6 +97,12 @@ class Sent:
     def may_have_got(self, path: str, job_id: str) -> bool:
         """Return whether the job may have started with a file that another job has produced."""
         return self._has_other_files or path in self.originals.entries or self.continues(job_id)
+
+    def had_in_volume(self, path: str) -> bool:
+        """Return whether the job may have got a path in a volume, of which only changes return."""
+        if not self._volumes.covers(path):
+            return False
+        return path in self.everything.entries or self.everything.may_have(FileEntry(path))
 
     @cached_property
     def everything(self) -> Tree:

@@ -62,6 +62,9 @@ class ContainerFiles:
         self._places = read_places(self.directory)
         self._works_in_folder = bool(folder) and self._places.work == WORK
         self._sent = sent_stamps(self.directory, self._places)
+        self._volume_copies = [
+            Changes(moved_to(self._places.work, normal_path(path)), to) for path, to in work.changes
+        ]
         self.changed: frozenset[str] | None = None  # until a search needs them
         self.collected: set[str] = set()  # the paths of the artifacts in the container
         self._unwritten: dict[str, Stamp] = {}  # among the artifacts from the image's directories
@@ -95,11 +98,7 @@ class ContainerFiles:
 
     def _copy_changes(self, archive: BinaryIO) -> None:
         """Append what the job has written in the copies of relative volumes."""
-        copies = [
-            Changes(moved_to(self._places.work, normal_path(path)), to)
-            for path, to in self._work.changes
-        ]
-        sent = self._sent
+        copies, sent = self._volume_copies, self._sent
         if copies and self._works_in_folder:
             sent = sent | folder_stamps(self._folder)
         mounts = (*self._places.chosen_volumes, *(copy.path for copy in copies))
@@ -132,6 +131,11 @@ class ContainerFiles:
         # A match that was only sent, such as the last run's model, must not hide the new result.
         for base in places.others:
             unwritten = self._copy(archive, base, unwritten, only_written=True)
+        # A result in a relative volume may be up to date, as `make` leaves it.
+        copies = [copy.path for copy in self._volume_copies]
+        for base in places.others:
+            in_copies = [e for e in unwritten if is_within(normal_path(f"{base}/{e}"), copies)]
+            self._copy(archive, base, in_copies, may_be_sent=True)
 
     def _copy_absolute(self, archive: BinaryIO) -> None:
         by_base: dict[str, list[str]] = {}
@@ -162,6 +166,7 @@ class ContainerFiles:
         patterns: Sequence[str],
         *,
         only_written: bool = False,
+        may_be_sent: bool = False,
         skip: Sequence[str] = (),
     ) -> list[str]:
         """Append the matches in a folder. Return the patterns for which the job wrote no file."""
@@ -173,7 +178,7 @@ class ContainerFiles:
         search = Search(base, Patterns(map(as_collected, patterns)), self._places.hidden)
         if only_written:
             search = search._replace(written=self._written(skip))
-        elif self._may_have_code(base):
+        elif may_be_sent or self._may_have_code(base):
             with suppress(CopyError):  # all matches then count as written
                 search = search._replace(written=self._written(skip), takes_unwritten=True)
         self._unwritten |= self._handle.copy_artifacts(search, archive)
