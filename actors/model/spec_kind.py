@@ -31,7 +31,7 @@ def in_long_form(spec: Any) -> Any:
     """Return a job, or a hook with its job, with its implied type and the long form of `retry`.
 
     Anything else stays as it is. Readers call this first, so that all later code and every stored
-    value has the form that older nodes need.
+    value has only that form.
     """
     if not isinstance(spec, dict):
         return spec

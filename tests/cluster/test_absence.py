@@ -36,8 +36,6 @@ def test_a_job_that_only_the_absent_node_can_run_waits_for_it(tmp_path):
         cluster.start()
         training = submit(f"until [ -e {tmp_path}/done ]; do sleep 0.05; done; echo trained")
         until((tmp_path / "locked").exists)
-        # A node records what it offers at its first heartbeat after the schema version has risen.
-        until(lambda: pc.call("GET", "/cluster")["level"] >= 5)
         pc.ended(pc.submit(shell=f"sleep {TIMEOUT_S / 2}"))
         cluster.cut_off(pc)
         until(lambda: "node n3 is away" in why(training))

@@ -222,7 +222,7 @@ def _unhashed(token: _Token, name: str) -> str:
 
 
 def _spelled(token: _Token) -> str:
-    """Return an item in croniter's spelling, which is the only one that older nodes know."""
+    """Return an item in croniter's spelling."""
     field, text = _FIELDS[token.field].name, token.text
     if field == "day of the month" and _LAST_WEEKDAY.fullmatch(text):
         return "31W"

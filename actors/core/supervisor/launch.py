@@ -192,7 +192,7 @@ class InPool(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     start_within_ms: int = 0  # it is cancelled if it still waits after this time; 0: no limit
     is_adopted: bool = False  # another supervisor may have handed it over, so this one must not
     has_other_secrets: bool = False  # it may have started with values that can no longer be masked
-    level: int = 0  # the cluster schema version, which any node that adopts it supports
+    level: int = 0  # the cluster schema version; only the previous release's supervisors read it
     results: str = ""  # the attempt's directory, if a function's result may have files
     secret_paths: tuple[str, ...] = ()  # the target of each value in `SecretValues.in_files`
     datasets: tuple[PoolDataset, ...] = ()

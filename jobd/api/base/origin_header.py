@@ -1,4 +1,4 @@
-"""The header that says where work comes from. Older nodes ignore it, unlike a key of a spec."""
+"""The header that says where work comes from."""
 
 from __future__ import annotations
 

@@ -76,7 +76,7 @@ class TriggerCounts:
             written = _Count()
         return msgspec.structs.replace(
             record,
-            # If an older node has stored the definition, it is at least as old as this entry.
+            # If an earlier release has stored the definition, it is at least as old as this entry.
             defined_after=record.defined_after or entry.revision - 1,
             fires=record.fires + count.fires - written.fires,
             last=count.last or record.last,

@@ -12,16 +12,15 @@ from actors.core.supervisor.launch import Container, InPool, Launch
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Configure
-from actors.model.codec import SCHEMA
 from tests.environments.pools.kubernetes_engine import IMAGE
 from tests.integration.node_process import until
 
 _numbers = itertools.count()
 
 
-def launch_of(line, *, container=None, gpus=0, is_adopted=False, level=SCHEMA, **fields):
+def launch_of(line, *, container=None, gpus=0, is_adopted=False, **fields):
     keys = {"image": IMAGE, "entrypoint": ("/bin/sh", "-c"), "command": (line,)} | (container or {})
-    in_pool = InPool(gpus=gpus, is_adopted=is_adopted, level=level)
+    in_pool = InPool(gpus=gpus, is_adopted=is_adopted)
     return Launch(argv=(), container=Container(**keys), pool=in_pool, **fields)
 
 

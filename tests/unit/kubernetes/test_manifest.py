@@ -120,12 +120,6 @@ def test_a_script_does_not_notice_the_shell_in_front_of_it(shell, entrypoint, tm
     assert run(words) == run(command)
 
 
-def test_the_output_stays_in_the_kubelets_log_while_an_older_node_may_adopt_the_pod():
-    pod = pod_manifest(HOLDER, KubernetesSettings(), "job/0/1", launch_of("true", level=5))
-    assert pod["spec"]["containers"][0]["command"] == ["/bin/sh", "-c"]
-    assert "jobd/signpost" not in pod["metadata"]["annotations"]
-
-
 def test_karpenter_spares_a_pod_unless_the_template_allows_an_eviction():
     name = "karpenter.sh/do-not-disrupt"
     for given, expected in (({}, "true"), ({name: "false"}, "false")):

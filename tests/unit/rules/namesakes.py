@@ -81,7 +81,7 @@ class Case(NamedTuple):
     def is_accepted(self):
         if self.between in ("edit", "prune") and not DEFINED[self.start]:
             return False
-        if self.files == "--workspace" and (self.between == "upgrade" or "sweep" in self.scene):
+        if self.files == "--workspace" and "sweep" in self.scene:
             return False
         if self.files in ("library", "deploy") and "sweep" in self.scene:
             return False

@@ -120,7 +120,7 @@ def machine_in_script(desk):
 
 
 def file_times_lost(desk):
-    desk.monkeypatch.setattr("actors.limits.FILE_TIMES", 0)
+    desk.patch.setattr("actors.limits.FILE_TIMES", 0)
     Path("Makefile").touch()
     spec = JOB | {"name": "j", "files": ["."]}
     return "run -d --send . make", lambda client: client.submit(spec)

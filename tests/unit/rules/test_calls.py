@@ -9,11 +9,14 @@ from contextlib import closing
 from itertools import product
 
 import pytest
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core import job
 from actors.core.cluster import session
+from actors.core.job.work import put
 from actors.core.spec.job_types import JOB_TYPES
+from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.gpu import Card
 from tests.support.crossing import crossed
@@ -70,7 +73,7 @@ def lose_with_its_node(family, attempt):
 def end(family, attempt, event):
     node, job_id = family.node, keys.attempt_parts(attempt)[0]
     match event:
-        case "cancel" | "upgrade":
+        case "cancel":
             request = f"POST /jobs/{job_id}/cancel"
             family.ask(f"job cancel {job_id}", lambda client: client.cancel(job_id), request)
         case "total_timeout":
@@ -246,6 +249,10 @@ def test_a_failed_call_is_repeated_once(family, case):
     attempt = family.begin(case, RETRY if "later" in story else {})
     parent = keys.attempt_parts(attempt)[0]
     failed_call(family, attempt)
+    if story == "upgrade":  # early releases stored no submitter
+        jobs = [(key, each.record) for key, each in node.node.state.scan(keys.JOBS)]
+        ops = tuple(put(key, replace(record, submitter="")) for key, record in jobs)
+        node.do(node.node.commit, Txn((), ops))
     if story == "the parent is cancelled":
         end(family, attempt, "cancel")
     elif story != "the parent goes on":

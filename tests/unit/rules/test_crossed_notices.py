@@ -184,14 +184,7 @@ class Story:
 
 @cache
 def cases():
-    return crossed(
-        [
-            (*case, between)
-            for case in accepted_cases()
-            for between in BETWEEN
-            if (case.files, between) != ("--workspace", "upgrade")  # 0.7.0 has no workspaces
-        ]
-    )
+    return crossed([(*case, between) for case in accepted_cases() for between in BETWEEN])
 
 
 def test_every_type_cause_and_trigger_has_cases():
@@ -220,15 +213,9 @@ def test_the_rule(story):
         assert not story.download(), story.said
 
     at_start = story.run(DOUBTFUL)
-    if (story.site.case.files, between) == ("deploy", "upgrade"):  # the page's exception
-        at_start[OF_SPEC] = at_start.pop("other")
     assert at_start[OF_SPEC] == 1, story.said
     assert at_start.keys() <= {*CODES} and set(at_start.values()) == {1}, story.said
-    # The page's exception: a cluster with an older node has this warning only in the log.
-    of_job = {
-        *(OF_FOLDER if has_folder else ()),
-        *([] if between == "upgrade" else [OF_SUPERVISOR]),
-    }
+    of_job = {*(OF_FOLDER if has_folder else ()), OF_SUPERVISOR}
     if story.site.has_stayed:
         assert at_start.keys() >= of_job, story.said
     for shown in story.looks():

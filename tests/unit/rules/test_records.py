@@ -74,8 +74,6 @@ class Case(NamedTuple):
 
     @property
     def is_accepted(self):
-        if (self.between, self.on_failure) == ("upgrade", "skip") and self.trouble != "isn't read":
-            return False  # the rule's exception
         return self.place != "pool" or JOBS[self.files]["type"] in ("command", "python")
 
 
@@ -294,8 +292,8 @@ def test_each_record_is_processed_or_counted_with_its_recovery(shop, case):
     status, alert, missing = shop.status(case.client), shop.alerts[-1], shop.missing
     is_lost = is_unread or case.between == "week"
     assert missing == (3 if is_unread else 2)
-    assert told_at_once == 1 or case.between == "upgrade"
-    assert len(shop.alerts) == told_at_once or case.between in ("week", "upgrade")
+    assert told_at_once == 1
+    assert len(shop.alerts) == told_at_once or case.between == "week"
     assert shop.call("GET", "/triggers/ship")["health"]["state"] != "healthy"
     for text in (status, alert):
         assert counted_in(text, expired=True) == missing * is_lost, text
@@ -305,14 +303,12 @@ def test_each_record_is_processed_or_counted_with_its_recovery(shop, case):
         assert counted_in(text, expired=False) == missing, text
         assert f"before {last_day:%Y-%m-%d}" in text
         reason = {"fails": "exit code 1", "is cancelled": "by you", "is a loop": "--allow-loops"}
-        assert reason[case.trouble] in text or case.between == "upgrade"
+        assert reason[case.trouble] in text
     assert COMMANDS.findall(status) == COMMANDS.findall(alert)
 
     if is_unread:
         shop.jobctl("resume", "ship", code=0)
     shop.follow(status)
-    if case.trouble == "is a loop" and case.between == "upgrade":  # 0.7.0 noted no reason
-        shop.follow(shop.status(case.client))
     assert shop.missing == missing * is_lost == counted_in(shop.status(), expired=True)
     if is_lost:
         shop.pass_days(7)

@@ -48,7 +48,6 @@ TROUBLES = {
     "worker drained": (True, False, True),
     "voter down, or its disk full": (False, False, True),
 }
-UPGRADES = ("never", "before", "after")  # of the last node of 0.7.0, relative to the trouble
 CLIENTS = ("pipe", "terminal", "HTTP")
 
 
@@ -179,19 +178,16 @@ def named_in(text):
 
 def cases():
     """Every pair of values, or with `JOBD_TEST_SEEDS` every combination."""
-    every = list(product(KINDS, get_args(Overlap), CATCHUPS, TROUBLES, UPGRADES, (False, True)))
+    every = list(product(KINDS, get_args(Overlap), CATCHUPS, TROUBLES, (False, True)))
     return every if chosen_seeds() else covering(every)
 
 
-@pytest.mark.parametrize(("kind", "overlap", "catchup", "trouble", "upgrade", "is_edited"), cases())
+@pytest.mark.parametrize(("kind", "overlap", "catchup", "trouble", "is_edited"), cases())
 def test_each_day_runs_or_is_named_with_its_backfill(
-    served, jobctl, kind, overlap, catchup, trouble, upgrade, is_edited
+    served, jobctl, kind, overlap, catchup, trouble, is_edited
 ):
     cluster = Cluster(served, jobctl, kind, overlap=overlap, catchup={"mode": catchup})
-    set_level(served, SCHEMA if upgrade == "before" else 10)
     cluster.suffer(trouble)
-    if upgrade == "after":
-        set_level(served, SCHEMA)
     if is_edited:
         cluster.look(runs=False)
         cluster.define("2")
@@ -202,10 +198,8 @@ def test_each_day_runs_or_is_named_with_its_backfill(
         CLIENTS, skipped
     )
     assert status.count("/etl ") == bool(skipped), "one cause has one row"
-    if upgrade != "never":  # older nodes can't store who has been told
-        assert [named_in(alert) for alert in cluster.alerts if named_in(alert)] == [skipped] * bool(
-            skipped
-        )
+    told = [named_in(alert) for alert in cluster.alerts if named_in(alert)]
+    assert told == [skipped] * bool(skipped)
     if overlap != "cancel_previous":  # its jobs were created, and count as cancelled
         assert cluster.counted_as_missed() == len(skipped)
 

@@ -74,7 +74,6 @@ _DEFAULTS: Final = {  # a template can change these
 _METADATA_DEFAULTS: Final = {"annotations": {"karpenter.sh/do-not-disrupt": "true"}}
 _SHELL: Final = re.compile(r"(\S*/)?(ba|da|a)?sh")
 _LINE_OR_SCRIPT: Final = re.compile(r"-[a-z]*c[a-z]*|.+\.sh")
-_REDIRECT_LEVEL: Final = 6  # an older standby reads only the kubelet's log
 _CONTAINER_DEFAULTS: Final = {"securityContext": {"allowPrivilegeEscalation": False}}
 
 
@@ -121,8 +120,7 @@ def pod_manifest(
     job = _merged(_confined(user), job)
     job.setdefault("lifecycle", {}).setdefault("preStop", _holding_back(launch))
     signpost = f"[jobd] the output continues in `kubectl logs {name} -c {SIDECAR}`"
-    may_redirect = launch.pool is not None and launch.pool.level >= _REDIRECT_LEVEL
-    redirected, text = _redirected(job, signpost) if may_redirect else ({}, "")
+    redirected, text = _redirected(job, signpost)
     helper = _merged(
         _confined(user), {"securityContext": user}, _helper(settings), given.get(SIDECAR, {})
     )
