@@ -75,6 +75,8 @@ def differences(then: Any, now: Any, path: str = "$") -> Iterator[str]:
                 yield from differences(bool(value), bool(now.get(key)), f"{path}.{key}")
             elif key == "expires_at" and "was_lost" in then:  # a folder gains its node's downtime
                 yield from differences(value, min(value, now[key]), f"{path}.{key}")
+            elif key == "stays_longer":  # more results stay after their date, and never fewer
+                yield from differences(value, value and now[key], f"{path}.{key}")
             elif key != "lag_seconds":  # it grows with the clock
                 yield from differences(value, now.get(key, "nothing"), f"{path}.{key}")
     elif isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
