@@ -40,7 +40,7 @@ CAMPAIGNS = [
     "env JOBD_TEST_SEEDS=0+1 scripts/test tests/unit/rules/test_places.py",
     "env JOBD_TEST_SEEDS=0+1 scripts/test tests/integration/containers/test_costly_files.py",
     "env JOBD_TEST_BACKUPS=50 scripts/test tests/cluster/test_usual_node.py",
-    "env JOBD_TEST_BACKUPS=50 scripts/test tests/environments/upgrade/test_usual_node.py",
+    "env JOBD_TEST_BACKUPS=50 scripts/test tests/environments/seeds/test_old_places.py",
     f"scripts/fuzz properties --seed {FIRST}",
 ]
 

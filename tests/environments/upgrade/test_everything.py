@@ -12,6 +12,7 @@ import time
 from contextlib import ExitStack, closing
 
 import pytest
+import yaml
 
 import jobd
 from actors.model import keys
@@ -40,6 +41,7 @@ AFTER_AN_UPGRADE = {
     "the release": "/nodes*:version",
     "reworded text": "/jobs/*/explain:*:message /schedules/*:reasons:*:message",
     "a spec spells out the old default of kill_grace": "/jobs/*/source:source",
+    "a key keeps the meaning of a call with files": "/pipelines/evaluate/source:source",
     "0.5.0 knows the health of hooks": "/hooks*:health",
     "0.8.0 reports dead letters": "/triggers*picky:health:state /triggers*picky:health:problem",
     "a restart names the admin token after its node": "*by_name /tokens:*:name /tokens:*:revision",
@@ -82,6 +84,7 @@ def double(n: int) -> int:
     return 2 * n
 """
 NEW = "import jobd\ndef run():\n    return jobd.__version__, jobd.get_function.__name__"
+EVALUATE = "/pipelines/evaluate/source"
 NEVER = {"cron": "0 0 29 2 *"}
 PATIENCE_S = 60
 
@@ -292,6 +295,9 @@ def test_nothing_changes_in_an_upgrade_or_a_recovery(tmp_path):
         before, _ = read_at_rest(site.cloud, ids)
         site.upgrade()
         check_unchanged(site.cloud, before, AFTER_AN_UPGRADE, ids)
+        then, now = before[EVALUATE], site.cloud.call("GET", EVALUATE)
+        added = {"ignore": ["discarded_changes"]}
+        assert yaml.safe_load(now["source"]) == yaml.safe_load(then["source"]) | added
         job = succeeded(site.cloud, site.cloud.submit(type="python", code=NEW, function="run"))
         assert site.cloud.call("GET", f"/jobs/{job}/output") == [jobd.__version__, "get_function"]
 

@@ -1,6 +1,6 @@
 """Scripts that mention their entry but leave the call to JobD. Each printed `ran` in 0.6.0.
 
-The stage `upgrade` checks that with the release itself.
+The stage `seeds` checks that with the release itself.
 """
 
 _RUN = "function run() { STOP; console.log('ran'); return 3 }"

@@ -7,7 +7,7 @@ A command stops at its first change, so all commands see the same scene.
 Only clients look names up, and only in stored records, so neither a job's place nor a reboot can
 matter. An edit and a prune can matter only to a definition, which they change or delete. After a
 week, the finished jobs that you haven't sent from your folder are in the history.
-`tests/environments/upgrade/test_names.py` has the jobs of a real older release.
+`tests/environments/seeds/test_old_names.py` has the jobs of a real older release.
 """
 
 from __future__ import annotations

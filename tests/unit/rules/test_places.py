@@ -3,7 +3,7 @@
 The twin plays each story on a lone node, and again while a second node joins. The other oracle
 knows only what the saving has shown, which nodes may claim each job, and the alerts.
 `tests/sim/cluster/usual_nodes.py` has real schedulers and hand-overs, and
-`tests/environments/upgrade/test_usual_node.py` the definitions of real older releases.
+`tests/environments/seeds/test_old_places.py` the definitions of real older releases.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@ it again, and JobD says when yours differ.
 
 The oracle knows only that rule: which version of `main.py` the cluster has, and whether jobctl
 has named that file. Clients compare the files, so a job's node, a drain or a reboot can't matter.
-`tests/environments/upgrade/test_apply.py` has the definitions of a real older release.
+`tests/environments/seeds/test_old_definitions.py` has the definitions of a real older release.
 """
 
 from __future__ import annotations
