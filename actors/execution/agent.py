@@ -77,7 +77,6 @@ class ClaimsAllowed(msgspec.Struct, frozen=True):
     executor: str
     session: int
     supervisor: str
-    can: frozenset[str] = frozenset()  # the supervisor's capabilities
 
 
 class ClaimsForbidden(msgspec.Struct, frozen=True):
@@ -143,7 +142,6 @@ class _Compared(NamedTuple):
     """A job supervisor that was compared with the store, and its attempts that the agent kills."""
 
     instance: str
-    can: frozenset[str]
     ending: set[str]
 
 
@@ -288,8 +286,7 @@ class NodeAgent(StoreActor):
             return  # it comes again on the link of the next session
         executor = message.executor
         is_first = executor not in self._compared
-        welcome = message.welcome
-        compared = self._compared[executor] = _Compared(welcome.instance, welcome.can, set())
+        compared = self._compared[executor] = _Compared(message.welcome.instance, set())
         for held in message.unfollowed:
             key = held.attempt
             entry = self.view.get(key) if keys.is_under(key, keys.ATTEMPTS) else None
@@ -307,7 +304,7 @@ class NodeAgent(StoreActor):
     @handles(SupervisorDormant)
     def supervisor_dormant(self, message: SupervisorDormant, context: Context) -> Effects:
         """Offer an executor whose supervisor has nothing to compare with the store."""
-        self._compared[message.executor] = _Compared("", frozenset(), set())
+        self._compared[message.executor] = _Compared("", set())
         return self._allow_claims(message.executor)
 
     @handles(UnfollowedExit)
@@ -330,7 +327,7 @@ class NodeAgent(StoreActor):
             yield Tell(addresses.SCHEDULER, CardsWithheld(self._withholds_cards))
         compared = self._compared[executor]
         if self._session and not compared.ending:
-            allowed = ClaimsAllowed(executor, self._session, compared.instance, compared.can)
+            allowed = ClaimsAllowed(executor, self._session, compared.instance)
             yield Tell(addresses.SCHEDULER, allowed)
             if not self._is_cut_off:
                 yield from self._put_record()  # the node may be gone before the next tick

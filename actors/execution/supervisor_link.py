@@ -146,15 +146,14 @@ class Unfollow(msgspec.Struct, frozen=True):
 class HeldNow(msgspec.Struct, frozen=True):
     """What this supervisor instance holds of an attempt; None: it does not know it.
 
-    `link` counts the links so far: what was sent on an earlier one may be lost. `can` are the
-    supervisor's capabilities, and `epoch` is that under which it holds its pool.
+    `link` counts the links so far: what was sent on an earlier one may be lost. `epoch` is that
+    under which the supervisor holds its pool.
     """
 
     attempt: str
     held: Held | None
     instance: str
     link: int
-    can: frozenset[str]
     epoch: int = 0
 
 
@@ -195,7 +194,6 @@ class SupervisorLink(LoopActor):
         self._executor = executor
         self._port = port
         self._welcome: Welcome | None = None
-        self._can = frozenset[str]()
         self._ready = False
         self._links = 0
         self._has_session = False
@@ -285,7 +283,7 @@ class SupervisorLink(LoopActor):
     @handles(Welcome)
     def welcome(self, message: Welcome, context: Context) -> Effects:
         """Ask the supervisor for everything that it holds."""
-        self._welcome, self._can, self._is_dormant = message, message.can, False
+        self._welcome, self._is_dormant = message, False
         self._port.send(ListHeld())
         return None
 
@@ -401,7 +399,7 @@ class SupervisorLink(LoopActor):
     def _now(self, attempt: str) -> HeldNow:
         assert self._welcome is not None, "a mirror has an instance"
         held = self._held.get(attempt)
-        return HeldNow(attempt, held, self._welcome.instance, self._links, self._can)
+        return HeldNow(attempt, held, self._welcome.instance, self._links)
 
     @handles(Call)
     def called(self, message: Call, context: Context) -> Effects:
@@ -439,17 +437,8 @@ class SupervisorLink(LoopActor):
             if attempt in self._held and not self.has_ended(attempt):
                 self._port.send(kill)
 
-    @handles(WorkerWaits)
-    def worker_waits(self, message: WorkerWaits, context: Context) -> Effects:
-        """Pass the frame on, unless the supervisor is too old to hold calls back."""
-        if self._ready and "warm_up" in self._can:
-            self._port.send(message)
-        return None
-
-    @handles(Start, SetTimeout, Answer, WorkerFiles, Dismiss)
-    def hand_over(
-        self, message: Start | SetTimeout | Answer | WorkerFiles | Dismiss, context: Context
-    ) -> Effects:
+    @handles(Start, SetTimeout, Answer, WorkerFiles, WorkerWaits, Dismiss)
+    def hand_over(self, message: NodeFrame, context: Context) -> Effects:
         """Pass a frame on. If the link loses it, the next link causes it to be sent again."""
         return self._send(message)
 

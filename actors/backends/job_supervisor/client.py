@@ -43,13 +43,16 @@ from actors.core.supervisor.supervisor_protocol import (
     Listing,
     NodeFrame,
     Refused,
+    SetTimeout,
     SupervisorFrame,
     Welcome,
+    WorkerWaits,
     encode_frame,
 )
 from actors.errors import Busy, Conflict, InvalidInput, Unavailable
 
 _BACKLOG_BYTES: Final = 4 * FRAME_BYTES
+_CAPABILITY_FOR: Final[dict[type, str]] = {SetTimeout: "set_timeout", WorkerWaits: "warm_up"}
 _CONNECT_S: Final = 10.0
 _GREET_S: Final = 5.0
 _START_S: Final = 1.0  # from the end of a starter to the next start; it doubles
@@ -130,6 +133,7 @@ class SupervisorClient(asyncio.Protocol):
         self._listing: asyncio.Future[Listing] | None = None
         self._listed: list[Held] = []
         self._unsent = bytearray()
+        self._can = frozenset[str]()
 
     async def connect(self) -> Welcome:
         """Connect, starting a supervisor if the seat has none.
@@ -157,6 +161,7 @@ class SupervisorClient(asyncio.Protocol):
                     connection = connect(self._data, self._seat)
                     pid, _ = peer_of(connection)
                     welcome = await self._greet(connection)
+                    self._can = welcome.can
                     self.is_current = bool(starts.count) or not self._is_outdated(welcome, pid)
                     if self.is_current or not pid or await self.held():
                         record_home(self._data)
@@ -223,6 +228,8 @@ class SupervisorClient(asyncio.Protocol):
             raise Unavailable("the job supervisor is not connected")
         if transport.get_write_buffer_size() + len(self._unsent) > _BACKLOG_BYTES:
             raise Busy("the job supervisor is not reading its messages")
+        if (needed := _CAPABILITY_FOR.get(type(frame))) and needed not in self._can:
+            return  # an old supervisor that finishes its attempts would hang up
         if not self._unsent:
             asyncio.get_running_loop().call_soon(self._write)
         self._unsent += encode_frame(frame)

@@ -27,7 +27,6 @@ from actors.core.supervisor.supervisor_protocol import (
     ListHeld,
     Listing,
     NodeFrame,
-    SetTimeout,
     SupervisorFrame,
     Welcome,
 )
@@ -104,8 +103,6 @@ class Seats:
                     client.send(frame)
             return
         seat = self._finishing.get(getattr(frame, "attempt", ""), self._current)
-        if isinstance(frame, SetTimeout) and "set_timeout" not in self._welcomes[seat].can:
-            return  # it would hang up
         self._clients[seat].send(frame)
         if isinstance(frame, Ack) and frame.attempt in self._exited:
             self._exited.remove(frame.attempt)

@@ -73,7 +73,6 @@ def claim(
     pool: str = "",
     epoch: int = 0,
     free_port: Callable[[], int],
-    can_set_timeout: bool = False,
     now_ms: int,
 ) -> Txn | Wait:
     """Return the transaction that starts the next attempt, or why it has to wait.
@@ -100,7 +99,7 @@ def claim(
     port = 0 if work.spec.server is None else work.spec.server.source.port or free_port()
     taken = permits.take(view, work.spec, attempt)
     owned = tuple([key for key, permit in taken.items() if not permit.per_ms])
-    held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port, can_set_timeout)
+    held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port, can_set_timeout=True)
     fresh = fresh_start(view, work, node, n)
     if work.job.workspace:
         state, failed = take_turn(view, work, now_ms)

@@ -35,7 +35,6 @@ class AttemptSupervisor:
         self.exit: ExitRecord | None = None  # that of `held`, which most steps read
         self.instance = ""
         self.epoch = 0  # under which it holds its pool
-        self.can: frozenset[str] = frozenset()
         self.last_sent: Literal["nothing", "start", "kill"] = "nothing"
         self._sent_timeout_ms = 0
         self._link = 0
@@ -51,7 +50,7 @@ class AttemptSupervisor:
         self.is_connected = True
         self.held, self.instance, self._link = message.held, message.instance, message.link
         self.exit = message.held.exit if message.held is not None else None
-        self.can, self.epoch = message.can, message.epoch
+        self.epoch = message.epoch
 
     def start(self, launch: Launch) -> Tell:
         """Start the attempt. It counts as registered, unless a new link shows otherwise."""
@@ -60,8 +59,8 @@ class AttemptSupervisor:
         return Tell(self.address, Start(self._attempt, self._fence, launch))
 
     def set_timeout(self, timeout_ms: int) -> Iterator[Effect]:
-        """Replace the attempt's timeout, if the job supervisor is able to."""
-        if timeout_ms != self._sent_timeout_ms and "set_timeout" in self.can:
+        """Replace the attempt's timeout."""
+        if timeout_ms != self._sent_timeout_ms:
             self._sent_timeout_ms = timeout_ms
             yield Tell(self.address, SetTimeout(self._attempt, timeout_ms))
 

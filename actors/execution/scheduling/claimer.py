@@ -195,6 +195,5 @@ class Claimer:
             pool=pool,
             epoch=self._readiness.epochs.get(pool, 0),
             free_port=self._free_port,
-            can_set_timeout="set_timeout" in allowed.can,
             now_ms=self._now_ms(),
         )

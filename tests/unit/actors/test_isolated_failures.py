@@ -10,7 +10,7 @@ from actors.controllers import consumers
 from actors.controllers.home import Home
 from actors.core.cluster.peers import Peers
 from actors.core.store.txn import Txn
-from actors.core.supervisor.supervisor_protocol import CAPABILITIES, Start
+from actors.core.supervisor.supervisor_protocol import Start
 from actors.execution.slot import Begin
 from actors.execution.supervisor_link import Follow, HeldNow
 from actors.model import keys
@@ -83,7 +83,7 @@ def test_an_attempt_whose_launch_cannot_be_built_is_refused():
     slot = new_slot(given.state, NODE)
     host.spawn(lambda: slot, "/slot")
     host.tell("/slot", Begin(attempt, given.state.revision))
-    host.tell("/slot", HeldNow(attempt, None, "s1", 1, frozenset(CAPABILITIES)))
+    host.tell("/slot", HeldNow(attempt, None, "s1", 1))
     host.run_for(1)
     (launch,) = started
     assert "the node's log" in launch.refusal

@@ -50,7 +50,7 @@ class Attempt(Given):
 
     def hold(self, state, exit_=None):
         held = state and Held(self.key, 1, state, exit_)
-        return list(self.slot.held_now(HeldNow(self.key, held, "s1", 1, frozenset()), None))
+        return list(self.slot.held_now(HeldNow(self.key, held, "s1", 1), None))
 
 
 def test_a_slot_is_recording_from_the_exit_until_the_finish_has_committed():

@@ -1,11 +1,14 @@
 """Moving, holding and changing jobs under the real scheduler."""
 
 import pytest
+from msgspec.structs import replace
 
 from actors import addresses
 from actors.core import job
 from actors.core.job import steering, task_set
 from actors.core.job.files.checkpoint_wait import bound_to
+from actors.core.job.work import put
+from actors.core.store.txn import Txn
 from actors.errors import Conflict
 from actors.execution.slot import SlotFree
 from actors.model import keys
@@ -130,7 +133,7 @@ def test_a_held_job_cancels_no_holder_of_its_key(node):
 )
 def test_a_change_that_can_not_take_effect_is_refused(node, spec, change, values, error):
     given = node.given
-    attempt = given.claim(job_id := given.accept(**spec), can_set_timeout=True)
+    attempt = given.claim(job_id := given.accept(**spec))
     given.now += 2_000
     with pytest.raises(Conflict, match=error):
         given.try_steer(job_id, change, **values)
@@ -146,8 +149,9 @@ def test_a_job_that_waits_for_its_time_can_not_be_next(node):
 
 def test_a_timeout_is_refused_if_the_supervisor_would_miss_it():
     given = Given()
-    claim = given.try_claim(job_id := given.accept(), can_set_timeout=False)
-    given.commit(claim)
+    attempt = given.claim(job_id := given.accept())
+    earlier = replace(given.state.get(attempt).record, can_set_timeout=False)
+    given.commit(Txn((), (put(attempt, earlier),)))
     with pytest.raises(Conflict, match="before the upgrade"):
         given.try_steer(job_id, steering.update, timeout_ms=9_000)
     given.lose_node()

@@ -187,7 +187,7 @@ class Family:
             held = Held(attempt, 1, "exited", ExitRecord(**reason, signal=15, started_ms=1))
             memory.host.spawn(self._new_slot, place)
             memory.host.tell(place, Begin(attempt, 1))
-            memory.host.tell(place, HeldNow(attempt, held, "s1", 1, frozenset()))
+            memory.host.tell(place, HeldNow(attempt, held, "s1", 1))
 
         self.node.do(exited)
         until(lambda: self.node.pass_time(0) or self.state.get(attempt) is None)

@@ -91,7 +91,7 @@ def test_the_node_masks_the_detail_too(exit_record):
     host.spawn(lambda: slot, "/slot")
     host.tell("/slot", Begin(attempt, 1))
     held = Held(attempt, 1, "exited", exit_record)
-    host.tell("/slot", HeldNow(attempt, held, "s1", 1, frozenset()))
+    host.tell("/slot", HeldNow(attempt, held, "s1", 1))
     host.run_for(1)
     assert "***" in given.job(job_id).detail
     assert SECRET not in str(given.state.take_events())
