@@ -346,7 +346,8 @@ def test_every_other_type_of_job_is_refused(served, job_type):
 def test_a_run_on_a_full_disk_gives_that_reason_first_and_once(it):
     idle = NodeCapacity(OTHER, 4, 4, 4000, 4000, 2**33, 2**33, frozenset({"command"}))
     full = NodeRoom(idle._replace(node=NODE), conditions={"disk_full": "its disk is full"})
-    lines = why_lines(explain(it.state, it.run(), [full, NodeRoom(idle)], it.now))
+    why = explain(it.state, it.run(), [full, NodeRoom(idle)], it.now)
+    lines = why_lines(why | {"sentence": "queued"})
     assert ["its disk is full" in line for line in lines[1:3]] == [True, False]
     assert "moves both" in lines[2] and "its disk is full" not in str(lines[3:])
 
