@@ -77,6 +77,9 @@ def differences(then: Any, now: Any, path: str = "$") -> Iterator[str]:
                 yield from differences(value, min(value, now[key]), f"{path}.{key}")
             elif key == "stays_longer":  # more results stay after their date, and never fewer
                 yield from differences(value, value and now[key], f"{path}.{key}")
+            elif key == "result_limits" and not value:  # only a result that stays longer has any
+                stays = any(each["stays_longer"] for each in now["kept"])
+                yield from differences(value, [] if stays else now[key], f"{path}.{key}")
             elif key != "lag_seconds":  # it grows with the clock
                 yield from differences(value, now.get(key, "nothing"), f"{path}.{key}")
     elif isinstance(then, list) and isinstance(now, list) and len(then) == len(now):

@@ -14,7 +14,7 @@ from actors.model.codec import SCHEMA, encode
 from actors.model.level import FLOOR, Level
 from actors.model.node import NodeRecord
 from actors.model.session import Session
-from tests.unit.backup.test_succession import state_of
+from tests.unit.backup.leaped_state import state_of
 
 
 def restored(level):

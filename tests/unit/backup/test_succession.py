@@ -6,10 +6,9 @@ import pytest
 from actors.core.cluster.adoption import adopt, awaited_worker, is_replaced
 from actors.core.cluster.node_state import describe
 from actors.core.cluster.peers import Peers
-from actors.core.cluster.restore import leaped, starting_txns, succession
+from actors.core.cluster.restore import starting_txns, succession
 from actors.core.health.nodes import node_problems
 from actors.core.security.recovery import lost_voter
-from actors.core.store.state import State
 from actors.errors import ConfigError, Conflict
 from actors.model import keys
 from actors.model.certificate import Authority, Recovery
@@ -23,6 +22,7 @@ from actors.model.session import Session
 from jobd import config
 from jobd.config_sections.portable import INHERITED, LOCAL, NAMED, PORTABLE
 from jobd.node.backup.inheritance import hand_over, settings_of
+from tests.unit.backup.leaped_state import state_of
 
 OLD = {
     "JOBD_CFG_HOOKS__ALLOWED_NETWORKS": "10.1.0.0/16",
@@ -43,12 +43,6 @@ def stored(name="cloud", environment=OLD, **fields):
 
 def started(data, **environment):
     return config.load(None, environment, {"node.data": str(data)}, inherits=True)
-
-
-def state_of(records):
-    state = State()
-    state.restore(leaped(9), [(key, 1, encode(record)) for key, record in records.items()], b"")
-    return state
 
 
 def restored(record):
