@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -16,10 +17,8 @@ from actors import addresses
 from actors.core.cluster.node_state import DrainMode, running_on
 from actors.core.ownership.homes import RANK_MS, home_key, ranks
 from actors.core.scheduling.room import CLAIM_RANK_MS
-from actors.core.store.level import level_of
 from actors.execution.scheduler import CardsChanged
 from actors.model import keys
-from actors.model.codec import SCHEMA
 from actors.model.gpu import Card, GpuRequest
 from actors.model.job import TERMINAL
 from actors.model.spec import Checkpoint, Concurrency, JobSpec, NodeLost, Placement, Trigger
@@ -222,7 +221,7 @@ def a_drain_waits_for_what_runs() -> None:
 
 @_scenario
 def a_frozen_best_node_costs_a_moment() -> None:
-    sim = _Cluster(seed=3)  # of some seeds no job is left to the frozen node for long, bug or not
+    sim = _Cluster(seed=4)  # of some seeds no job is left to the frozen node for long, bug or not
     sim.clients.avoided = {"a"}
     sim.host.pause("a", 4.0)
     began_s = sim.now_s
@@ -358,7 +357,8 @@ class _Gpus(_Cluster):
         super().__init__()
         for name, machine in self.machines.items():
             machine.cards = (Card(f"GPU-{name}", 0, "a card", 10 * _GIB),)
-        self.wait(lambda: level_of(self.monitor.truth) == SCHEMA, 10)
+        records = partial(self.monitor.truth.scan, keys.NODES)
+        self.wait(lambda: all(entry.record.profile.cards for _, entry in records()), 10)
 
     def check(self) -> None:
         """No card has more granted than there is."""
