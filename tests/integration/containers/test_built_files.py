@@ -53,13 +53,13 @@ def test_only_written_files_are_kept_and_they_hold_neither_secrets_nor_the_image
 
 
 @pytest.mark.parametrize(("line", "paths"), [("true", set()), ("touch /bin/new", {"/bin/new"})])
-def test_the_whole_image_is_compared_for_a_notice_only_if_a_file_is_new(
+def test_a_quick_success_is_compared_with_its_image_only_if_a_file_is_new(
     engine, tmp_path, line, paths
 ):
     container = engine.docker("create", IMAGE, "sh", "-c", line)
     engine.docker("start", "--attach", container)
     places = Places(start="/bin", work="/bin", keeps_all=True)
-    quick = Outcome(has_succeeded=True, may_be_costly=False, is_for_notice=True)
+    quick = Outcome(has_succeeded=True, may_be_costly=False, is_quick_success=True)
     with Client(engine.host, 60) as client:
         client.diff = mock.Mock(wraps=client.diff)
         contents = DockerContents(

@@ -335,8 +335,8 @@ class Container:
         is_costly = launch.keeps_all_after_ms is not None and ran_ms >= launch.keeps_all_after_ms
         if files is not None or (is_costly and self._directory.exists()):
             has_succeeded = not (found.code or why)
-            is_for_notice = has_succeeded and not (is_costly or _may_keep_folder(launch, ran_ms))
-            outcome = Outcome(has_succeeded, is_costly, is_for_notice)
+            is_quick_success = has_succeeded and not (is_costly or _may_keep_folder(launch, ran_ms))
+            outcome = Outcome(has_succeeded, is_costly, is_quick_success)
             if files is not None:
                 outcome = outcome._replace(changed=files.changed, collected=files.collected)
             self._keep(outcome)

@@ -42,7 +42,7 @@ class Outcome(NamedTuple):
 
     has_succeeded: bool = False
     may_be_costly: bool = True
-    is_for_notice: bool = False  # the node will only name the files, and then delete them
+    is_quick_success: bool = False  # comparing it with a large image would cost more than its run
     changed: frozenset[str] | None = None  # the container's `changes`
     collected: Collection[str] = ()  # the paths of the artifacts in the container
 
@@ -141,7 +141,7 @@ class Writes:
     def _looks_untouched(self) -> bool:
         if not (self._code or self._keeps_all or not self._is_collected):
             return True  # no search needs the changes
-        if not self._outcome.is_for_notice:
+        if not self._outcome.is_quick_success:
             return False
         glance = self._search(self._code, (".",), frozenset(), REPLACEABLE)
         return self._contents.looks_untouched(glance)
