@@ -17,6 +17,7 @@ from actors.core.python.variables import (
     PROJECT_CHOICES,
     PROJECT_PYTHON,
 )
+from actors.core.text.unmatched import failed_for_results
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow
 from jobd.client.operation import body_of
@@ -40,7 +41,20 @@ def inherited_spec(job_id: str, keys: Mapping[str, Any]) -> Flow[dict[str, Any]]
         build.pop("no_cache", None)  # or the packages could change under the checkpoint
     paths = [each for each in (*_local_paths(keys), keys.get("project")) if each]
     yield from _name_files(spec.get("files", []), paths)
+    if keys.get("artifacts") and failed_for_results((yield Ops.get_job(job_id))):
+        spec["artifacts"] = yield from _without_unmatched(job_id, spec["artifacts"])
     return spec
+
+
+def _without_unmatched(job_id: str, artifacts: Any) -> Flow[dict[str, Any]]:
+    """Drop the paths that have failed a job. Its resume names others, which correct them."""
+    tasks = (yield Ops.list_results(job_id))["items"]
+    unmatched = set.intersection(*(set(task["unmatched"]) for task in tasks)) if tasks else set()
+    written = artifacts if isinstance(artifacts, dict) else {"paths": artifacts}
+    paths = [
+        e for e in written["paths"] if (e if isinstance(e, str) else e["path"]) not in unmatched
+    ]
+    return written | {"paths": paths}
 
 
 def files_to_send(spec: Mapping[str, Any], paths: Sequence[StrPath]) -> Flow[list[Any]]:

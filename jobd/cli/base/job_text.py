@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from actors.core.text.unmatched import UNMATCHED
 from jobd.cli.base.drawing.words import short, when
 
 _CELL_CHARS: Final = 80
@@ -41,11 +40,6 @@ def cause_text(job: dict[str, Any]) -> str:
     """Return the sentence without the job's state, for a screen that shows the state beside it."""
     text = sentence(job)
     return "" if text == job["state"] else text.removeprefix(f"{job['state']}: ")
-
-
-def lacks_result(job: dict[str, Any]) -> bool:
-    """Return whether a job has failed only because one of its artifacts has no match."""
-    return job["reason"] == "artifacts" and str(job["detail"]).startswith(UNMATCHED)
 
 
 def priority_text(job: dict[str, Any]) -> str:

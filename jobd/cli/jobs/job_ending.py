@@ -6,14 +6,14 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from actors.core.text.unmatched import CHECK_THE_PATH, unmatched_note
+from actors.core.text.unmatched import CHECK_THE_PATH, failed_for_results, unmatched_note
 from actors.errors import JobdError
 from actors.model.notice import Notice
 from jobd.cli.base import failure
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import capitalized, joined, took
 from jobd.cli.base.ending import Advice, Ending, jobctl_line, write_ending
-from jobd.cli.base.job_text import cause_text, lacks_result, sentence
+from jobd.cli.base.job_text import cause_text, sentence
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.screen_reads import hinted_id, last_lines
 from jobd.cli.jobs.advice.typed_line import TypedLine
@@ -105,7 +105,7 @@ def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice 
     arrival, has_succeeded = stay.arrival or Arrival(), job["state"] == "succeeded"
     if has_succeeded and arrival.error:
         return  # the error follows, with its own remedy
-    if lacks_result(job):
+    if failed_for_results(job):
         yield from _missing_result_advice(client, job)
     elif not has_succeeded and job.get("spec"):
         from jobd.cli.jobs.advice.remedies import remedies
@@ -146,7 +146,7 @@ def _download_notice(job: dict[str, Any], arrival: Arrival, listed: set[str]) ->
         return Notice("failed_download", arrival.error.message, arrival.error.remedy)
     if not arrival.unmatched or listed & {"unmatched_artifacts", "unwritten_artifacts"}:
         return None
-    if lacks_result(job):  # its own sentence names the paths
+    if failed_for_results(job):  # its own sentence names the paths
         return None
     if not (has_succeeded or arrival.fact):  # the failure explains that nothing has arrived
         return None

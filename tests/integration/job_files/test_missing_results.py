@@ -35,6 +35,18 @@ def test_a_typo_fails_and_loses_no_file(jobctl, tmp_path, flags):
     assert (tmp_path / "output/w").read_text() == "new\n"
 
 
+@pytest.mark.parametrize(("end", "code"), [("true", 0), ("false", 1)], ids=["typo", "crash"])
+def test_a_resume_corrects_only_the_path_that_has_failed_its_job(jobctl, tmp_path, end, code):
+    name = f"resumed-after-{end}"
+    flags = ["--resumable", f"--name={name}", "--get=model.pt", "--get=loss.txt"]
+    jobctl("run", *flags, f"touch loss.txt model.pth; {end}", code=1)
+    (tmp_path / "loss.txt").unlink()
+    jobctl("run", "--resume", name, "--get=model.pth", "true", code=code)
+    assert (tmp_path / "model.pth").exists()
+    spec = json.loads(jobctl("job", "get", name, "-o", "json", code=0).out)["spec"]
+    assert spec["artifacts"]["paths"] == [*["model.pt"] * code, "loss.txt", "model.pth"]
+
+
 def test_it_is_not_retried(node):
     job = ended(node, "touch backup.tar.gz", artifacts=["backup.tgz"], retry={"max_attempts": 3})
     assert (job["state"], job["reason"], job["attempt"]) == ("failed", "artifacts", 1)
