@@ -12,6 +12,7 @@ import pytest
 
 from actors import addresses
 from actors.controllers.pipeline_run import PipelineRun
+from actors.core import hand_over
 from tests.sim.cluster.chain import PIPELINE, ChainRun
 from tests.sim.cluster.run_bugs import BUGS, planted
 from tests.sim.cluster.runs import live
@@ -73,6 +74,7 @@ def _a_run_is_stopped_while_a_job_runs() -> None:
     sim.wait(lambda: sim.run.state == "cancelled", 30)
 
 
+@mock.patch.object(hand_over, "receiver_for", lambda *_: "")  # a hand-over would tell the run
 def _a_job_ends_while_nothing_else_changes() -> None:
     slow = {**PIPELINE["jobs"]["b"], "cmd": "8000:0"}
     ChainRun({**PIPELINE, "jobs": {**PIPELINE["jobs"], "b": slow}}).require_end()

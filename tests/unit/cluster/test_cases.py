@@ -39,7 +39,7 @@ def former(*clusters, **fields):
         "an adopted one": (former("old", is_adopted=True), None, True),
         "a restore by an old release": (
             {keys.session("w"): Session("lost", 1, 0)},
-            Fails(Conflict, "0.4.0"),
+            Fails(Conflict, "no record of it"),
             True,
         ),
         "the restored node's predecessor": (former(), Fails(Conflict, "its place"), False),
