@@ -116,12 +116,6 @@ class Attempts:
         for key, attempt in list(self._held.items()):
             self.terminate(key, reason, attempt.launch.kill_grace_ms)
 
-    def signal(self, key: str, number: int) -> None:
-        """Send a signal to a running attempt."""
-        attempt = self._intact(key)
-        if attempt is not None:
-            attempt.guard(self._runner.signal, attempt, number)
-
     def set_timeout(self, key: str, timeout_ms: int) -> None:
         """Change the timeout of an attempt that hasn't ended."""
         if (attempt := self._held.get(key)) is not None:

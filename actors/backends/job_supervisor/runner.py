@@ -67,9 +67,6 @@ class Runner(Protocol):
         Return whether nothing of it runs any more. The call is repeated until then.
         """
 
-    def signal(self, attempt: Attempt, number: int) -> None:
-        """Send a signal to it."""
-
     def written(self) -> None:
         """Note that the journal has all that attempts have told so far."""
 

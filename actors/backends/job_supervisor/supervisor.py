@@ -148,7 +148,6 @@ class Supervisor:
             registry.Continue: lambda e: self._attempts.resume(e.attempt, e.launch),
             registry.Record: lambda e: self._spool.record(e.attempt, e.exit),
             registry.Terminate: lambda e: self._attempts.terminate(e.attempt, e.reason, e.grace_ms),
-            registry.Deliver: lambda e: self._attempts.signal(e.attempt, e.signal),
             registry.Settle: lambda e: self._attempts.answered(e.answer),
             registry.Forget: self._acknowledged,
             registry.Abandon: self._abandon,

@@ -167,8 +167,6 @@ class Gateway:
             case "kill" if record is not None and record.end is None:
                 is_ctrl_c = message.get("is_ctrl_c", False)
                 record.kill(message["reason"], message["grace_s"], is_ctrl_c=is_ctrl_c)
-            case "signal" if record is not None and record.keeper and record.started_at:
-                record.keeper.post("signal", number=message["number"])
             case "forget":
                 holder.forget(message["key"])
                 self.attempts.forget(message["key"])

@@ -5,7 +5,7 @@ the message. The first message says what a connection is for:
 
 | first message | from | then it sends | and receives |
 |---|---|---|---|
-| `hold` | the holder | `attach` `kill` `signal` `forget` `wants` `retire` | `welcome`, reports |
+| `hold` | the holder | `attach` `kill` `forget` `wants` `retire` | `welcome`, reports |
 | `put` | the holder | the files of attempts, as `piece`s and `done` | `done` |
 | `get` | the holder | | an attempt's files, as `piece`s and `done` |
 | `claim` | a keeper | `started` `wrote` `weighed`, files, `ended` | `launch`, and orders |

@@ -56,7 +56,6 @@ from actors.core.supervisor.supervisor_protocol import (
     Refused,
     RunningContainer,
     SetTimeout,
-    Signal,
     Start,
     Started,
     SupervisorFrame,
@@ -112,13 +111,6 @@ class Terminate(NamedTuple):
     grace_ms: int
 
 
-class Deliver(NamedTuple):
-    """Send a signal to the attempt's process group."""
-
-    attempt: str
-    signal: int
-
-
 class Forget(NamedTuple):
     """Remove the attempt's spool."""
 
@@ -156,7 +148,6 @@ Effect = (
     | Continue
     | Record
     | Terminate
-    | Deliver
     | Forget
     | Send
     | Close
@@ -266,8 +257,6 @@ class AttemptRegistry:
         held = self._held.get(frame.attempt)
         if held is None:
             return []
-        if isinstance(frame, Signal):
-            return [Deliver(frame.attempt, frame.signal)] if held.state == "running" else []
         if isinstance(frame, Answer):
             return [Settle(frame)] if held.calls.pop(frame.call, None) is not None else []
         assert isinstance(frame, Ack)

@@ -193,13 +193,6 @@ class Kill(msgspec.Struct, frozen=True, array_like=True, tag=True):
     grace_ms: int
 
 
-class Signal(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """Send a signal to an attempt's process group."""
-
-    attempt: str
-    signal: int
-
-
 class SetTimeout(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """Replace the timeout of an attempt's launch. It needs the capability `set_timeout`."""
 
@@ -396,7 +389,6 @@ NodeFrame = (
     Hello
     | Start
     | Kill
-    | Signal
     | SetTimeout
     | ListHeld
     | Ack

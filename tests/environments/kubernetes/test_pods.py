@@ -120,13 +120,6 @@ def test_an_evicted_job_saves_while_its_holder_is_away(hold, cluster, tmp_path):
     assert (tmp_path / "checkpoint/step").read_text() == "saved\n"
 
 
-def test_a_signal_reaches_the_job(holder):
-    key = holder.run(SAVES.format("HUP"))
-    holder.await_log(key, "ready")
-    holder.pool.signal(key, 1)
-    assert holder.end_of(key)[:3] == ("exit", "", 7)
-
-
 def test_a_job_over_its_memory_limit_is_oom(holder):
     key = holder.run("exec tail /dev/zero", memory_bytes=32 * 2**20)
     assert holder.end_of(key)[:2] == ("oom", "it needed more than its 32.0 MiB of memory")

@@ -32,9 +32,6 @@ class Echoes:
     def discard(self, attempt):
         return True
 
-    def signal(self, attempt, number):
-        pass
-
     def written(self):
         pass
 

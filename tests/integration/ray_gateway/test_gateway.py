@@ -248,11 +248,16 @@ def test_the_upload_needs_nothing_but_the_oldest_python_of_ray(tmp_path):
         gateway.end()
 
 
+def waiting(directory):
+    """Return a command that waits for the file `go`."""
+    return f"until [ -e {directory}/go ]; do sleep 0.05; done"
+
+
 @pytest.mark.limits("RAY_SILENT_S")
-def test_an_attempt_outlasts_a_silent_gateway(gateway, monkeypatch):
+def test_an_attempt_outlasts_a_silent_gateway(gateway, monkeypatch, tmp_path):
     monkeypatch.setattr(wire, "PING_S", 0.01)
     holder = gateway.hold()
-    key = holder.attach(launch := shell("trap 'exit 5' USR1; echo ran; sleep 600 & wait"))
+    key = holder.attach(launch := shell(f"echo ran; {waiting(tmp_path)}; exit 5"))
     holder.line_of(key)
     gateway.process.send_signal(signal.SIGSTOP)
     try:
@@ -266,12 +271,12 @@ def test_an_attempt_outlasts_a_silent_gateway(gateway, monkeypatch):
     until(lambda: holder.is_connected)
     assert key in holder.keys
     holder.attach(launch, key, position=len(holder.logs[key]))
-    holder.pool.signal(key, signal.SIGUSR1)
+    (tmp_path / "go").touch()
     assert (holder.end_of(key).code, holder.logs[key]) == (5, b"ran\n")
 
 
 def test_a_new_holder_gets_the_whole_attempt_and_fences_the_old_one(gateway, tmp_path):
-    launch = shell(f"trap 'exit 5' USR1; echo ran | tee -a {tmp_path}/runs; sleep 600 & wait")
+    launch = shell(f"echo ran | tee -a {tmp_path}/runs; {waiting(tmp_path)}; exit 5")
     old = gateway.hold()
     key = old.attach(launch)
     old.line_of(key)
@@ -280,7 +285,7 @@ def test_a_new_holder_gets_the_whole_attempt_and_fences_the_old_one(gateway, tmp
     old.pool.kill(key, "too late", 0)
     assert key in new.keys
     new.attach(launch, key)
-    new.pool.signal(key, signal.SIGUSR1)
+    (tmp_path / "go").touch()
     assert (new.end_of(key).reason, new.end_of(key).code) == ("exit", 5)
     assert new.logs[key] == (tmp_path / "runs").read_bytes() == b"ran\n"
 
@@ -318,10 +323,10 @@ def test_ctrl_c_reaches_a_program_that_handles_only_int(holder):
     assert (holder.end_of(key).reason, holder.logs[key]) == ("killed", b"up\nsaved\n")
 
 
-def test_no_process_or_file_outlives_its_attempt(gateway, holder):
-    key = holder.attach(shell(f"{DAEMON} trap 'exit 0' USR1; mkdir -m 0 shut; wait"))
+def test_no_process_or_file_outlives_its_attempt(gateway, holder, tmp_path):
+    key = holder.attach(shell(f"{DAEMON} mkdir -m 0 shut; {waiting(tmp_path)}"))
     daemon = int(holder.line_of(key))
-    holder.pool.signal(key, signal.SIGUSR1)
+    (tmp_path / "go").touch()
     holder.end_of(key)
     assert not is_alive(daemon)
     key = holder.attach(shell(f"{DAEMON} wait"))
@@ -335,12 +340,12 @@ def test_a_new_holder_gets_the_checkpoint_of_an_attempt_that_has_not_saved_yet(g
     (tmp_path / "old").mkdir()
     (tmp_path / "old/model").write_text("step 7\n")
     old = gateway.hold()
-    script = "trap 'kill -9 $PPID' USR1; cat $JOBD_CHECKPOINT/model; sleep 600 & wait"
+    script = f"cat $JOBD_CHECKPOINT/model; {waiting(tmp_path)}; kill -9 $PPID"
     key = old.attach(shell(script, checkpoint=f"{tmp_path}/old"))
     assert old.line_of(key) == b"step 7"
     new, adopted = gateway.hold(), InPool(is_adopted=True, continues=True)
     new.attach(shell(script, checkpoint=f"{tmp_path}/new", pool=adopted), key, may_start=False)
-    new.pool.signal(key, signal.SIGUSR1)
+    (tmp_path / "go").touch()
     assert new.end_of(key).reason == "lost"
     assert (tmp_path / "new/model").read_text() == "step 7\n"
 
@@ -364,8 +369,7 @@ def test_resumable_jobs_share_their_sent_files(holder, tmp_path, monkeypatch, co
     traffic, data = count_traffic(monkeypatch), random.Random(continues).randbytes(1_000_001)
     script = (
         "echo $(sha256sum <data) $(stat -c %Y data) $(cat cost); echo saved >>cost; "
-        f"cp -p code old; echo edit >code; touch -r old code; until [ -e {tmp_path}/go ]; "
-        "do sleep 0.05; done"
+        f"cp -p code old; echo edit >code; touch -r old code; {waiting(tmp_path)}"
     )
     tops = {sent_s: tmp_path / str(sent_s) for sent_s in (1000, 2000, 3000)}
     keys = {
@@ -403,13 +407,13 @@ def count_traffic(monkeypatch):
 
 
 def test_a_new_holder_gets_the_shared_files_with_the_last_save(gateway, tmp_path):
-    script = "trap 'echo saved >>cost; exit' USR1; echo ready; sleep 600 & wait"
+    script = f"echo ready; {waiting(tmp_path)}; echo saved >>cost"
     old = gateway.hold()
     old.line_of(key := old.attach(resumable(tmp_path / "old", script, b"adopted", 1000)))
     new = gateway.hold()
     launch = resumable(tmp_path / "new", script, b"adopted", 2000, is_adopted=True)
     new.attach(launch, key, may_start=False)
-    new.pool.signal(key, signal.SIGUSR1)
+    (tmp_path / "go").touch()
     assert new.end_of(key).artifacts_error == ""
     kept = {path.name: path.read_bytes() for path in (tmp_path / "new/files").iterdir()}
     assert kept == {"data": b"adopted", "code": b"code\n", "cost": b"old\nsaved\n"}
@@ -423,10 +427,10 @@ def test_a_keeper_passes_on_sigterm(holder):
     assert holder.logs[key] == b"saved\n"
 
 
-def test_the_task_ends_the_job_of_a_dead_keeper(holder):
-    key = holder.attach(shell(f"trap 'kill -9 $PPID' USR1; {DAEMON} wait; wait"))
+def test_the_task_ends_the_job_of_a_dead_keeper(holder, tmp_path):
+    key = holder.attach(shell(f"{DAEMON} {waiting(tmp_path)}; kill -9 $PPID; wait"))
     daemon = int(holder.line_of(key))
-    holder.pool.signal(key, signal.SIGUSR1)
+    (tmp_path / "go").touch()
     assert holder.end_of(key)[:2] == ("lost", "its keeper process on the Ray worker died")
     assert holder.end_of(key).obstacle == ""
     assert not is_alive(daemon)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import os
 import pkgutil
-import signal
 import subprocess
 import sys
 from contextlib import asynccontextmanager
@@ -17,7 +16,7 @@ from actors.backends.job_supervisor.process_tree import descendants_of, kill_all
 from actors.backends.machine.proc import mark_of_process
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.launch import SecretValues
-from actors.core.supervisor.supervisor_protocol import Ack, Kill, Signal, Start
+from actors.core.supervisor.supervisor_protocol import Ack, Kill, Start
 from tests.integration.node_process import until
 from tests.integration.supervisor.node import Node, attempt, is_alive, serves
 
@@ -108,9 +107,9 @@ async def _check_faults(node, faults, short, long, check_ended):
     for function, how in faults.items():
         key = attempt(name := name_of(function))
         node.client.send(Start(key, 1, short if how == "exit" else long))
-        if how in ("stop", "signal"):
+        if how == "stop":
             await node.wrote(name)
-            node.client.send(Kill(key, "user", 1) if how == "stop" else Signal(key, signal.SIGCONT))
+            node.client.send(Kill(key, "user", 1))
         end = await node.ended(name)
         assert "internal error (RuntimeError: planted with" in end.detail, function
         assert end.reason in ("spawn", "lost", "killed"), function

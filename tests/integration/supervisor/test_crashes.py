@@ -24,7 +24,7 @@ PROCESSES = COMMON | {
     "commands.runner:Commands._plan": "run",
     "commands.runner:Commands._adopt": "run",
     "commands.process:Process.read": "run",
-    "commands.process:Process.deliver": "signal",
+    "commands.process:Process.deliver": "stop",
     "commands.process:Process.leader_exited": "exit",
     "commands.runner:Commands._take_results": "exit",
 }

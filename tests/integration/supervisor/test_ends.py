@@ -13,7 +13,7 @@ import pytest
 
 from actors.core.spec.shebang import script_argv
 from actors.core.supervisor.launch import Launch
-from actors.core.supervisor.supervisor_protocol import Ack, ExitRecord, Kill, Signal, Start
+from actors.core.supervisor.supervisor_protocol import Ack, ExitRecord, Kill, Start
 from tests.integration.supervisor.node import Node, attempt, is_alive, run, shell, spooled, text_of
 from tests.support.parts import need, open_to_others
 from tests.support.waiting import eventually
@@ -165,19 +165,6 @@ def test_a_kill_gives_grace_then_takes_the_tree(tmp_path: Path) -> None:
         os.kill(stopped, signal.SIGSTOP)
         node.client.send(Kill(attempt("s"), "cancelled", 10_000))
         assert (await node.ended("s")).signal == signal.SIGTERM
-
-    run(scenario, tmp_path)
-
-
-def test_a_signal_reaches_the_group(tmp_path: Path) -> None:
-    async def scenario(node: Node) -> None:
-        await node.start(
-            shell("trap 'echo usr; exit 9' USR1; echo up; while :; do sleep 0.02; done")
-        )
-        await node.wrote("j")
-        node.client.send(Signal(attempt("j"), signal.SIGUSR1))
-        assert (await node.ended()).code == 9
-        assert text_of(tmp_path, stream=1) == b"up\nusr\n"
 
     run(scenario, tmp_path)
 

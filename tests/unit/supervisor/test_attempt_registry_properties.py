@@ -25,7 +25,6 @@ from actors.core.supervisor.supervisor_protocol import (
     NodeFrame,
     Output,
     Refused,
-    Signal,
     Start,
     Started,
     SupervisorFrame,
@@ -85,8 +84,6 @@ class Shell(RuleBasedStateMachine):
             elif isinstance(effect, registry.Terminate):
                 assert effect.attempt in self.running or effect.attempt in self.to_spawn
                 self.doomed.add(effect.attempt)
-            elif isinstance(effect, registry.Deliver):
-                assert effect.attempt in self.running
             elif isinstance(effect, registry.Forget):
                 assert self.spool.pop(effect.attempt) is not None, "forgot what had not ended"
             elif isinstance(effect, registry.Settle):
@@ -173,10 +170,6 @@ class Shell(RuleBasedStateMachine):
     @rule(data=st.data(), attempt=ATTEMPTS)
     def ack(self, data: st.DataObject, attempt: str) -> None:
         self.receive(self.any_peer(data), Ack(attempt))
-
-    @rule(data=st.data(), attempt=ATTEMPTS)
-    def signal(self, data: st.DataObject, attempt: str) -> None:
-        self.receive(self.any_peer(data), Signal(attempt, 10))
 
     @rule(data=st.data())
     def list_held(self, data: st.DataObject) -> None:

@@ -18,7 +18,6 @@ from actors.core.supervisor.supervisor_protocol import (
     ExitRecord,
     Hello,
     ListHeld,
-    Signal,
     Start,
 )
 from actors.errors import InvalidInput
@@ -61,8 +60,6 @@ def waits(registry):
             [lambda registry: registry.adopt("a", 1, None), START],
             "Continue",
         ),
-        "a signal": ([START, spawns, Signal("a", 10)], "Deliver"),
-        "a signal before the spawn": ([START, Signal("a", 10)], ""),
         "an attempt is kept until it has exited": ([START, spawns, Ack("a")], ""),
         "an attempt exits once": ([START, spawns, ends, ends], ""),
         "a call is answered": ([START, spawns, calls, ANSWER], "Settle"),

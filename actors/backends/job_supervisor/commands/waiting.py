@@ -91,8 +91,3 @@ class Delaying(Commands):
             self._discard_group(attempt, waiting.group)
         self._stops.pop(attempt.key, None)
         return super().discard(attempt)
-
-    def signal(self, attempt: Attempt, number: int) -> None:
-        """Send a signal to its process group, if it has one yet."""
-        if attempt.key in self._running:
-            super().signal(attempt, number)

@@ -164,10 +164,6 @@ class Containers:
             self._send(container, signal.SIGKILL)
         return False
 
-    def signal(self, attempt: Attempt, number: int) -> None:
-        """Send a signal to its first process."""
-        self._send(self._running[attempt.key], number)
-
     def _send(self, container: Container, number: int) -> None:
         def send() -> None:
             try:

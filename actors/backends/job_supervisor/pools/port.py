@@ -153,9 +153,6 @@ class Pool(Protocol):
     def kill(self, key: str, reason: str, grace_s: float) -> None:
         """End an attached attempt: its kill signal, the grace period, then SIGKILL."""
 
-    def signal(self, key: str, number: int) -> None:
-        """Send a signal to a running attempt."""
-
     def forget(self, key: str) -> None:
         """Remove all that the pool has of an attempt. It may be unknown, or still running."""
 

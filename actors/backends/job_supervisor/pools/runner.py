@@ -187,13 +187,6 @@ class Pools:
             self._pool.kill(attempt.key, Stop("lost", "", 0).text, 0)
         return True
 
-    def signal(self, attempt: Attempt, number: int) -> None:
-        """Send a signal to an attempt."""
-        if self._pool is not None:
-            self._pool.signal(attempt.key, number)
-        else:
-            attempt.log_note(f"signal {number} was not delivered, because the pool can't be used")
-
     def acknowledged(self, key: str) -> None:
         """Let the pool forget an attempt."""
         self._kept.discard(key)

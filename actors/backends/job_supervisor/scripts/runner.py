@@ -126,10 +126,6 @@ class Scripts:
             del self._running[attempt.key]
         return True
 
-    def signal(self, attempt: Attempt, number: int) -> None:
-        """Do nothing: a script knows no signals."""
-        attempt.log_note("a script gets no signals")
-
     def written(self) -> None:
         """Do nothing: no script waits for the journal."""
 

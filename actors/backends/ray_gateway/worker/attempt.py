@@ -170,8 +170,6 @@ class Attempt:
                 self.evict()
             elif message["op"] == "start_over" and self._home.state is not None:
                 self._home.state.start_over()
-            elif message["op"] == "signal" and self._process is not None:
-                self._process.signal(message["number"])
 
     def _stop(self, grace_s: float, cause: dict[str, str], *, is_ctrl_c: bool = False) -> None:
         if self._process is None or not self._process.has_exited:

@@ -82,11 +82,6 @@ class Process:
         self._reap()
         return self.code is not None
 
-    def signal(self, number: int) -> None:
-        """Send a signal to its process group."""
-        with suppress(OSError):
-            os.killpg(self._leader.pid, number)
-
     def stop(self, grace_s: float, *, is_ctrl_c: bool = False) -> None:
         """Send the job's kill signal to all its processes, and SIGKILL after the grace period."""
         kill_at = time.monotonic() + grace_s

@@ -22,7 +22,6 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import JOB, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.quota import QuotaQueue
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
-from actors.backends.job_supervisor.pools.kubernetes.signals import send_signal
 from actors.backends.job_supervisor.pools.port import Events, Handover, working_for
 from actors.core.supervisor.supervisor_protocol import Configure
 
@@ -50,10 +49,6 @@ class KubernetesPool:
     def kill(self, key: str, reason: str, grace_s: float) -> None:
         """End an attempt."""
         self._ask(key, lambda holder: holder.kill(key, reason, grace_s))
-
-    def signal(self, key: str, number: int) -> None:
-        """Send a signal to a job's first process."""
-        self._ask(key, lambda holder: holder.signal(key, number))
 
     def forget(self, key: str) -> None:
         """Delete an attempt's Pod."""
@@ -203,19 +198,6 @@ class _Holder:
         """End an attempt."""
         if key in self._attempts:
             self._attempts[key][0].kill(reason, grace_s)
-
-    def signal(self, key: str, number: int) -> None:
-        """Send a signal, and say in the log if that fails."""
-
-        async def send() -> None:
-            try:
-                if (pod := await self._cluster.pods.find(key)) is not None:
-                    await self._cluster.holding.confirm()
-                    await send_signal(self._cluster.sidecars, pod, number)
-            except (PoolError, RejectedError) as error:
-                self._cluster.events.noted(key, f"signal {number} was not delivered: {error}")
-
-        self._spawn(send())
 
     def forget(self, key: str) -> None:
         """Delete an attempt's Pod. If that fails, the next listing brings the request again."""

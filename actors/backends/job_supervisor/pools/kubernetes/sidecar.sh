@@ -149,11 +149,6 @@ plan() { # SCRIPT: it is empty if the job has no plan
     printf %s "$1" >$TOP/plan.part && mv $TOP/plan.part $TOP/plan
 }
 
-send() { # SIGNAL
-    job=$(first_process) || return 0
-    kill "-$1" "$job"
-}
-
 # -- the log
 
 # The log is kept in parts. A part's name is its position plus ZERO, so that the names sort.

@@ -1,4 +1,4 @@
-"""Stop or signal the job of a Pod. All requests raise PoolError and RejectedError.
+"""Stop the job of a Pod. All requests raise PoolError and RejectedError.
 
 A job with a checkpoint gets its signal as on a node. If the holder doesn't respond within five
 seconds of an eviction or a timeout, only the first process and the programs that its shells have
@@ -63,8 +63,3 @@ async def send_plan(
     if script is not None:
         await sidecars.run(pod, ("plan", script))
     return script is not None
-
-
-async def send_signal(sidecars: Sidecars, pod: Pod, number: int) -> None:
-    """Send a signal to the job's first process."""
-    await sidecars.run(pod, ("send", number))

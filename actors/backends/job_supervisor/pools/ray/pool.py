@@ -60,10 +60,6 @@ class RayPool:
         }
         self._ask(key, lambda link: link.channel.post("kill", key=key, **how))
 
-    def signal(self, key: str, number: int) -> None:
-        """Send a signal to an attempt's process group."""
-        self._ask(key, lambda link: link.channel.post("signal", key=key, number=number))
-
     def forget(self, key: str) -> None:
         """Remove an attempt from the gateway."""
         self._keys.discard(key)
