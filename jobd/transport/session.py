@@ -161,7 +161,6 @@ class Session:
             _INCARNATION,
             role="client",
             token=self._token,
-            features=("streams",),
             key=secrets.token_bytes(16),
         )
         return self._part(Kind.HELLO, body=encode_hello(hello))

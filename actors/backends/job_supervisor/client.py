@@ -161,7 +161,7 @@ class SupervisorClient(asyncio.Protocol):
                     connection = connect(self._data, self._seat)
                     pid, _ = peer_of(connection)
                     welcome = await self._greet(connection)
-                    self._can = welcome.can
+                    self._can = frozenset(welcome.capabilities)
                     self.is_current = bool(starts.count) or not self._is_outdated(welcome, pid)
                     if self.is_current or not pid or await self.held():
                         record_home(self._data)

@@ -10,8 +10,7 @@ Invariants
 4. If the data directory is removed and no node is connected, nobody can collect the results.
    Running jobs get `ABANDONED_S` to finish. Then they are terminated and this process exits.
    A new node at that path ends the wait, even after a move, because it may run the same jobs.
-   So does a node that was rolled back to a release which can't see this supervisor's seat,
-   and a node that starts on a copy of the directory (`moved_data.py`).
+   So does a node that starts on a copy of the directory (`moved_data.py`).
 """
 
 from __future__ import annotations

@@ -193,7 +193,6 @@ class AttemptRegistry:
             boot_id,
             cgroup,
             pid,
-            masks_secrets=True,
             capabilities=CAPABILITIES,
             engine=engine,
             schema=SUPERVISOR_SCHEMA,

@@ -291,7 +291,7 @@ class Welcome(msgspec.Struct, frozen=True, array_like=True, tag=True):
     boot_id: str
     cgroup: CgroupMode
     pid: int
-    masks_secrets: bool = False  # how releases without `capabilities` say `secrets`
+    masks_secrets: bool = False  # unused, but keeps the positions of the later fields
     capabilities: tuple[str, ...] = ()
     engine: str = ""
     schema: int = 0
@@ -299,12 +299,7 @@ class Welcome(msgspec.Struct, frozen=True, array_like=True, tag=True):
     @property
     def may_start_attempts(self) -> bool:
         """Whether it can run every launch. Otherwise it only finishes those that it holds."""
-        return self.schema >= FLOOR if self.schema else self.can.issuperset(CAPABILITIES)
-
-    @property
-    def can(self) -> frozenset[str]:
-        """The supervisor's capabilities."""
-        return frozenset((*self.capabilities, *(("secrets",) if self.masks_secrets else ())))
+        return self.schema >= FLOOR if self.schema else set(CAPABILITIES) <= set(self.capabilities)
 
 
 class Listing(msgspec.Struct, frozen=True, array_like=True, tag=True):

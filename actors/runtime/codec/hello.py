@@ -13,7 +13,6 @@ from actors.runtime.codec.envelope import VERSION, BadFrame
 
 MIN_VERSION: Final = 1  # the oldest that this process speaks
 BULK: Final = "bulk"  # the lane of frames with blobs; "" is the main one
-FEATURES: Final = ("blobs", "relay", "streams")
 _DERIVED_NAME: Final = re.compile(r"p-[0-9a-f]{32}")
 
 
@@ -32,7 +31,7 @@ class Hello(msgspec.Struct, array_like=True, frozen=True):
     role: str = "child"
     cluster: str = ""
     token: str = ""
-    features: tuple[str, ...] = ()
+    features: tuple[str, ...] = ()  # unused, but keeps the positions of the later fields
     key: bytes = b""
     lane: str = ""
     proof: bytes = b""

@@ -35,7 +35,6 @@ from actors.runtime.codec.envelope import BadFrame, Envelope, Kind, decode_error
 from actors.runtime.codec.header import Header
 from actors.runtime.codec.hello import (
     BULK,
-    FEATURES,
     Hello,
     HelloFirst,
     agreed_version,
@@ -102,9 +101,7 @@ class Admission:
         self._keys = outbound.sockets.keys
         self._admit = admit
         self._looking: set[asyncio.Task[None]] = set()  # for tokens that may be known in a moment
-        self._hello = Hello(
-            outbound.node, outbound.incarnation, role="node", cluster=cluster, features=FEATURES
-        )
+        self._hello = Hello(outbound.node, outbound.incarnation, role="node", cluster=cluster)
 
     def tick(self) -> None:
         """Close the connections that have sent nothing."""
@@ -260,7 +257,6 @@ class Introduction:
             outbound.incarnation,
             role="child" if token is None else "client",
             cluster=cluster,
-            features=FEATURES,
             key=key or drawn,
         )
         self._token = token if callable(token) else lambda: token or ""

@@ -27,7 +27,7 @@ from typing import Final, NamedTuple
 from actors import limits
 from actors.errors import ActorUnavailable, ConfigError, Conflict, Forbidden, JobdError
 from actors.runtime.codec.envelope import Envelope, Kind, decode_error
-from actors.runtime.codec.hello import FEATURES, Hello, HelloFirst, agreed_version, decode_hello
+from actors.runtime.codec.hello import Hello, HelloFirst, agreed_version, decode_hello
 from actors.runtime.engine.letter import Letter
 from actors.runtime.link.dial import Dial, Dials, Target
 from actors.runtime.link.losses import Losses, OnDown
@@ -215,7 +215,6 @@ class Mesh:
             self._outbound.incarnation,
             role="node",
             cluster=self.cluster,
-            features=FEATURES,
             key=self._key,
             lane=name,
             proof=self._proof(),

@@ -79,7 +79,7 @@ def test_it_goes_on_and_takes_new_attempts(
     async def scenario() -> None:
         node = await Node(data, incarnation=2).connect()
         assert node.welcome.pid == released.pid
-        assert node.welcome.can == {"secrets"}
+        assert not node.welcome.may_start_attempts
         assert [held.state for held in (await node.held()).values()] == ["running"]
         with pytest.raises(Conflict, match="of an earlier release"):
             await connect_shell(data, Exec(attempt("j"), ("true",)))

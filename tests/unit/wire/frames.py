@@ -11,7 +11,7 @@ from actors.errors import ActorUnavailable
 from actors.runtime import Inspect, Invoke, Terminated
 from actors.runtime.codec.envelope import VERSION, Envelope, Kind, encode_error, frame_of
 from actors.runtime.codec.header import DIRECT, Header, encode_header
-from actors.runtime.codec.hello import FEATURES, Hello, encode_hello
+from actors.runtime.codec.hello import Hello, encode_hello
 from actors.runtime.codec.vocabulary import Vocabulary
 
 GOLDEN = Path(__file__).with_name("frames.txt")
@@ -19,6 +19,7 @@ SOURCE = Header(VERSION, "", "client-a", "token-1", ("read", "run"), 3)
 PASSED = Header(VERSION, "client-b", "client-c", "token-1", ("run",), 3, "n2", "n1")
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 BLOB = bytes(range(256)) * 300
+FEATURES = ("blobs", "relay", "streams")
 HELLO = Hello("client-a", 3, 1, 1, "client", "c1", "jobd_id_secret", FEATURES, bytes(16), "")
 CALL = Invoke("add", (1, "two", b"3", [4.5, None]), {"key": {"in": True}}, 9)
 LARGE = Invoke("put", (BLOB,), {"also": BLOB})
