@@ -266,20 +266,14 @@ class Gateway:
         return await self.backups.stage(without_files=without_files)
 
     async def ask_node(
-        self,
-        node: str,
-        operation: str,
-        params: dict[str, str],
-        query: tuple[tuple[str, str], ...],
-        takes_s: float = 0.0,
+        self, node: str, operation: str, params: dict[str, str], query: tuple[tuple[str, str], ...]
     ) -> bytes:
         """Perform a read-only operation at another node, and return the body of its response.
 
-        `takes_s` is how long the operation itself may take. Raises the other node's error, or
-        NodeUnreachable.
+        Raises the other node's error, or NodeUnreachable.
         """
         if self._state.get(keys.session(node)) is None:
             raise NotFound(
                 f"there is no node {node!r}", remedy="`jobctl node list` lists the nodes"
             )
-        return (await self._others.perform(node, operation, params, query, takes_s=takes_s)).body
+        return (await self._others.perform(node, operation, params, query)).body

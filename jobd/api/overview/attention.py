@@ -111,7 +111,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
 async def mark_job_seen(call: Call[ChangeQuery, None]) -> Reply:
     """Keep the failure of a job that you have started by hand out of `GET /attention`.
 
-    `jobctl` does this when it shows the failure. It has no effect while a node is older than 0.6.0.
+    `jobctl` does this when it shows the failure.
     """
     return Reply(revision=await call.gateway.jobs.mark_seen(keys.job(call.path("id"))))
 

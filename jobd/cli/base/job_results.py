@@ -7,7 +7,6 @@ from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, Failure
-from jobd.cli.base.job_text import sentence
 from jobd.cli.base.output import warn
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.screen_reads import hinted_id, if_available
@@ -74,7 +73,7 @@ def warn_of_failure(client: Client, job: Job, jobs: list[Job], usage: str) -> No
 
 def _without_artifacts(client: Client, job: Job, good: Job | None, usage: str) -> Failure:
     job_id = hinted_id(client, job["id"])
-    cause = f"job {shown_id(job['id'])} has left no artifacts ({sentence(job)})"
+    cause = f"job {shown_id(job['id'])} has left no artifacts ({job['sentence']})"
     remedy = f"`jobctl get {job_id}` shows how it ended."
     if not _is_finished(job):
         cause = f"job {shown_id(job['id'])} hasn't finished, so it has no artifacts yet"

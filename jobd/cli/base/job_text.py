@@ -20,14 +20,9 @@ def shown_state(job: dict[str, Any]) -> str:
     return "waiting" if job.get("pool_wait") else str(job["state"])
 
 
-def sentence(job: dict[str, Any]) -> str:
-    """Return how a job stands, given the job or its explanation."""
-    return str(job["sentence"])
-
-
 def short_sentence(job: dict[str, Any]) -> str:
     """Return as much of the sentence as suits a table."""
-    text = sentence(job)
+    text = str(job["sentence"])
     return text if len(text) <= _CELL_CHARS else f"{text[: _CELL_CHARS - 1]}…"
 
 
@@ -38,7 +33,7 @@ def beyond_state(job: dict[str, Any]) -> str:
 
 def cause_text(job: dict[str, Any]) -> str:
     """Return the sentence without the job's state, for a screen that shows the state beside it."""
-    text = sentence(job)
+    text = str(job["sentence"])
     return "" if text == job["state"] else text.removeprefix(f"{job['state']}: ")
 
 

@@ -16,7 +16,7 @@ import click
 
 from actors.errors import Forbidden, JobdError
 from jobd.cli.base.client import Client
-from jobd.cli.base.job_text import display_name, sentence
+from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import because, note, warned_codes
 from jobd.cli.base.status_line import StatusLine
 from jobd.client.endpoints import Ops
@@ -88,7 +88,7 @@ def telling_why(
 
 def why_lines(why: dict[str, Any]) -> list[str]:
     """Return how a job stands, what it waits for until when, and what each node lacks for it."""
-    first = sentence(why)
+    first = str(why["sentence"])
     subject = ", ".join(filter(None, (why.get("display_name"), f"job/{why['job']}")))
     lines = [f"{first} ({subject})"]
     lines += [f"  {line}" for line in map(because, why["reasons"]) if line != first]
@@ -128,7 +128,7 @@ def _preparation(client: Client, job: dict[str, Any]) -> str:
 
 
 def _standing(job: dict[str, Any], why: dict[str, Any]) -> str:
-    subject, text = f"job {display_name(job)} is", sentence(job)
+    subject, text = f"job {display_name(job)} is", str(job["sentence"])
     if job["task_states"]:
         counts = ", ".join(f"{count} {state}" for state, count in job["task_states"].items())
         return f"{subject} {job['state']}: {counts} of {job['tasks']} tasks"

@@ -13,7 +13,7 @@ from jobd.cli.base import failure
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import capitalized, joined, took
 from jobd.cli.base.ending import Advice, Ending, jobctl_line, write_ending
-from jobd.cli.base.job_text import cause_text, sentence
+from jobd.cli.base.job_text import cause_text
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.screen_reads import hinted_id, last_lines
 from jobd.cli.jobs.advice.typed_line import TypedLine
@@ -159,7 +159,7 @@ def _log_line(job: dict[str, Any], *, is_evident: bool) -> str:
     # As with a local command, a script gets only the job's own stderr and its exit code.
     if job["state"] == "succeeded" or (is_evident and job["reason"] == "exit"):
         return ""
-    return f"job {job['id']} {sentence(job)}"
+    return f"job {job['id']} {job['sentence']}"
 
 
 def _headline(client: Client, job: dict[str, Any], stay: Stay) -> str:

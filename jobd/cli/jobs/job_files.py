@@ -16,7 +16,6 @@ from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.ending import Advice, shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.job_lookup import DOWNLOAD, NEWEST, look_up
-from jobd.cli.base.job_text import sentence
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import note, output_option, print_items
 from jobd.cli.base.remarks import say_outcome
@@ -294,7 +293,7 @@ def _check_artifacts(client: Client, job_id: str, task: int | None) -> None:
         job = client.call(Ops.get_job(job_id))
         mention_folder(client, job_id)
         if job["state"] != "succeeded":
-            raise NotFound(f"job {job_id} has left no artifacts ({sentence(job)})")
+            raise NotFound(f"job {job_id} has left no artifacts ({job['sentence']})")
         note(f"jobctl: job {shown_id(job_id)} has left no artifacts")
 
 
