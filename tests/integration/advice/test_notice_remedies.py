@@ -49,6 +49,8 @@ FOLLOWED_ELSEWHERE = {
     "test_descendants_get_the_contents_that_the_function_lists_or_it_gets_a_warning",
     "moved_tag": "integration/containers/test_image_tags.py::"
     "test_a_digest_keeps_the_code_of_a_queued_job",
+    "node_too_old": "environments/upgrade/test_skipping.py::"
+    "test_the_printed_steps_lead_to_this_release",
     "not_kept_for_resume": "integration/containers/test_builds.py::"
     "test_a_job_that_starts_in_the_root_keeps_its_saves_as_advised",
     "other_secret_key": "integration/python/test_deployed.py::"

@@ -13,8 +13,9 @@ from actors.core.dag.reuses import Reuses
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry
 from actors.core.pipeline_spec import pipeline_from_mapping
-from actors.core.retention.artifacts import expiry_of
+from actors.core.retention.artifacts import result_of
 from actors.core.store.txn import Txn
+from actors.core.worth import Worth, worth_of
 from actors.errors import InvalidSpec, NotFound
 from actors.model import keys
 from actors.model.codec import SCHEMA, decode, encode
@@ -174,10 +175,16 @@ def test_an_artifact_comes_from_whichever_step_has_left_it(monkeypatch) -> None:
 def test_its_artifacts_stay_while_the_enclosing_run_may_need_them() -> None:
     world = with_artifacts({})
     key = keys.artifacts(inside(world).step("a").job, 0)
-    assert expiry_of(world.state, key, Reuses()) is None
+
+    def worth_next_year() -> Worth:
+        now_ms = world.now + 365 * 24 * 3600 * 1000
+        record = world.state.get(key).record
+        return worth_of(result_of(world.state, key, record, Reuses(), now_ms), now_ms)
+
+    assert worth_next_year() == Worth.NEEDED
     world.end_job("use")
     world.go_on()
-    assert expiry_of(world.state, key, Reuses()) is not None
+    assert worth_next_year() == Worth.AGED
 
 
 def test_a_rerun_repeats_a_sub_run_whose_artifacts_are_gone() -> None:

@@ -56,7 +56,7 @@ NEEDS = {
     "a run": "ps --run, job list --run, job ls --run, why run, runs get, runs graph, runs logs, "
     "runs events, runs wait {} --timeout 0.01, runs rerun, runs retry, runs cancel, runs approve, "
     "runs delete",
-    "a definition": "start, pause, resume, delete",
+    "a definition": "start, pause, resume, delete, new-defaults",
 }
 LINES = {line: need for need, lines in NEEDS.items() for line in lines.split(", ")}
 REPL = 'jobs["work"]'
