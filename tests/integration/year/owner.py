@@ -52,6 +52,8 @@ class Owner:
         self.jobctl("login", invite_of(cloud.node), code=0)
         pc.install(self.jobctl("invite", "--node", code=0).text.strip())
         self.jobctl("secret", "put", "password", stdin=b"opensesame", code=0)
+        # By default, artifacts stay while there is room, and would hide a leak for years.
+        self.jobctl("cluster", "retention", "--artifacts=8d", code=0)
         self.edit_pipeline(0)
 
     def edit_pipeline(self, day):

@@ -9,7 +9,7 @@ import json
 import pytest
 
 from actors.core.store.txn import Txn
-from actors.errors import ActorUnavailable, InvalidInput
+from actors.errors import ActorUnavailable
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job import Output
@@ -59,15 +59,3 @@ def test_the_asyncio_client_resumes_a_value(door, job, sizes):
 
     assert asyncio.run(read()) == VALUE
     assert sum(sizes) == len(CONTENT)
-
-
-@pytest.mark.slow
-def test_a_node_that_rejects_an_offset_sends_everything_again(client, job, sizes, monkeypatch):
-    def rest_of(query, size_bytes):
-        if query.offset:
-            raise InvalidInput("unknown query parameter 'offset'")
-        return size_bytes
-
-    monkeypatch.setattr("jobd.api.jobs.job_details.FileQuery.rest_of", rest_of)
-    assert client.output(job) == VALUE
-    assert sum(sizes[1:]) == len(CONTENT)

@@ -113,7 +113,9 @@ def check(desk, line, answer):
 def check_definition(desk, line, answer):
     """The pipelines here have no schedule or trigger, so they can't be paused."""
     assert not answer.asked
-    can_change = line in ("start", "delete") if desk.definition == "pipeline" else desk.definition
+    can_change = (
+        line not in ("pause", "resume") if desk.definition == "pipeline" else desk.definition
+    )
     assert bool(answer.changes) == bool(can_change)
 
 
