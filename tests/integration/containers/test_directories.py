@@ -71,7 +71,7 @@ def test_written_files_are_found_in_cwd_and_in_the_directory_of_the_image(node, 
         **keys,
     )
     assert artifacts(node, succeeded(node, job_id)) == {"model/w": b"new\n", "copy.csv": b"image\n"}
-    assert node.job(job_id)["notices"][0]["text"] == "no artifact matches run.sh"
+    assert node.job(job_id)["notices"][-1]["text"] == "no artifact matches run.sh"
 
 
 @reads_images
