@@ -85,7 +85,7 @@ class QuickJS:
         api.JS_SetInterruptHandler(self._runtime, _INTERRUPT, None)
         api.JS_SetHostPromiseRejectionTracker(self._runtime, _TRACK_REJECTION, None)
         self._context = api.JS_NewContext(self._runtime)
-        _living[self._runtime] = _living[self._context] = self
+        _living[self._context] = self
         api.JS_SetMemoryLimit(self._runtime, memory_bytes)
         self._outbox = self._keep(api.JS_NewArray(self._context))
 
@@ -95,7 +95,7 @@ class QuickJS:
             self._free(value)
         api.JS_FreeContext(self._context)
         api.JS_FreeRuntime(self._runtime)
-        del _living[self._runtime], _living[self._context]
+        del _living[self._context]
 
     # -- running code
 
@@ -286,7 +286,7 @@ class QuickJS:
         if isinstance(given, Mapping):
             shelf = self._keep(api.JS_NewObject(self._context))
             self._shelf = shelf, given
-            self._define(shelf, b"key", self._string(str(self._runtime)))
+            self._define(shelf, b"key", self._string(str(self._context)))
             self._define(shelf, b"look_up", self._value(_look_up))
             copy: Value = api.JS_DupValue(self._context, shelf)
             return copy
@@ -385,8 +385,8 @@ def _callback(calculation: Calculation) -> object:
     return Calculate(calculation)
 
 
-def _look_up(runtime: float, _: float) -> float:
-    return _living[int(runtime)].look_up()
+def _look_up(context: float, _: float) -> float:
+    return _living[int(context)].look_up()
 
 
 def _no_module(_base: str, specifier: str) -> Module:
@@ -396,12 +396,12 @@ def _no_module(_base: str, specifier: str) -> Module:
 _UNDEFINED: Final = Value(0, UNDEFINED)
 
 # The engine's callbacks are created once, because a sandboxed worker can't create new ones.
-_living: Final[dict[int, QuickJS]] = {}  # by the addresses of their runtime and context
+_living: Final[dict[int, QuickJS]] = {}  # by the address of their context
 _NAME_MODULE: Final = NameModule(
     lambda context, base, specifier, _: _living[context].name_module(base, specifier)
 )
 _LOAD_MODULE: Final = LoadModule(lambda context, name, _: _living[context].load_module(name))
-_INTERRUPT: Final = Interrupt(lambda runtime, _: _living[runtime].is_interrupted())
+_INTERRUPT: Final = Interrupt(lambda context, _: _living[context].is_interrupted())
 _TRACK_REJECTION: Final = TrackRejection(
     lambda context, promise, reason, is_handled, _: _living[context].track_rejection(
         promise, reason, is_handled
