@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import NamedTuple
+
+import msgspec
 
 from actors import addresses
 from actors.core.cluster.adoption import former_of
@@ -40,7 +41,7 @@ from actors.runtime.messages.address import node_of
 from actors.store.replica_messages import SubmitTxn
 
 
-class _Request(NamedTuple):
+class _Request(msgspec.Struct, frozen=True):
     node: str
     page: Carryover | Differences
     reply: ReplyTo
@@ -81,7 +82,7 @@ class CarryoverDoor(LoopActor):
         return [Fail(message.tag.reply, message.error)]
 
     def _step(self, request: _Request) -> Effect:
-        node, page, reply = request
+        node, page, reply = request.node, request.page, request.reply
         former = former_of(self._view, node)
         if former is None or not former.is_adopted:
             return Fail(reply, Forbidden(f"node {node} is not being adopted"))

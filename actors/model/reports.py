@@ -236,4 +236,8 @@ class GpusReport(_Report, frozen=True, kw_only=True, tag="gpus"):
 ActorReport: TypeAlias = (
     SchedulerReport | SlotReport | RunReport | PartitionReport | ReplicaReport | GpusReport
 )
-REPORT_TYPES: Final = (Report, ReportAttempt, *get_args(ActorReport))
+REPORT_TYPES: Final[tuple[type[msgspec.Struct], ...]] = (
+    Report,
+    ReportAttempt,
+    *get_args(ActorReport),
+)

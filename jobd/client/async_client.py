@@ -167,7 +167,8 @@ class AsyncClient(Api[Awaited]):
     async def run(self, asked: Operation[T] | Flow[T]) -> T:
         """Perform one operation or several."""
         if isinstance(asked, Operation):
-            return await self.call(asked)
+            result: T = await self.call(asked)
+            return result
         try:
             step = next(asked)
             while True:

@@ -92,12 +92,11 @@ def _page_of(name: str, folders: list[str], *, whole: bool, scripts: bool) -> Fl
     plain = filters["name"]
     script_names = [f"{plain}.{suffix.lower()}" for suffix in SCRIPT_SUFFIXES] if scripts else []
     listed = Ops.list_jobs(name=[plain, *script_names], label=filters["label"])
-    page: dict[str, Any]
     if not whole:
-        page = yield listed.with_query(limit=1)
-        if all(job["name"] == plain and sent_from(job) in ("", *folders) for job in page["items"]):
-            return page
-    page = yield listed.with_query(limit=limits.LIST_ITEMS)
+        first: dict[str, Any] = yield listed.with_query(limit=1)
+        if all(job["name"] == plain and sent_from(job) in ("", *folders) for job in first["items"]):
+            return first
+    page: dict[str, Any] = yield listed.with_query(limit=limits.LIST_ITEMS)
     return page
 
 

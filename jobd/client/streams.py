@@ -54,14 +54,15 @@ def get_topic(topic: str) -> Operation[TopicDetail]:
 
 def topic_for_producer(topic: str) -> Flow[TopicSettings]:
     """Return a topic's settings. Create the topic if a trigger waits for it. Raises NotFound."""
-    found: TopicSettings
     try:
-        found = yield get_topic(topic)
+        found: TopicSettings = yield get_topic(topic)
     except NotFound as missing:
+        creation = Ops.put_topic(topic, body=b"{}", if_awaited=True).into(TopicSettings)
         try:
-            found = yield Ops.put_topic(topic, body=b"{}", if_awaited=True).into(TopicSettings)
+            created: TopicSettings = yield creation
         except Forbidden:
             raise missing from None
+        return created
     return found
 
 

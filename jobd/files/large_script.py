@@ -21,7 +21,7 @@ def large_modules(job: dict[str, Any]) -> dict[str, str]:
     is_script = job.get("type") in ("js", "javascript") and isinstance(imported, dict)
     if not is_script or not isinstance(module, str) or not MODULE_RE.fullmatch(module):
         return {}
-    sources = imported | {module: job.get("code")}
+    sources: dict[str, Any] = imported | {module: job.get("code")}
     if not all(isinstance(text, str) for text in (*sources, *sources.values())):
         return {}  # the node says what is wrong
     others = {key: str(job[key]) for key in job.keys() - {"code", "modules", "input"}}

@@ -112,7 +112,7 @@ class App:
         if loading.is_active:
             return
         own = {"name": name, "labels": {APP: self.name}}
-        whole = self._keys.merged(spec, own) | {"trigger": trigger}
+        whole: dict[str, Any] = self._keys.merged(spec, own) | {"trigger": trigger}
         known = self._schedules.get(whole["name"], whole)
         is_same_module = known.get("module") == spec.get("module")
         is_edit = is_same_module and known.get("code") != spec.get("code")

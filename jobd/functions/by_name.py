@@ -215,7 +215,7 @@ class DeployedFunction(Generic[R]):
         self, positional: int, arguments: Arguments, key: str | None = None
     ) -> Flow[Accepted]:
         named = list(arguments.items())
-        body = self._options | {"args": [each for _, each in named[:positional]]}
+        body: dict[str, Any] = self._options | {"args": [each for _, each in named[:positional]]}
         body["kwargs"] = dict(named[positional:])
         if self._detached is False and (owner := own_job_label(of_attempt=False)):
             body["labels"] = body.get("labels", {}) | owner

@@ -6,7 +6,6 @@ to those that apply to it.
 
 from __future__ import annotations
 
-import inspect
 import re
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
@@ -177,9 +176,6 @@ def _schemas(table: list[tuple[str, Route]]) -> tuple[list[tuple[str, Any]], dic
     schemas, structs = msgspec.json.schema_components(
         types, ref_template="#/components/schemas/{name}"
     )
-    for struct in structs.values():
-        if "description" in struct:  # before Python 3.13, docstrings keep their indentation
-            struct["description"] = inspect.cleandoc(struct["description"])
     for name in structs.keys() & {"JobView", "JobDetail"}:
         # A later version may add job types, so generated clients must accept other names too.
         known = {"anyOf": [{"enum": sorted(JOB_TYPES)}, {"type": "string"}]}

@@ -180,7 +180,7 @@ class _Headers(dict[str, str]):
         return str(name).lower() in map(str.lower, self)
 
     def get(self, name: str, default: Any = None) -> Any:
-        return self[name] if name in self else default  # noqa: SIM401
+        return self[name] if name in self else default
 
 
 def credential_of(token: str) -> dict[str, str]:

@@ -47,10 +47,6 @@ _KEPT: Final = 256
 _KEPT_CHARACTERS: Final = 2048
 
 
-class NoPatternsError(Exception):
-    """What matches in linear time is not installed, and nothing slower takes its place."""
-
-
 class BadPatternError(Exception):
     """RE2 doesn't take it: it is none, or it looks ahead, or back at what it has matched."""
 
@@ -265,13 +261,8 @@ def _with(module: ModuleType, names: Mapping[str, Any]) -> dict[str, Any]:
 
 @lru_cache(256)
 def _pattern(text: str, most_bytes: int = _STORED_PATTERN_BYTES) -> Any:
-    """Return an expression. Raises BadPatternError, NoPatternsError."""
-    try:
-        import re2
-    except ImportError:
-        raise NoPatternsError(
-            "the schema's patterns need google-re2; run `pip install google-re2` on this node"
-        ) from None
+    """Return an expression. Raises BadPatternError."""
+    import re2
 
     options = re2.Options()
     options.log_errors = False  # on stderr

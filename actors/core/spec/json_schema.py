@@ -17,7 +17,6 @@ from typing import Any, Final
 
 from actors.core.spec.bounded_validator import (
     BadPatternError,
-    NoPatternsError,
     schema_validator,
     value_validator,
 )
@@ -79,8 +78,6 @@ def _collect(check: Callable[[], Iterator[Any]], most: int = _LISTED) -> Found:
             return [(tuple(error.absolute_path), _told(error)) for error in islice(check(), most)]
     except TooManyStepsError as error:
         return [((), str(error))]
-    except NoPatternsError as error:
-        return [((), f"the schema can't be used: {error}")]
     except Exception as error:  # rule 3
         return [((), f"the schema can't be used: {type(error).__name__}: {error}"[:300])]
 

@@ -95,7 +95,8 @@ def _files(spec: JobSpec) -> list[dict[str, Any]]:
 def _artifacts(artifacts: Artifacts) -> dict[str, Any]:
     paths: list[str | dict[str, Any]] = []
     for path in artifacts.paths:
-        paths += [normal_form(each) for each in artifacts.uploads if each.path == path] or [path]
+        uploads = [normal_form(each) for each in artifacts.uploads if each.path == path]
+        paths.extend(uploads if uploads else [path])
     return normal_form(replace(artifacts, uploads=())) | {"paths": paths}
 
 
@@ -104,7 +105,8 @@ def _resources(spec: JobSpec) -> dict[str, Any]:
     if "cpu_milli" in fields:
         fields["cpu"] = fields.pop("cpu_milli") / 1000
     if spec.gpu is not None:
-        gpu = fields["gpu"] = {"count": spec.gpu.count} | normal_form(spec.gpu)
+        gpu: dict[str, Any] = {"count": spec.gpu.count} | normal_form(spec.gpu)
+        fields["gpu"] = gpu
         gpu["mode"] = spec.gpu.mode
         if spec.gpu.mode == ("shared" if "memory_bytes" in gpu else "exclusive"):
             del gpu["mode"]  # so that it follows a change of `memory`

@@ -20,20 +20,19 @@ _FORMULA: Final = re.compile(rf'(?:^|(?<=[;\t\n]))(?=(?:[^\S\t\n]|")*[{_SIGNS}])
 
 def exact_csv(rows: Iterable[list[str]]) -> str:
     """Return CSV that reads back as the same cells, with a line feed after each row."""
-    # The csv module of Python 3.11 quotes only the line breaks that are part of its terminator.
-    return "".join(_row(row).removesuffix("\r\n") + "\n" for row in rows)
+    return _text(rows, "\n")
 
 
 def spreadsheet_csv(rows: Iterable[list[str]]) -> str:
     """Return CSV with an apostrophe wherever a formula could begin, and no control characters."""
-    return _BYTE_ORDER_MARK + "".join(_row([_inert(cell) for cell in row]) for row in rows)
+    return _BYTE_ORDER_MARK + _text(([_inert(cell) for cell in row] for row in rows), "\r\n")
 
 
 def _inert(cell: str) -> str:
     return cell if _NUMBER.fullmatch(cell) else _FORMULA.sub("'", shown(cell))
 
 
-def _row(cells: list[str]) -> str:
+def _text(rows: Iterable[list[str]], line_end: str) -> str:
     text = io.StringIO()
-    csv.writer(text).writerow(cells)
+    csv.writer(text, lineterminator=line_end).writerows(rows)
     return text.getvalue()

@@ -28,7 +28,8 @@ def readable(form: str, item: dict[str, Any]) -> dict[str, Any]:
     """Return a definition whose health is in words, if the form is a table."""
     if form != "table" or not (health := item.get("health")):
         return item
-    newest = health if health["problem"] else next(iter(health.get("failed_work", ())), {})
+    failed_work: list[dict[str, Any]] = health.get("failed_work") or [{}]
+    newest = health if health["problem"] else failed_work[0]
     problem = ": ".join(filter(None, (newest.get("work"), newest.get("problem"))))
     item = item | {key: health[key] for key in ("usual_node", *DAY_FIELDS) if health.get(key)}
     return item | {

@@ -160,7 +160,7 @@ def simulate(
 @click.option(
     "--image",
     metavar="IMAGE",
-    default="docker.io/library/python:3.12-slim",
+    default="docker.io/library/python:3.15-slim",
     show_default=True,
     help="The container's image, which needs python3 and glibc.",
 )

@@ -123,7 +123,7 @@ class Expressions:
             return None
         pieces, position = [], 0
         for each, filled in zip(found, data, strict=True):
-            pieces += [literal(text[position : each.start()]), filled]
+            pieces += [literal(text[position : each.start()]), str(filled)]
             position = each.end()
         return "".join([*pieces, literal(text[position:])])
 

@@ -80,7 +80,7 @@ def read_text(text: bytes) -> str:
 class _Loader(yaml.SafeLoader):
     """Reads plain scalars as they are written: `12:30`, `yes`, `1.10` and `010` are text."""
 
-    yaml_implicit_resolvers: dict[str, Any] = {}
+    yaml_implicit_resolvers = {}
 
 
 for _tag, _form, _first in (

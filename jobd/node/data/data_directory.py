@@ -320,11 +320,11 @@ def _identity(path: Path, new_id: str) -> dict[str, Any]:
                 f"{path} contains a write-ahead log but no `node.json`",
                 remedy="that file holds the node's identity; restore it from a backup",
             )
-        identity: dict[str, Any] = {"id": new_id, "cluster": new_id, "incarnation": 0}
-        write_atomically(file, json.dumps(identity).encode(), sync=True)
-        return identity
+        new = {"id": new_id, "cluster": new_id, "incarnation": 0}
+        write_atomically(file, json.dumps(new).encode(), sync=True)
+        return new
     try:
-        identity = json.loads(file.read_text())
+        identity: dict[str, Any] = json.loads(file.read_text())
         if not isinstance(identity["id"], str) or not isinstance(identity["incarnation"], int):
             raise TypeError("id or incarnation has the wrong type")
         _starts(identity)

@@ -6,6 +6,8 @@ import asyncio
 from collections.abc import Callable
 from typing import Final
 
+from msgspec import Struct
+
 from actors import addresses
 from actors.cluster.formation import FORMATION_TYPES
 from actors.cluster.peer_door import PEER_TYPES
@@ -50,7 +52,7 @@ from jobd.node.wiring.link_trouble import NOT_OF_IT, LinkTrouble, warn_of_foreig
 from jobd.node.wiring.port_keys import SameUserCheck
 
 # What nodes say to each other, and nobody else to a node.
-NODE_TYPES: Final = (
+NODE_TYPES: Final[tuple[type[Struct], ...]] = (
     Forward,
     Heartbeat,
     Judged,

@@ -34,7 +34,9 @@ def test_a_folder_that_a_job_has_left_mounted_keeps_its_contents(tmp_path, keys)
     script = f"mkdir mounted && mount --bind {dataset} mounted && touch out scrap"
     try:
         with running(tmp_path / "data") as node:
-            succeeded(node, node.submit(shell=script, **keys))
+            succeeded(node, job_id := node.submit(shell=script, **keys))
+            until(lambda: list(node.data.glob("work/*/left-*")))  # the node keeps the folder
+            node.call("DELETE", f"/jobs/{job_id}")
             until(lambda: all(".trash" in place for place in mounts_below(node.data)))
             (place,) = mounts_below(node.data)
             until(lambda: list(Path(place).parent.iterdir()) == [Path(place)])

@@ -17,6 +17,7 @@ from actors.core.job.kept_files.artifacts import Collected, with_artifacts
 from actors.core.job.work import load_job
 from actors.core.retention import sole_copies
 from actors.core.store.txn import Txn
+from actors.core.text.unmatched import failed_for_results
 from actors.errors import InvalidSpec
 from actors.model import keys
 from actors.model.cache import Cache
@@ -26,7 +27,6 @@ from actors.model.job import Output
 from actors.model.job_files import ArtifactRecord, Artifacts, FileSource, Upload
 from actors.model.level import Level
 from actors.model.spec import JobSpec
-from jobd.cli.base import job_text
 from tests.support.tables import table
 from tests.unit.files.nodes import on_loop
 from tests.unit.files.working_directories import UPLOADS, attempt, bench
@@ -97,9 +97,9 @@ def test_the_failure_names_the_closest_files_and_the_remedy():
         detail=f"no artifact matches backup.tgz; the job wrote {similar[0]}, so correct the path, "
         "or make it optional with `ignore: [unmatched_artifacts]`",
     )
-    assert job_text.lacks_result({"reason": "artifacts", "detail": ending.detail})
-    assert not job_text.lacks_result({"reason": "exit", "detail": ending.detail})
-    assert not job_text.lacks_result({"reason": "artifacts", "detail": "the disk is full"})
+    assert failed_for_results({"reason": "artifacts", "detail": ending.detail})
+    assert not failed_for_results({"reason": "exit", "detail": ending.detail})
+    assert not failed_for_results({"reason": "artifacts", "detail": "the disk is full"})
 
 
 @on_loop

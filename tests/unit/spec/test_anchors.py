@@ -20,7 +20,6 @@ def parsed(text):
         "*a",
         "{<<: *a, p: 0}",
         "{p: 0, <<: *a}",
-        "{<<: [*a, *b]}",
         "{<<: [*b, *a]}",
         "{'<<': *a}",
         "[&k k, {*k : 1}]",
@@ -30,6 +29,12 @@ def parsed(text):
 def test_merges_agree_with_pyyaml(value):
     text = f"x-a: &a {{p: 1, q: {{r: 1}}}}\nx-b: &b {{<<: *a, q: {{s: 2}}}}\ninput: {value}"
     assert parsed(text).input == yaml.safe_load(text)["input"]
+
+
+def test_an_earlier_merge_wins_over_a_later_one_that_includes_it():
+    """YAML's merge key says so, and PyYAML agreed up to 6.0.3."""
+    text = "x-a: &a {q: 1}\nx-b: &b {<<: *a, p: 2, q: 2}\ninput: {<<: [*a, *b]}"
+    assert parsed(text).input == {"p": 2, "q": 1}
 
 
 def test_a_value_gets_its_type_where_it_is_used():

@@ -5,12 +5,10 @@ from __future__ import annotations
 import os
 import termios
 from contextlib import ExitStack, suppress
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from actors.backends.job_supervisor.commands.spawn import Plan, SpawnError, spawn_with
 from actors.core.supervisor.supervisor_protocol import Exec, Terminal
-
-_IUTF8: Final = 0x4000  # erasing removes a whole character; `termios` has the name from 3.13 on
 
 
 class ShellChild(NamedTuple):
@@ -59,7 +57,7 @@ def _with_terminal(plan: Plan, wanted: Terminal, ours: ExitStack, theirs: ExitSt
     ours.callback(os.close, writer)
     resize(master, wanted.rows, wanted.columns)
     modes = termios.tcgetattr(slave)
-    modes[0] |= _IUTF8
+    modes[0] |= termios.IUTF8  # erasing removes a whole character
     termios.tcsetattr(slave, termios.TCSANOW, modes)
     if plan.user is not None:
         os.fchown(slave, plan.user.pw_uid, -1)
