@@ -61,7 +61,8 @@ def headers_of(node: ClusterNode, path: str) -> Any:
         with urllib.request.urlopen(request, timeout=15) as answer:
             return answer.headers
     except urllib.error.HTTPError as error:
-        return error.headers
+        with error:
+            return error.headers
 
 
 def run_at(cluster: Cluster, node: str, **spec: Any) -> str:
@@ -224,8 +225,9 @@ def test_a_node_that_is_cut_off_says_so_and_refuses_what_it_cannot_promise(
     assert node.job(job_id)["state"] == "succeeded"
     with pytest.raises(Refused, match="node_unreachable"):
         node.logs(job_id)
-    with pytest.raises(urllib.error.HTTPError, match="503"):
+    with pytest.raises(urllib.error.HTTPError, match="503") as refusal:
         urllib.request.urlopen(f"{node.url}/readyz", timeout=5)
+    refusal.value.close()
 
     cluster.heal()
     until(lambda: headers_of(node, "/api/v1/jobs")["X-JobD-Stale"] is None)
