@@ -41,6 +41,9 @@ jobs:
           persist-credentials: false
           fetch-depth: 0 # the tests install earlier releases from the history
       - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: sudo iptables --policy FORWARD ACCEPT # Docker's policy can drop bridged traffic
       # The tests of isolation drop root, and Ubuntu keeps user namespaces from ordinary users.
       - run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0

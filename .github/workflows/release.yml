@@ -36,6 +36,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: scripts/release
       - name: Check that the tag names the version
         run: ls "dist/jobd-${GITHUB_REF_NAME#v}.zip"

@@ -18,7 +18,7 @@ _FILES = [Path(__file__).with_name(name) for name in ("package.json", "package-l
 @cache
 def installed():
     """Return a project whose `node_modules` has the packages. It is kept for later test runs."""
-    need("npm", has_system_node(), "Node.js 20.9 or later, with npm")
+    need("npm", has_system_node(), "Node.js 26 or later, with npm")
     digest = hashlib.sha256(b"".join(file.read_bytes() for file in _FILES)).hexdigest()
     project = Path(sys.prefix, "npm", digest[:16])
     project.mkdir(parents=True, exist_ok=True)

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def web(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    need("browser", has_system_node(), "Node.js 20.9 or later, with npm")
+    need("browser", has_system_node(), "Node.js 26 or later, with npm")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     web = tmp_path / "web"
     (web / "src").mkdir(parents=True)
