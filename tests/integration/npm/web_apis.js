@@ -115,7 +115,7 @@ export async function run({ input }) {
   const made = await Promise.all(CASES.map(make));
   const used = (artifacts) => Promise.all(artifacts.map((each, i) => use(CASES[i], each)));
   const probes = {};
-  const nameOf = (error) => error.name.replace("Exception", "Error"); // Node.js 20 misnames one
+  const nameOf = (error) => error.name;
   for (const [i, probe] of PROBES.entries()) probes[i] = await (async () => probe())().catch(nameOf);
   return { made, own: await used(made), other: input && (await used(input)), probes };
 }
