@@ -52,11 +52,17 @@ SERIOUS_FINDINGS = """async (exclude) => {
   const found = [];
   const lesser = axe._audit.rules.filter(({impact}) => ["minor", "moderate"].includes(impact));
   const rules = Object.fromEntries(lesser.map(({id}) => [id, {enabled: false}]));
+  // axe reads the two halves of a `Cut` as two words, although they are drawn without a gap.
+  const isWholeInLabel = (id, {element}) =>
+    id === "label-content-name-mismatch" && element.ariaLabel === element.textContent;
   for (const [theme, chosen] of [["light", {rules}], ["dark", {runOnly: ["color-contrast"]}]]) {
     document.documentElement.dataset.theme = theme;
-    const options = {resultTypes: ["violations"], selectors: false, ...chosen};
+    const options = {resultTypes: ["violations"], selectors: false, elementRef: true, ...chosen};
     const {violations} = await axe.run({exclude}, options);
-    for (const {id, nodes} of violations) found.push([theme, id, nodes[0].html]);
+    for (const {id, nodes} of violations) {
+      const node = nodes.find((each) => !isWholeInLabel(id, each));
+      if (node) found.push([theme, id, node.html]);
+    }
   }
   return found;
 }"""
@@ -195,14 +201,15 @@ def test_every_screen_opens_by_link_and_by_reload(tab: Tab) -> None:
         check_loaded(tab)
 
 
-def test_the_check_finds_a_nameless_button_and_faint_text(tab: Tab) -> None:
+def test_the_check_finds_misnamed_buttons_and_faint_text(tab: Tab) -> None:
     need("browser", AXE.exists(), "axe-core, which `scripts/ui check` installs")
     tab.page.set_content(
-        '<html lang=en><title>t</title><button></button><p style="color:#eee">faint'
+        '<html lang=en><title>t</title><button></button><button aria-label=Stop>Start</button>'
+        '<p style="color:#eee">faint'
     )
     tab.page.evaluate(AXE.read_text())
     found = [rule for _, rule, _ in tab.page.evaluate(SERIOUS_FINDINGS, [])]
-    assert found == ["button-name", "color-contrast", "color-contrast"]
+    assert found == ["button-name", "color-contrast", "label-content-name-mismatch", "color-contrast"]
 
 
 def test_the_first_load_is_small(node: NodeProcess, new_tab: Callable[..., Tab]) -> None:
