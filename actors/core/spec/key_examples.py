@@ -25,6 +25,7 @@ EXAMPLES: Final[dict[str, tuple[Any, ...]]] = {
     "build": ({"context": "app"},),
     "cache": ("7d",),
     "catchup": ({"max_runs": 3},),
+    "changes": ([{"path": "/data", "to": "data"}],),
     "checkpoint": ({"copy_every": "10m"},),
     "command": (["python", "train.py"],),
     "concurrency": ({"key": "backup", "max": 1},),
