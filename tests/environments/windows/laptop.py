@@ -12,7 +12,8 @@ class Laptop:
     def __init__(self, folder, profile):
         self.folder, self.profile = folder, profile
         self._python = Path(os.environ["JOBD_WINDOWS_PYTHON"])
-        self.variables = {name: os.environ[name] for name in ("PATH", "WINEPREFIX", "WINEDEBUG")}
+        names = ("PATH", "WINEPREFIX", "WINEDEBUG", "WINEDLLOVERRIDES")
+        self.variables = {name: os.environ[name] for name in names}
 
     def run(self, program, *arguments, stdin="", status=0):
         """Return the standard output, or the standard error if a failure is expected."""
