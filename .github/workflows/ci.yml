@@ -15,9 +15,15 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - run: scripts/check
 
   test:
@@ -36,14 +42,17 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           fetch-depth: 0 # the tests install earlier releases from the history
-      - uses: mamba-org/setup-micromamba@v2
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
+      - uses: mamba-org/setup-micromamba@v3
       - run: sudo iptables --policy FORWARD ACCEPT # Docker's policy can drop bridged traffic
       # The tests of isolation drop root, and Ubuntu keeps user namespaces from ordinary users.
       - run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0

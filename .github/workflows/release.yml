@@ -16,11 +16,17 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           fetch-depth: 0 # a test takes over an earlier release from the history
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
+      - uses: mamba-org/setup-micromamba@v3
       - name: Prepare the runner for the test machines
         run: |
           sudo apt-get update -qq
@@ -33,16 +39,19 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: scripts/release
       - name: Check that the tag names the version
         run: ls "dist/jobd-${GITHUB_REF_NAME#v}.zip"
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: jobd-${{ github.ref_name }}
           path: dist/
