@@ -19,6 +19,7 @@ OLD = [*COMMITS][[*COMMITS].index(PREVIOUS) - 1]
 SETTINGS = {
     "JOBD_CFG_NODE__REMOTE_UPGRADES": "1",
     "JOBD_CFG_CLUSTER__FAILURE_TIMEOUT_MS": "60000",  # a restart on a busy machine is no loss
+    "PIP_CONFIG_FILE": "/dev/null",  # an extra index can keep an old installer from the right wheel
     "PYTHONSAFEPATH": "1",  # or the working directory's JobD comes first
     "UV_PYTHON_DOWNLOADS": "never",
 }
@@ -77,13 +78,17 @@ class OldCluster:
         shown = self.jobctl("node", "config", name, "-o", "json", code=0)
         return json.loads(shown.out)["last_change"]
 
+    def await_worker(self):
+        """Run a job on the worker. An old one has to catch up after each restart of the voter."""
+        succeeded(self.cloud, self.cloud.submit(cmd="true", placement={"node": "pc"}))
+
     def check_work(self):
         """The long job has run once, with its whole log, and the worker takes new jobs."""
         cloud = self.cloud
         self._go.touch()
         assert cloud.job(succeeded(cloud, self._job))["attempt"] == 1
         assert "".join(each["text"] for each in cloud.logs(self._job)) == "before\nafter\n"
-        succeeded(cloud, cloud.submit(cmd="true", placement={"node": "pc"}))
+        self.await_worker()
 
 
 @contextmanager
