@@ -19,6 +19,7 @@ COPY ${RELEASE} /source/
 RUN cd /source \
  && if [ -d jobd ]; then python3 -m jobd.release.build /built && cd /built; fi \
  && mv ./* /jobd.zip && rm -rf ~/.cache ~/.npm
+# If the base lacks JobD's version of Python, the installer downloads it to /usr/local/jobd too.
 # The node's user can't write to the environment, so its modules are compiled here.
 RUN python3 -I /jobd.zip --environment /usr/local/jobd/environment \
         $(for extra in ${EXTRAS}; do echo "--extra=$extra"; done) \

@@ -1,7 +1,7 @@
 """Create the checkout's .venv, for `scripts/setup`.
 
-Like the installer, this runs with Python 3.8, follows the settings of pip and uv, and downloads a
-newer Python if the machine needs it.
+Like the installer, this runs with Python 3.8, follows the settings of pip and uv, and downloads
+JobD's version of Python if the machine lacks it.
 """
 
 from __future__ import annotations

@@ -57,13 +57,12 @@ def test_the_setup_needs_no_sha256sum(tmp_path: Path) -> None:
     for tool in ("basename", "bash", "cat", "dirname", "shasum"):
         (tmp_path / tool).symlink_to(shutil.which(tool) or tool)
     shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
-    for name in ("actors", "pyproject.toml"):
+    for name in (".python-version", "actors", "pyproject.toml"):
         (tmp_path / name).symlink_to(ROOT / name)
     (tmp_path / ".venv/bin").mkdir(parents=True)
     (tmp_path / ".venv/bin/python").touch(0o755)
-    sources = (
-        "pyproject.toml actors/*/*/libraries/package-lock.json scripts/locks/requirements.lock"
-    )
+    sources = ".python-version pyproject.toml actors/*/*/libraries/package-lock.json"
+    sources += " scripts/locks/requirements.lock"
     stamp = f"(sha256sum {sources}; pwd) >.venv/.installed-requirements.lock"
     subprocess.run(["sh", "-c", stamp], cwd=tmp_path, check=True)
     subprocess.run([tmp_path / "scripts" / "setup"], env={"PATH": str(tmp_path)}, check=True)

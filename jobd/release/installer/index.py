@@ -51,7 +51,7 @@ class Sources(NamedTuple):
             "UV_INDEX_STRATEGY": "unsafe-first-match",  # safe, because every file has a hash
             "UV_FIND_LINKS": ",".join(self.links),
             "UV_INSECURE_HOST": " ".join(self.trusted),
-            "SSL_CERT_FILE": self.certificates or _system_certificates(),
+            "SSL_CERT_FILE": self.certificates or system_certificates(),
             "HTTP_PROXY": self.proxy,
             "HTTPS_PROXY": self.proxy,
         }
@@ -64,7 +64,7 @@ class Sources(NamedTuple):
         return {**kept, **{name: value for name, value in given.items() if value}}
 
 
-def _system_certificates() -> str:
+def system_certificates() -> str:
     """Return the file of trusted authorities. A downloaded Python doesn't know Debian's."""
     debian = Path("/etc/ssl/certs/ca-certificates.crt")
     return ssl.get_default_verify_paths().cafile or (str(debian) if debian.exists() else "")

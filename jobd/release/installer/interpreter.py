@@ -6,7 +6,6 @@ import os
 import shutil
 import stat
 import sys
-from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -14,9 +13,8 @@ from typing import Final
 from .failure import InstallError
 from .programs import run
 
-# The locked dependencies have wheels for these versions.
-SUPPORTED: Final = ("3.11", "3.12", "3.13", "3.14")
-SUPPLIED: Final = "3.13"  # the version that uv downloads if the machine has none of them
+# The version of .python-version, and the only one for which every locked package has wheels.
+PYTHON: Final = "3.14"
 _SYSTEM_PATH: Final = "/usr/local/bin:/usr/bin"
 _PROBE_S: Final = 60
 _PROBE: Final = (
@@ -24,7 +22,8 @@ _PROBE: Final = (
     "assert sys.implementation.name == 'cpython';"
     "assert not sysconfig.get_config_var('Py_GIL_DISABLED');"
     "assert sysconfig.get_platform() not in ('win-arm64', 'win32');"  # they lack some wheels
-    "print('%d.%d' % sys.version_info[:2])"
+    f"assert '%d.%d' % sys.version_info[:2] == '{PYTHON}';"
+    "print(sys._base_executable)"
 )
 _TRUST_PROBE: Final = (
     "import glob, ssl, sys; file, folder = ssl.get_default_verify_paths()[:2];"
@@ -34,45 +33,32 @@ _TRUST_PROBE: Final = (
 
 def find_python(*, is_shared: bool) -> Path | None:
     """Return a suitable Python of this machine. A shared one serves both root and the service."""
-    for python in _candidates():
-        if is_shared and why_not_shared(python):
+    own = getattr(sys, "_base_executable", sys.executable)
+    names = (f"python{PYTHON}", "python3")
+    others = [shutil.which(name, path=path) for path in (_SYSTEM_PATH, None) for name in names]
+    for found in dict.fromkeys(filter(None, [own, *others])):
+        if is_shared and why_not_shared(Path(found).absolute()):
             continue
         with suppress(InstallError):
-            version = python_version(python)
-            if version in SUPPORTED:
-                return _with_version(python, version)
+            python = _interpreter_behind(found)
+            if not (is_shared and why_not_shared(python)):
+                return python
     return None
-
-
-def python_version(python: Path) -> str:
-    """Return a version such as `3.13`. Raises InstallError if JobD can't use this build."""
-    probe, remedy = [str(python), "-I", "-c", _PROBE], "Install another Python."
-    return run(probe, failure=f"can't use {python}", remedy=remedy, timeout_s=_PROBE_S).strip()
 
 
 def check_certificates(python: Path) -> None:
     """Raise InstallError if a service that uses this Python couldn't verify any HTTPS server."""
     probe = [str(python), "-I", "-c", _TRUST_PROBE]
-    run(probe, failure=f"can't use {python}", remedy="", environment={}, timeout_s=_PROBE_S)
+    remedy = f"Link /etc/ssl/cert.pem to the system's CA certificates, or install Python {PYTHON}."
+    run(probe, failure=f"can't use {python}", remedy=remedy, environment={}, timeout_s=_PROBE_S)
 
 
-def _with_version(python: Path, version: str) -> Path:
-    """Prefer a name like `python3.13`. The packages won't fit once `python3` is a later version."""
-    named = python.with_name(f"python{version}")
+def _interpreter_behind(command: str) -> Path:
+    """Look through a virtual environment or a shim. Raises InstallError unless JobD can use it."""
+    probe = [command, "-I", "-X", "utf8", "-c", _PROBE]
+    python = Path(run(probe, failure=f"can't use {command}", remedy="", timeout_s=_PROBE_S).strip())
+    named = python.with_name(f"python{PYTHON}")  # `python3` may become a later version
     return named if named.exists() and named.samefile(python) else python
-
-
-def _candidates() -> Iterator[Path]:
-    """Yield this Python, and then others. None of them is in a virtual environment."""
-    own = getattr(sys, "_base_executable", sys.executable)
-    names = ["python3", *(f"python{version}" for version in reversed(SUPPORTED))]
-    others = [shutil.which(name, path=path) for path in (_SYSTEM_PATH, None) for name in names]
-    for found in dict.fromkeys(filter(None, [own, *others])):
-        python = Path(found)
-        if (python.parent.parent / "pyvenv.cfg").exists():
-            python = python.resolve()
-        if not (python.parent.parent / "pyvenv.cfg").exists():
-            yield python.absolute()
 
 
 def why_not_shared(path: Path) -> str:

@@ -14,15 +14,15 @@ from typing import Final
 from .archive import DAMAGE_REMEDY
 from .failure import InstallError
 from .index import Sources
-from .interpreter import SUPPLIED, SUPPORTED, check_certificates, find_python, python_version
+from .interpreter import PYTHON, check_certificates, find_python
 from .programs import program, run, say
 from .uv_wheel import HASH_REMEDY, NETWORK_REMEDY, locked_entry, without_login
 
 _LOCK: Final = ".lock"  # every user may write to it, and could block uv with it
 # With its defaults, uv tries for minutes to reach a server that a firewall hides.
 _ONE_TRY: Final = {"UV_HTTP_RETRIES": "0", "UV_HTTP_TIMEOUT": "15"}
-_WRONG_FILE: Final = re.compile(
-    r"(Hash mismatch for `|Because )([\w.-]+)(?:\{.*?\})?==([\w.!+]+)(?:`|\s+has\s+no\s)"
+_WRONG_FILE: Final = re.compile(  # uv may break the line at any space
+    r"(Hash mismatch for `|Because\s+)([\w.-]+)(?:\{[^}]*\})?==([\w.!+]+)(?:`|\s+has\s+no\s)"
 )
 _REMEDIES: Final = {
     r"Failed to \w+\W+jobd[-_]cluster": DAMAGE_REMEDY,
@@ -56,9 +56,9 @@ class Uv:
         """Create an empty environment. If it needs its own Python, download that to `pythons`."""
         python = find_python(is_shared=is_shared)
         if python is None:
-            python = self._supply_python(pythons, SUPPLIED, compiles=is_shared)
+            python = self._supply_python(pythons, for_node=is_service or may_move)
         elif is_service:
-            python = self._private_python(python, pythons, compiles=is_shared)
+            python = self._private_python(python, pythons)
         options = ["--relocatable"] if may_move else []
         self._run(
             ["venv", "--no-project", "--allow-existing", *options, "--python", python, folder],
@@ -119,12 +119,11 @@ class Uv:
                 error.remedy = next(fitting, NETWORK_REMEDY)
             raise
 
-    def _private_python(self, system: Path, pythons: Path, *, compiles: bool) -> Path:
+    def _private_python(self, system: Path, pythons: Path) -> Path:
         """Return a Python that no upgrade of the system removes, if uv can download it."""
         self._environment.update(_ONE_TRY)
         try:
-            private = self._supply_python(pythons, python_version(system), compiles=compiles)
-            check_certificates(private)
+            return self._supply_python(pythons, for_node=True)
         except InstallError as error:
             say(
                 f"Warning: the service uses {system}, because a private Python isn't available "
@@ -135,27 +134,33 @@ class Uv:
         finally:
             for name in _ONE_TRY:
                 del self._environment[name]
-        return private
 
-    def _supply_python(self, pythons: Path, version: str, *, compiles: bool) -> Path:
-        say(f"Downloading Python {version}...")
+    def _supply_python(self, pythons: Path, *, for_node: bool) -> Path:
+        say(f"Downloading Python {PYTHON}...")
         self._environment["UV_PYTHON_INSTALL_DIR"] = str(pythons)
-        failure = f"JobD needs Python {SUPPORTED[0]} to {SUPPORTED[-1]}, and uv can't download it"
-        remedy = "Install such a Python for all users, or set UV_PYTHON_INSTALL_MIRROR."
+        failure = f"JobD needs Python {PYTHON}, and uv can't download it"
+        version, kind = PYTHON, "all users"
         if sys.platform == "win32":  # Windows on ARM emulates x86-64
-            version = f"cpython-{version}-windows-x86_64-none"
-            remedy = "Install such a Python for x86-64, or set UV_PYTHON_INSTALL_MIRROR."
+            version, kind = f"cpython-{PYTHON}-windows-x86_64-none", "x86-64"
+        remedy = (
+            f"Install Python {PYTHON} for {kind}, let this machine reach GitHub, or set "
+            "python-install-mirror in its uv.toml."
+        )
         install = ["python", "install", "--no-bin", "--no-registry", "--upgrade", version]
         find = ["python", "find", "--system", "--no-project", "--managed-python", version]
-        try:
-            self._run([*install, "--compile-bytecode"] if compiles else install, failure, remedy)
-        except InstallError:
-            with suppress(InstallError):  # an earlier download will do
-                return Path(self._run(find, failure, remedy).strip())
-            raise
+        try:  # the node's user may be unable to write bytecode there
+            self._run([*install, "--compile-bytecode"] if for_node else install, failure, remedy)
+        except InstallError as error:
+            try:
+                self._run(find, failure, remedy)  # an earlier download will do
+            except InstallError:
+                raise error from None
         finally:
             (pythons / _LOCK).unlink(missing_ok=True)
-        return Path(self._run(find, failure, remedy).strip())
+        python = Path(self._run(find, failure, remedy).strip())
+        if for_node:
+            check_certificates(python)
+        return python
 
     def _run(
         self,

@@ -19,7 +19,7 @@ from typing import Final
 from urllib.parse import unquote, urldefrag, urljoin, urlsplit
 
 from .failure import InstallError
-from .index import Sources
+from .index import Sources, system_certificates
 
 _DOWNLOAD_BYTES: Final = 128 * 1024 * 1024
 _TIMEOUT_S: Final = 60
@@ -134,6 +134,8 @@ def _get(url: str, page: str, sources: Sources) -> tuple[str, bytes]:
         encoded = base64.b64encode(login.encode()).decode()
         request.add_unredirected_header("Authorization", f"Basic {encoded}")
     context = ssl.create_default_context(cafile=sources.certificates or None)
+    if not sources.certificates and (bundle := system_certificates()):
+        context.load_verify_locations(bundle)
     if sys.platform == "darwin" and _MACOS_CERTIFICATES.exists():  # python.org's builds have none
         context.load_verify_locations(_MACOS_CERTIFICATES)
     if {host, parts.hostname} & {each.rpartition("://")[2] for each in sources.trusted}:

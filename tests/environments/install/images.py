@@ -9,18 +9,22 @@ import tarfile
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from tests.environments.install.mirror import offer_python
 from tests.support.machines.machine import blank_root
 from tests.support.machines.registries import registries
 from tests.support.parts import need
 
 
 def import_base(engine, folder):
-    """Import a Debian that trusts this machine's authorities, in case a mirror needs them."""
+    """Import a Debian with a mirror of Python, which trusts this machine's authorities."""
+    offer_python(folder / "mirror")
     bundle = "./etc/ssl/certs/ca-certificates.crt"
     authorities = Path(ssl.get_default_verify_paths().cafile or blank_root() / bundle)
     with tarfile.open(folder / "base.tar", "w") as base:
         base.add(blank_root(), ".", filter=lambda entry: None if entry.name == bundle else entry)
         base.add(authorities.resolve(), bundle)
+        for name in ("etc/uv", "opt/mirror"):
+            base.add(folder / "mirror" / name, name)
     engine.docker("import", str(folder / "base.tar"), "debian:test")
     (folder / "base.tar").unlink()
 

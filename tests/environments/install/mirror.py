@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import fcntl
 import hashlib
 import json
 import platform
@@ -14,7 +15,7 @@ from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from jobd.release.build import CHECKOUT, LOCKS
-from jobd.release.installer.interpreter import SUPPLIED
+from jobd.release.installer.interpreter import PYTHON
 from jobd.system.user_folders import cache_folder
 from tests.support.parts import need
 
@@ -30,7 +31,7 @@ def conda_python(version, *options):
 def conda_package(name, version, *options, build=""):
     """Return the cached folder of a package from conda-forge."""
     need("conda", bool(shutil.which("micromamba")), f"micromamba installs {name}")
-    folder = _CACHE / "-".join((name, version, *options[1:]))
+    folder = _CACHE / "-".join((name, version, *options[1:])).replace("/", "")
     if not (folder / "complete").exists():
         shutil.rmtree(folder, ignore_errors=True)
         package = "=".join(filter(None, (name, version, build)))
@@ -58,19 +59,33 @@ def wheels(python):
 
 def python_download():
     """Return conda-forge's Python, packed like the Pythons that uv downloads."""
-    folder = conda_python(SUPPLIED)
-    path = folder.with_name(f"{folder.name}.tar.gz")
-    if not path.exists():
-        with tarfile.open(path.with_suffix(".new"), "w:gz", compresslevel=1) as tar:
-            for name in ("bin", "lib"):
-                tar.add(folder / name, f"python/{name}")
-        path.with_suffix(".new").rename(path)
+    path = _CACHE / f"download-{PYTHON}.tar.gz"
+    _CACHE.mkdir(parents=True, exist_ok=True)
+    with path.with_suffix(".lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not path.exists():
+            # With this prefix it looks for certificates in /etc/ssl, as uv's Pythons do.
+            folder = conda_python(PYTHON, "--no-pyc", "--relocate-prefix=/etc")
+            with tarfile.open(path.with_suffix(".new"), "w:gz", compresslevel=1) as tar:
+                for name in ("bin", "include", "lib"):
+                    tar.add(folder / name, f"python/{name}")
+            path.with_suffix(".new").rename(path)
     return path
+
+
+def offer_python(root):
+    """Let uv on the machine with this root folder download JobD's Python from a file, only."""
+    for folder in ("etc/uv", "opt/mirror"):
+        (root / folder).mkdir(parents=True)
+    download = shutil.copy(python_download(), root / "opt/mirror/python.tar.gz")
+    pythons = python_list(download, "file:///opt/mirror/python.tar.gz")
+    (root / "opt/mirror/pythons.json").write_text(json.dumps(pythons))
+    (root / "etc/uv/uv.toml").write_text('python-downloads-json-url = "/opt/mirror/pythons.json"\n')
 
 
 def python_list(download, url):
     """Return a list of downloadable Pythons for uv, which has only this download."""
-    major, minor = map(int, SUPPLIED.split("."))
+    major, minor = map(int, PYTHON.split("."))
     entry = {
         "name": "cpython",
         "arch": {"family": platform.machine(), "variant": None},
@@ -84,7 +99,7 @@ def python_list(download, url):
         "url": url,
         "sha256": hashlib.sha256(download.read_bytes()).hexdigest(),
     }
-    return {f"cpython-{SUPPLIED}.0-linux": entry}
+    return {f"cpython-{PYTHON}.0-linux": entry}
 
 
 class Mirror(ThreadingHTTPServer):

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from jobd.release.installed import release_in
-from jobd.release.installer.interpreter import SUPPLIED
+from jobd.release.installer.interpreter import PYTHON
 from jobd.service.layout import user_layout
 from tests.environments.install.archives import archive, environment
 from tests.environments.install.mirror import conda_python, python_download, serving, wheels
@@ -226,17 +226,18 @@ def test_a_login_keeps_the_release_of_the_user_s_node(node, laptop, tmp_path):
     assert laptop.environments() == ["0.1"]
 
 
-@pytest.mark.parametrize("version", ["3.8", "3.10"])
-def test_the_line_gets_a_newer_python(node, tmp_path, version):
+@pytest.mark.parametrize("version", ["3.8", "3.13", "3.15"])
+def test_the_line_gets_the_python_that_jobd_needs(node, tmp_path, version):
     need("root", os.geteuid() == 0, "only root can hide the system's Python")
-    old = conda_python(version) / "bin/python3"
-    with serving(wheels(conda_python(SUPPLIED) / "bin/python3")) as mirror:
+    other = conda_python(version) / "bin/python3"
+    with serving(wheels(conda_python(PYTHON) / "bin/python3")) as mirror:
         laptop = Laptop(tmp_path, mirror)
         hide = "for p in /usr/bin/python3.*[0-9] /usr/local/bin/python3.*[0-9]; do"
         hide += ' [ ! -e "$p" ] || mount --bind /dev/null "$p"; done; exec "$@"'
         laptop.prefix = ["unshare", "--mount", "sh", "-c", hide, "-"]
-        line = [old, *line_of(node)[1:]]
-        assert "JobD needs Python 3.11 to" in laptop.run(*line, code=1)
+        line = [other, *line_of(node)[1:]]
+        said = laptop.run(*line, code=1)
+        assert f"JobD needs Python {PYTHON}, and" in said and "python-install-mirror" in said
 
         laptop.variables |= mirror.list_of_pythons(python_download(), tmp_path / "pythons.json")
         mirror.altered = "python.tar"

@@ -1,4 +1,4 @@
-"""The README's first example, on a PC that begins with a GPU, Python 3.14 and no compiler."""
+"""The README's first example, on a PC that begins with a GPU, JobD's Python and no compiler."""
 
 import re
 import shutil
@@ -6,6 +6,7 @@ import shutil
 import pytest
 
 from jobd.release.build import CHECKOUT
+from jobd.release.installer.interpreter import PYTHON
 from tests.environments.install.archives import archive
 from tests.environments.install.mirror import conda_python
 from tests.support.machines.machine import machines
@@ -33,7 +34,7 @@ def add_gpu(pc):
 @pytest.fixture
 def pc(tmp_path):
     with machines(tmp_path, "pc") as (pc,):
-        shutil.copytree(conda_python("3.14"), pc.root / "usr/local/python", symlinks=True)
+        shutil.copytree(conda_python(PYTHON), pc.root / "usr/local/python", symlinks=True)
         pc.run("rm /usr/bin/python3*")
         pc.run("command -v cc gcc g++", code=1)
         add_gpu(pc)
@@ -56,6 +57,6 @@ def run_example(pc, requirements, script):
 
 
 def test_a_training_can_compile_its_kernels(pc):
-    assert "trained with Python 3.14" in run_example(pc, "tqdm", TRAINING)
+    assert f"trained with Python {PYTHON}" in run_example(pc, "tqdm", TRAINING)
     assert pc.run("ls /srv/project/model").split() == ["c++.so", "c.so"]
     assert "jobs can compile" in pc.run("jobctl --data /var/lib/jobd node doctor pc", code=None)

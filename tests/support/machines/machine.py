@@ -1,8 +1,9 @@
 """Blank Debian machines with a real systemd, in containers on a network of their own.
 
 A machine has Python, sudo and the user `ann`, and no pip, venv, git or compiler. It reaches the
-other machines by name, and the package registries. It shares this machine's kernel, so
-tests/environments/systemd covers cgroups, polkit and shutdown in an emulator.
+other machines by name, and the package registries. Its Python is too old for JobD, so uv downloads
+another from /opt/mirror. It shares this machine's kernel, so tests/environments/systemd covers
+cgroups, polkit and shutdown in an emulator.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from tests.cluster.namespaces import namespaces
+from tests.environments.install.mirror import offer_python
 from tests.integration.node_process import until
 from tests.support.machines.registries import registries
 from tests.support.parts import need
@@ -175,8 +177,7 @@ def _configure(root, name, hosts):
     (root / "etc/hosts").write_text("".join(lines))
     (root / "etc/hostname").write_text(f"{name}\n")
     (root / "etc/resolv.conf").write_text("")
-    (root / "etc/uv").mkdir()
-    (root / "etc/uv/uv.toml").write_text('python-downloads = "never"\n')
+    offer_python(root)
     (root / "etc/sudoers.d/ann").write_text("ann ALL=(ALL) NOPASSWD: ALL\n")
     # The machine trusts the authorities that this machine trusts, in case a mirror needs them.
     if authorities := ssl.get_default_verify_paths().cafile:

@@ -179,7 +179,7 @@ def environment_in(installation, name, extras=()):
 
 def test_a_switch_takes_over_from_pip_and_keeps_other_programs(tmp_path, monkeypatch):
     installation = Installation(tmp_path / "jobd", tmp_path / "bin")
-    for name in ("botocore-1.0", "typing_extensions-4.0", "numpy-2.0"):
+    for name in ("botocore-1.0", "prometheus_client-1.0", "numpy-2.0"):
         (installation.root / f"lib/python3.11/site-packages/{name}.dist-info").mkdir(parents=True)
     for path in (installation.root / "bin/jobd", installation.commands / "jobctl"):
         path.parent.mkdir()

@@ -12,7 +12,6 @@ from actors.backends.python import READY, install
 from actors.folders.uv_program import find_uv
 from jobd.release.installer import uv
 from jobd.release.installer.index import Sources
-from jobd.release.installer.interpreter import SUPPLIED
 from tests.environments.install.mirror import python_list
 from tests.integration.hooks.receiver import receiving
 
@@ -24,7 +23,6 @@ def test_the_optional_download_is_tried_once(tmp_path, monkeypatch, capsys):
     requests, listed = [], tmp_path / "pythons.json"
     variables = {"UV_PYTHON_DOWNLOADS": "manual", "UV_PYTHON_DOWNLOADS_JSON_URL": str(listed)}
     monkeypatch.setattr(os, "environ", variables | {"HOME": str(tmp_path)})
-    monkeypatch.setattr(uv, "python_version", lambda _: SUPPLIED)
     with receiving() as mirror:
         mirror.answer = lambda request: requests.append(request) or (503, {})
         listed.write_text(json.dumps(python_list(Path(__file__), f"{mirror.url}/python.tar.gz")))

@@ -62,6 +62,13 @@ def test_each_package_comes_from_the_source_with_its_hash(url, publish, install)
     assert install(lock, sources) == wanted
 
 
+def test_a_package_with_a_long_marker_avoids_wheels_for_another_python(url, publish, install):
+    marker = "implementation_name == 'pypy' or platform_python_implementation != 'PyPy'"
+    lock = publish("pypi", "one").replace("==1.0", f"==1.0 ; {marker}")
+    publish("extra", "one", tag="cp311-cp311-linux_x86_64")
+    assert install(lock, Sources((f"{url}/extra", f"{url}/pypi"))) == {"one": "pypi"}
+
+
 def test_the_sources_are_named_if_none_has_the_hash(url, publish, install):
     publish("private", "one")
     private = url.replace("//", "//me:word@") + "/private"
