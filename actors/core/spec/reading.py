@@ -19,6 +19,7 @@ TOO_REPETITIVE = (
     "move large values into files"
 )
 _TARGETS = (("broadcast", "targets", "labels"), ("broadcast", "targets", "exclude"))
+TOO_DEEP = f"the spec is nested deeper than SPEC_DEPTH ({SPEC_DEPTH})"
 
 
 class UnreadableError(Exception):
@@ -83,9 +84,7 @@ class Reading:
     def enter(self, path: Path, offset: int) -> None:
         """Check the depth of a list or a mapping. Raises UnreadableError."""
         if len(path) >= SPEC_DEPTH:
-            raise UnreadableError(
-                offset, f"the spec is nested deeper than SPEC_DEPTH ({SPEC_DEPTH})"
-            )
+            raise UnreadableError(offset, TOO_DEEP)
 
     def offsets(self) -> dict[Path, int]:
         """Return the offset of each value in the text."""

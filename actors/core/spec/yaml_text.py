@@ -18,7 +18,7 @@ import yaml
 
 from actors.core.spec.json_text import NUMBER, number
 from actors.core.spec.problems import Path, shown
-from actors.core.spec.reading import Reading, UnreadableError, loses_zero
+from actors.core.spec.reading import TOO_DEEP, Reading, UnreadableError, loses_zero
 from actors.core.spec.yaml_nodes import YamlNode, compose_yaml
 
 _NULLS: Final = frozenset(("", "~", "null", "Null", "NULL"))
@@ -41,6 +41,8 @@ def read_yaml(reading: Reading) -> Any:
         if began and "an alias" in context:  # `cron: */5 * * * *`, the slip of everyone's first one
             raise UnreadableError(began.index, "text that begins with * needs quotes") from None
         offset = mark.index if mark else 0
+        if "increasing flow level" in context:  # the scanner reads ahead, up to a limit of its own
+            raise UnreadableError(offset, TOO_DEEP) from None
         if slip := _slip(reading.text, offset):
             raise UnreadableError(*slip) from None
         if context and began:

@@ -307,7 +307,8 @@ def test_what_nobody_closes_holds_up_nothing(node: NodeProcess, program: str) ->
         capture_output=True,
         text=True,
         timeout=DEADLINE_S,
-        env=os.environ | {"PYTHONFAULTHANDLER": "1"},
+        # Python itself warns a program that forks while it has threads.
+        env=os.environ | {"PYTHONFAULTHANDLER": "1", "PYTHONWARNINGS": "ignore:This process (pid="},
         check=False,
     )
     assert (ran.returncode, ran.stdout, ran.stderr) == (0, "done\n", "")

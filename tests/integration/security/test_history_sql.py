@@ -224,11 +224,14 @@ def test_what_takes_too_long_is_interrupted(history: Fixture, sql: str) -> None:
     assert history.run("select 1").rows == [[1]]
 
 
+_DEAF = "select damerau_levenshtein(repeat('a', 12000), repeat('b', 12000))"
+
+
 def test_what_heeds_no_interrupt_is_told(history: Fixture, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("actors.backends.history.sql._HEED_S", 0.1)
     assert not history.hung.is_set()
     with suppress(Unavailable):
-        history.run("select levenshtein(repeat('a', 40000), repeat('b', 40000))", timeout_s=0.3)
+        history.run(_DEAF, timeout_s=0.3)
     assert history.hung.is_set()
     assert history.run("select 1").rows == [[1]]
 
