@@ -204,12 +204,17 @@ def test_every_screen_opens_by_link_and_by_reload(tab: Tab) -> None:
 def test_the_check_finds_misnamed_buttons_and_faint_text(tab: Tab) -> None:
     need("browser", AXE.exists(), "axe-core, which `scripts/ui check` installs")
     tab.page.set_content(
-        '<html lang=en><title>t</title><button></button><button aria-label=Stop>Start</button>'
+        "<html lang=en><title>t</title><button></button><button aria-label=Stop>Start</button>"
         '<p style="color:#eee">faint'
     )
     tab.page.evaluate(AXE.read_text())
     found = [rule for _, rule, _ in tab.page.evaluate(SERIOUS_FINDINGS, [])]
-    assert found == ["button-name", "color-contrast", "label-content-name-mismatch", "color-contrast"]
+    assert found == [
+        "button-name",
+        "color-contrast",
+        "label-content-name-mismatch",
+        "color-contrast",
+    ]
 
 
 def test_the_first_load_is_small(node: NodeProcess, new_tab: Callable[..., Tab]) -> None:
