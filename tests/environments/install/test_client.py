@@ -1,12 +1,12 @@
-"""`jobd-client` with the lowest versions of its dependencies, in a program that uses gevent."""
+"""`jobd-client` with its oldest Python and dependencies, in a program that uses gevent."""
 
 import os
 import subprocess
-import sys
 
 from actors.folders.uv_program import find_uv
 from jobd.release.build import CHECKOUT
 from jobd.release.client_wheel import build_client_wheel
+from tests.environments.install.mirror import conda_python
 from tests.integration.node_process import running
 
 _TASKS = "import time, jobd\n@jobd.job\ndef nap(s): time.sleep(s); return s"
@@ -49,7 +49,8 @@ with Client() as client:
 
 def test_the_client_is_small_and_lets_other_greenlets_run(tmp_path):
     environment = tmp_path / "venv"
-    subprocess.run([sys.executable, "-m", "venv", "--without-pip", environment], check=True)
+    python = conda_python("3.11") / "bin/python3"
+    subprocess.run([python, "-m", "venv", "--without-pip", environment], check=True)
     install = [find_uv(), "pip", "install", "--python", environment, "--only-binary", ":all:"]
     wheel = build_client_wheel(CHECKOUT, tmp_path)
     subprocess.run([*install, "--resolution", "lowest", wheel], check=True)

@@ -208,10 +208,10 @@ def line_of(node):
 
 
 def test_the_line_of_an_older_cluster_keeps_a_newer_jobd(node, laptop, tmp_path):
-    laptop.install(archive(tmp_path, version="0.10"))
+    laptop.install(archive(tmp_path, version="0.100"))
     said = laptop.run(sys.executable, *line_of(node)[1:])
-    assert "Keeping JobD 0.10" in said and "Logged in" in said
-    assert laptop.environments() == ["0.10"]
+    assert "Keeping JobD 0.100" in said and "Logged in" in said
+    assert laptop.environments() == ["0.100"]
     laptop.install(archive(tmp_path, version="0.9"))  # without an invite, this is a rollback
     assert laptop.version() == "0.9"
 
