@@ -79,7 +79,7 @@ def emit(session: Session, type_: str, subject: str, data: str) -> None:
     """Emit a custom event and print its id."""
     try:
         content = json.loads(read_argument(data))
-    except ValueError as e:
+    except (ValueError, RecursionError) as e:
         raise Failure(f"--data is not JSON: {e}", exit_code=USAGE) from None
     body = {"type": type_, "subject": subject, "data": content}
     click.echo(session.client.call(Ops.emit_event(body=body))["id"])

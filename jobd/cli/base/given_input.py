@@ -69,7 +69,7 @@ def _is_pair(text: str) -> bool:
 def _whole(text: str) -> Any:
     try:
         return json.loads(read_argument(text))
-    except ValueError as e:
+    except (ValueError, RecursionError) as e:
         raise Failure(
             f"--input is not JSON or K=V: {e}",
             remedy=(
@@ -87,7 +87,7 @@ def _value(text: str, schema: Any) -> Any:
     """
     try:
         value = json.loads(text)
-    except ValueError:
+    except (ValueError, RecursionError):
         return text
     known = schema if isinstance(schema, dict) else {}
     asked = known.get("type") or []

@@ -46,6 +46,15 @@ def test_usage_errors_are_64(jobctl: InProcess, args: list[str]) -> None:
     assert ran.err
 
 
+@pytest.mark.parametrize(
+    ("command", "code"), [("event emit a --data", 64), ("job create a true --input", 78)]
+)
+def test_json_that_is_too_deep_to_read_is_refused(
+    jobctl: InProcess, command: str, code: int
+) -> None:
+    assert "is not JSON" in jobctl(*command.split(), "[" * 1_000_000, code=code).err
+
+
 def test_a_word_that_resembles_no_command_gets_no_suggestion(jobctl: InProcess) -> None:
     assert "Did you mean" not in jobctl("xyzzy").err
 
