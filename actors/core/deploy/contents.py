@@ -8,11 +8,12 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from actors.core.dag.carried import not_carried
 from actors.core.job.apps.deployed import read_spec, written_spec
 from actors.core.python.app_check import OF_IMPORT, constructed_class
 from actors.core.spec.job import job_warnings
 from actors.core.spec.unfilled_templates import unfilled_in_job
-from actors.errors import InvalidSpec, Problem
+from actors.errors import InvalidInput, InvalidSpec, Problem
 from actors.model.app import AppCode
 from actors.model.deploy import Check
 from actors.model.notice import Notice, NoticeGroup
@@ -35,7 +36,7 @@ class Contents(NamedTuple):
 
 
 def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:
-    """Read the specs of all functions, queues and definitions. Raises InvalidSpec, TooLarge."""
+    """Read the specs of all functions, queues and definitions. Raises InvalidInput, TooLarge."""
     specs, checks = [], dict[object, tuple[Check, JobSpec]]()
     warnings: dict[tuple[Notice, bool], NoticeGroup] = {}
     for function, index, path in _places(code):
@@ -55,6 +56,8 @@ def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:
                 named = notice._replace(text=f"{function or spec.name}: {notice.text}")
                 is_ignored = notice.code in spec.ignore
                 warnings.setdefault((notice, is_ignored), NoticeGroup(named, is_ignored=is_ignored))
+    if not is_stored:
+        _check_unread(code)
     return Contents(code, specs, list(checks.values()), list(warnings.values()))
 
 
@@ -70,6 +73,17 @@ def checked_functions(code: AppCode, check: Check) -> list[str]:
         elif index == function.base:  # a task may never be sent to the other queues
             names.add(name)
     return sorted(names)
+
+
+def _check_unread(code: AppCode) -> None:
+    """Check the values that are stored, but need not be part of any spec. Raises InvalidInput."""
+    values = {f"the base {index}": base for index, base in enumerate(code.bases)}
+    for name, function in code.functions.items():
+        values[f"the defaults of {name}"] = function.defaults
+        values[f"the fixed arguments of {name}"] = function.fixed
+    for what, value in values.items():
+        if wrong := not_carried(value):
+            raise InvalidInput(f"{what} can't be used: {wrong}")
 
 
 def _places(code: AppCode) -> Iterator[tuple[str, int, str]]:

@@ -155,11 +155,13 @@ def _read_json(text: str) -> Any:
     try:
         value = msgspec.json.decode(text)
         msgspec.msgpack.encode(value)  # as it will be stored
-    except (msgspec.DecodeError, OverflowError, RecursionError):
+        if not _is_deep(value):
+            return value
+    except (msgspec.DecodeError, OverflowError):
         return _NONE
-    if _is_deep(value):
-        raise InvalidInput(f"the body is nested deeper than {limits.EVENT_DEPTH} (EVENT_DEPTH)")
-    return value
+    except RecursionError:
+        pass
+    raise InvalidInput(f"the body is nested deeper than {limits.EVENT_DEPTH} (EVENT_DEPTH)")
 
 
 def _form(fields: Iterable[tuple[str, str]]) -> Any:

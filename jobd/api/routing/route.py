@@ -447,7 +447,9 @@ def decode_body(body: Any, raw: bytes) -> Any:
                 raise
         value = msgspec.json.Decoder(float_hook=_without_zero_fraction).decode(raw)
         return _decoder(body).decode(msgspec.json.encode(value))
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as e:
+    except RecursionError:
+        raise InvalidInput("invalid request body: it is nested too deeply") from None
+    except (msgspec.DecodeError, UnicodeDecodeError) as e:
         if any(escape[1] for escape in _ESCAPE.finditer(raw)):  # msgspec calls this truncated
             raise InvalidInput(
                 "invalid request body: a text has half of a character, such as an emoji",

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 import random
+import re
 
 import msgspec
 import pytest
@@ -174,6 +175,24 @@ def test_an_input_that_cannot_be_stored_is_refused_for_a_schedule(node, value):
 def test_a_deep_parameter_of_a_query_does_not_reach_the_history_process(node):
     body = b'{"sql": "select ?", "parameters": %s}' % nested(900)
     assert node.served.wait(node.ask("run_query", body)).status == 400
+
+
+@pytest.mark.parametrize("levels", [40, 10_000, 100_000])  # the decoders stop at about 24,000
+def test_a_deep_value_is_refused_for_its_depth(node, levels):
+    function = {"name": "f", "type": "python", "code": "def f(value): pass", "function": "f"}
+    app = {"bases": [function, DATA], "functions": {"f": {"defaults": DATA, "fixed": DATA}}}
+    in_app = [("bases", 1), ("functions", "f", "defaults"), ("functions", "f", "fixed")]
+    for operation, valid, path in [
+        ("emit_event", {"type": "x", "data": DATA}, ("data",)),
+        ("receive_webhook", DATA, ()),
+        ("trigger_pipeline", {"inputs": DATA}, ("inputs",)),
+        ("fire_schedule", {"input": DATA}, ("input",)),
+        *[(operation, app, path) for operation in ("put_app", "deploy_app") for path in in_app],
+    ]:
+        body = with_value(valid, (*path, "value"), nested(levels))
+        reply = node.served.wait(node.ask(operation, body))
+        assert reply.status == 400, (operation, path)
+        assert re.search(rb"nested (deeper than|too deeply)", reply.body), (operation, reply.body)
 
 
 @pytest.mark.parametrize("strategy", ["collect", "merge", "sum", "sql"])
