@@ -17,7 +17,7 @@ def system_authorities() -> str | None:
     which lacks the authorities that you have added to your machine.
     """
     file, folder = ssl.get_default_verify_paths()[:2]
-    if file and not Path(file).is_relative_to(sys.base_prefix):
+    if file and not Path(file).resolve().is_relative_to(Path(sys.base_prefix).resolve()):
         return file
     bundles = (Path(each, "ca-certificates.crt") for each in (folder, _SYSTEM_FOLDER) if each)
     return next((str(bundle) for bundle in bundles if bundle.is_file()), file)
