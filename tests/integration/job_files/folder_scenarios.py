@@ -90,7 +90,8 @@ class FolderScenarios:
 
     def test_an_empty_output_folder_does_not_cost_the_files_beside_it(self, node):
         spec = self.code(node, {"model/w": b""}) | {"artifacts": ["model"]}
-        job_id = succeeded(node, self.submit(node, "rm model/w; echo new >w", **spec))
+        job_id = self.submit(node, "rm model/w; echo new >w", **spec)
+        assert node.ended(job_id)["reason"] == "artifacts"
         assert kept_files(node, job_id) == {"w": b"new\n"}
 
     @pytest.mark.parametrize("is_cancelled", [False, True])
@@ -181,6 +182,7 @@ class FolderScenarios:
     def test_the_place_of_a_secret_is_no_artifact(self, node):
         node.call("PUT", "/secrets/key", b"very-secret", RAW)
         spec = {"files": [{"secret": "key", "target": "out/"}], "artifacts": ["out"]}
+        spec["ignore"] = ["unmatched_artifacts"]
         jobs = [
             self.submit(node, "test -s out/key", **spec | keys)
             for keys in ({}, {"checkpoint": {}}, {"checkpoint": RESUMABLE})

@@ -8,7 +8,6 @@ import re
 import subprocess
 import sys
 from base64 import b64decode
-from importlib.util import find_spec
 from pathlib import Path
 from urllib.parse import urlencode
 
@@ -232,7 +231,7 @@ TASKS = {"default": {"BACKEND": "jobd.django.Backend", "QUEUES": QUEUES, "OPTION
 DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}}
 """
 _DJANGO_TASKS = """\
-from {0} import task
+from django.tasks import task
 
 @task
 def double(number):
@@ -268,9 +267,8 @@ print(result.id, jobd.Call(child).result(), double.enqueue(amount=1).id, double.
 
 
 def test_a_django_site_needs_only_a_narrow_token(admin, node, tmp_path):
-    framework = "django.tasks" if find_spec("django.tasks") else "django_tasks"
     files = {"requirements.txt": "", "mall/__init__.py": "", "mall/settings.py": _SETTINGS}
-    files |= {"orders/__init__.py": "", "orders/tasks.py": _DJANGO_TASKS.format(framework)}
+    files |= {"orders/__init__.py": "", "orders/tasks.py": _DJANGO_TASKS}
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)

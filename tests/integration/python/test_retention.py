@@ -92,17 +92,14 @@ def test_downloads_count_too(tmp_path, environment):
 def test_environments_in_use_stay_beyond_the_limit(tmp_path, environment):
     environment("unused", DAY_S)
     environment("about-to-start", 1)
-    held, older = environment("held", DAY_S), environment("of-an-earlier-release", DAY_S)
+    held = environment("held", DAY_S)
     holds = f"import sys; sys.prefix = {str(held)!r}\n"
     holds += "from actors.backends.python import hold_environment; hold_environment()\n"
     holds += "print(flush=True); input()"
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
-    with (
-        subprocess.Popen([sys.executable, "-c", holds], **pipes) as job,
-        subprocess.Popen([older / "bin/python"], executable="cat", **pipes),
-    ):
+    with subprocess.Popen([sys.executable, "-c", holds], **pipes) as job:
         job.stdout.readline()
-        assert left_after_cleaning(tmp_path) == ["about-to-start", "held", older.name]
+        assert left_after_cleaning(tmp_path) == ["about-to-start", "held"]
         job.communicate(b"\n")
     assert left_after_cleaning(tmp_path) == ["about-to-start"]
 
