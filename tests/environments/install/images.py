@@ -23,7 +23,7 @@ def import_base(engine, folder):
     with tarfile.open(folder / "base.tar", "w") as base:
         base.add(blank_root(), ".", filter=lambda entry: None if entry.name == bundle else entry)
         base.add(authorities.resolve(), bundle)
-        for name in ("etc/uv", "opt/mirror"):
+        for name in ("etc/uv", "srv/mirror"):
             base.add(folder / "mirror" / name, name)
     engine.docker("import", str(folder / "base.tar"), "debian:test")
     (folder / "base.tar").unlink()

@@ -75,12 +75,12 @@ def python_download():
 
 def offer_python(root):
     """Let uv on the machine with this root folder download JobD's Python from a file, only."""
-    for folder in ("etc/uv", "opt/mirror"):
+    for folder in ("etc/uv", "srv/mirror"):
         (root / folder).mkdir(parents=True)
-    download = shutil.copy(python_download(), root / "opt/mirror/python.tar.gz")
-    pythons = python_list(download, "file:///opt/mirror/python.tar.gz")
-    (root / "opt/mirror/pythons.json").write_text(json.dumps(pythons))
-    (root / "etc/uv/uv.toml").write_text('python-downloads-json-url = "/opt/mirror/pythons.json"\n')
+    download = shutil.copy(python_download(), root / "srv/mirror/python.tar.gz")
+    pythons = python_list(download, "file:///srv/mirror/python.tar.gz")
+    (root / "srv/mirror/pythons.json").write_text(json.dumps(pythons))
+    (root / "etc/uv/uv.toml").write_text('python-downloads-json-url = "/srv/mirror/pythons.json"\n')
 
 
 def python_list(download, url):

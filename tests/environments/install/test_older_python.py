@@ -76,12 +76,12 @@ def test_a_remote_upgrade_brings_its_python_or_changes_nothing(tmp_path, suite, 
         pc.wait_for("test -s /tmp/started")
         upgrade = f"{JOBCTL} node upgrade pc /srv/jobd-{{}}.zip".format
 
-        pc.run("mv /opt/mirror/python.tar.gz /srv")
+        pc.run("mv /srv/mirror/python.tar.gz /srv")
         said = " ".join(pc.run(upgrade("7.2"), code=1).split())
         assert f"JobD needs Python {PYTHON}" in said and "python-install-mirror" in said
         assert status(pc) == ("0.9.0", "failed")
 
-        pc.run("mv /srv/python.tar.gz /opt/mirror")
+        pc.run("mv /srv/python.tar.gz /srv/mirror")
         assert "code 78" in pc.run(upgrade("7.1"), code=1)
         assert status(pc) == ("0.9.0", "rolled_back")
         assert pythons_of_saved_jobs(pc) == [old] * 4
@@ -93,7 +93,7 @@ def test_a_remote_upgrade_brings_its_python_or_changes_nothing(tmp_path, suite, 
         assert pc.run("wc -l </tmp/started") == "1"
 
         # The old launcher starts the new Python after a reboot, and the next upgrade reuses it.
-        pc.run("rm /opt/mirror/python.tar.gz")
+        pc.run("rm /srv/mirror/python.tar.gz")
         pc.power_off()
         pc.boot()
         pc.wait_for(f"{JOBCTL} api GET /readyz")

@@ -35,14 +35,14 @@ def test_a_service_outlives_the_system_s_python(pc):
     pc.wait_for(f"{JOBCTL} api GET /readyz")
     assert "42" in pc.run(f"echo 'print(6 * 7)' >a.py; {JOBCTL} run -t python a.py").split()
     # The next release keeps that Python, even if the mirror is gone.
-    pc.run("rm /opt/mirror/python.tar.gz")
+    pc.run("rm /srv/mirror/python.tar.gz")
     said = pc.run("/usr/local/jobd/current/bin/python /srv/release.zip --extra wasm")
     assert "Warning: the service uses" not in said
 
 
 def test_without_a_download_the_commands_name_the_repair(pc):
     shutil.copytree(conda_python(PYTHON), pc.root / "usr/local/python", symlinks=True)
-    pc.run("mv /opt/mirror/python.tar.gz /srv")
+    pc.run("mv /srv/mirror/python.tar.gz /srv")
     installed = pc.run("PATH=$PATH:/usr/local/python/bin; /usr/bin/python3 /srv/release.zip")
     pc.run("rm -r /usr/local/python")
     repair = "sudo python3 /usr/local/jobd/release.zip"
@@ -50,6 +50,6 @@ def test_without_a_download_the_commands_name_the_repair(pc):
     assert f"Warning: the service uses /usr/local/python/bin/python{PYTHON}" in installed
     pc.run("systemctl restart jobd", code=None)
     pc.wait_for(f"journalctl -u jobd | grep '{repair}'")
-    pc.run("mv /srv/python.tar.gz /opt/mirror")
+    pc.run("mv /srv/python.tar.gz /srv/mirror")
     pc.run(repair, user="ann")
     pc.run(f"{JOBCTL} run -- true")

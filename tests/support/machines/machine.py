@@ -2,7 +2,7 @@
 
 A machine has Python, sudo and the user `ann`, and no pip, venv, git or compiler. It reaches the
 other machines by name, and the package registries. Its Python is too old for JobD, so uv downloads
-another from /opt/mirror. It shares this machine's kernel, so tests/environments/systemd covers
+another from /srv/mirror. It shares this machine's kernel, so tests/environments/systemd covers
 cgroups, polkit and shutdown in an emulator.
 """
 
