@@ -25,11 +25,11 @@ def jobs_layout(session: Session, *, is_filtered: bool) -> Layout:
         columns=(
             ("ID", lambda job: short(_work(job)["id"])),
             ("NAME", lambda job: _folded(job).partition("/")[2] or titles.of(job)),
-            ("STATE", lambda job: joined(_state(job), kept_mark(job))),
+            ("STATE", _state),
             ("NODE", lambda job: "" if job.get("last_run") else session.place_of(job)),
             ("AGE", lambda job: age(_work(job).get("created_at") or job["submitted_at"])),
             ("TOOK", lambda job: took(_work(job))),
-            ("DETAIL", _detail),
+            ("DETAIL", lambda job: joined(kept_mark(job), _detail(job))),
         ),
         drop=("NODE", "TOOK", "AGE"),
         shorten=("NAME", "DETAIL"),

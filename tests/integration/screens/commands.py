@@ -121,5 +121,5 @@ ACTIONS = {
     *("logs", "migrate", "move", "next", "pause", "produce", "push", "put", "redeliver", "redrive"),
     *("release", "remove", "replace", "rerun", "restart", "restore", "resume", "retry", "revoke"),
     *("rollback", "run", "skip", "start", "test", "thaw", "trigger", "ui", "uncordon", "update"),
-    *("upgrade", "use", "validate", "verify", "wait"),
+    *("new-defaults", "upgrade", "use", "validate", "verify", "wait"),
 }

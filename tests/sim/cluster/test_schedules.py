@@ -186,7 +186,7 @@ def test_without_the_check_of_its_record_a_fire_is_doubled(
     checked = Turn.txn
     monkeypatch.setattr(Turn, "txn", unchecked)
     with pytest.raises(ViolationError, match="C-c"):  # its job is accepted twice
-        for seed in range(8):
+        for seed in range(40):  # about one seed in five finds it
             cluster = Cluster(seed)
             cluster.define("s0", EVERY_SECOND)
             cluster.run_for(2)

@@ -24,7 +24,7 @@ def test_the_simulation_finds_a_silent_move(monkeypatch):
     ("module", "name", "released", "letter"),
     [
         (usual_nodes, "with_chosen_node", lambda view, subject, usual, saver: usual, "says"),
-        (ties, "stays", lambda view, usual, part: not part.is_fan_out, "waits"),
+        (ties, "stays", lambda view, usual, part: not part.is_fan_out, "stays"),
         (ties, "tie_to_app", lambda view, spec: "", "warns"),
         (choice, "_patience_ms", lambda view, node, usual: 0, "waits"),
     ],

@@ -94,6 +94,7 @@ async def ended(node: Node) -> str:
 
 async def begun(node: Node, pipeline: Any = PIPELINE) -> str:
     """Return a run that has done its first step."""
+    node.commit(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
     await node.ask("put_pipeline", pipeline, name="p")
     run_id: str = (await node.ask("trigger_pipeline", {}, name="p")).value.run_id
     advance(node, run_id)

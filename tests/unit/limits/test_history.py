@@ -87,7 +87,7 @@ def test_waiting_queries(node, history, monkeypatch) -> None:
 
 @pytest.mark.limits(HISTORY_SPILL_BYTES=2**20)
 def test_the_temporary_files_of_a_query(history) -> None:
-    sql = "select count(*) from (select distinct hash(range) from range({}))"
+    sql = "select max(n) from (select row_number() over (order by hash(range)) n from range({}))"
     refused("HISTORY_SPILL_BYTES", lambda: history.rows(sql.format(10**8))).advises("select fewer")
     assert history.rows(sql.format(1000)) == [[1000]]
     assert history.file.spilled_bytes() == 0
