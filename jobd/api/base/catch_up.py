@@ -53,8 +53,9 @@ class CatchUp:
         self._before = _OF_REQUEST.set(self)
         return self
 
-    def __exit__(self, *_: object) -> None:
-        _OF_REQUEST.reset(self._before)
+    def __exit__(self, kind: object, *_: object) -> None:
+        if kind is not GeneratorExit:  # the collector closes an abandoned task in another context
+            _OF_REQUEST.reset(self._before)
 
 
 _OF_REQUEST: Final[ContextVar[CatchUp | None]] = ContextVar("catch_up", default=None)
