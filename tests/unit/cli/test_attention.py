@@ -6,12 +6,15 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import product
+from types import SimpleNamespace
 from typing import get_args
 
 import pytest
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core import schedule
+from actors.core.attention.failures import PastFailures
 from actors.core.store.txn import Txn
 from actors.core.text.placement_advice import Syntax, spread_advice
 from actors.model import keys
@@ -24,6 +27,7 @@ from jobd.cli.cluster.attention import Attention
 from jobd.cli.cluster.status_screen import Overview, status_screen
 from tests.integration.node_process import until
 from tests.unit.memory.health import record_health
+from tests.unit.memory.topics import topics_of
 from tests.unit.rules.work import open_tasks, settle
 
 JOB = {"name": "train", "type": "command", "cmd": "true"}
@@ -94,6 +98,36 @@ def test_a_repaired_run_by_hand_stays_repaired_after_many_runs_of_its_schedule(s
     for _ in range(limits.SCHEDULE_RECENT):
         site.run(0, "/schedules/train/fire")
     assert site.listed() == []
+
+
+def test_a_node_that_is_not_ready_says_only_that(site, monkeypatch):
+    site.run(1)
+    monkeypatch.setattr(site.node.gateway, "gate", SimpleNamespace(waits_for="an upgrade"))
+    assert [item["problem"] for item in site.items()] == ["not ready"]
+
+
+def test_a_retry_from_the_history_repairs_a_failure(site):
+    failed = site.run(1, args=["a"])
+    failures = PastFailures(site.node.state, 0)
+    record = site.node.state.get(keys.job(failed)).record
+    failures.add_failure(keys.job(failed), record, site.node.state.get(keys.spec(failed)).record)
+    assert len(list(failures.items())) == 1
+    retry = replace(record, state="succeeded", retry_of=failed, since_ms=record.since_ms + 1)
+    failures.add_success(keys.job("gone"), retry)
+    assert not list(failures.items())
+
+
+def test_a_stream_trigger_shows_the_failure_of_a_run_by_hand(site, tmp_path):
+    with topics_of(site.served, tmp_path):
+        site.call("PUT", "/streams/orders", {})
+        site.call(
+            "POST", "/jobs", JOB | {"trigger": {"stream": {"topic": "orders"}}, "stdin": "input"}
+        )
+        finding = HealthFinding("failed", site.node.clock.time_ms, work=keys.job("gone"))
+        failures = PastFailures(site.node.state, 0)
+        health = HealthRecord(separate=(SeparateFailure(finding, "", 1),))
+        failures.add_recorded(keys.trigger("train"), health)
+        assert [item.problem for item in failures.items()] == ["failed"]
 
 
 def test_an_earlier_success_repairs_no_failure(site):

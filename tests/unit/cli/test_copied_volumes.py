@@ -2,13 +2,19 @@
 
 from pathlib import Path
 
+import pytest
+
 from actors.core.files.listing import FileEntry
+from actors.model.codec import SCHEMA
 from jobd.cli.base.failure import Failure
-from jobd.cli.jobs.fetching import with_volumes
+from jobd.cli.jobs.fetching import get_artifacts, with_volumes
 from jobd.cli.specs.copied_volumes import with_volumes_as_files
 from jobd.cli.specs.documents import relative_paths
+from jobd.files.downloads.download import Downloaded
 from jobd.files.downloads.sent_sets import Sent
 from jobd.files.local_paths import changes_of
+from tests.unit.cli.jobs import newest, spec_of
+from tests.unit.rules.work import set_level
 from tests.unit.tables import cases
 
 HERE = Path("/srv/project")
@@ -108,3 +114,25 @@ def test_a_resumable_job_is_refused_only_if_its_node_would_refuse_it(keys, is_re
         assert is_refused and "`-v .:/jobd/work -w /jobd/work`" in failure.remedy
     else:
         assert not is_refused and sent["files"][0]["source"] == "."
+
+
+@pytest.mark.parametrize(("level", "homes"), [(SCHEMA, {"/out": "out"}), (12, {})])
+def test_a_job_on_another_machine_brings_changes_home_once_its_cluster_can(
+    level, homes, served, jobctl, tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    Path("out").mkdir()
+    set_level(served, level)
+    jobctl("run", "-d", "--image", "alpine", "-v", "./out:/out", code=0)
+    assert changes_of(spec_of(served, newest(served))) == homes
+
+
+@pytest.mark.parametrize(("home", "words"), [("out", "out"), (".", "this folder")])
+def test_a_run_names_the_volumes_whose_changes_have_arrived(home, words, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    before = with_volumes(None, copied(volumes=[f"./{home}:/a", "./idle:/b"]))
+    done = Downloaded(1, 2, 2, ("idle/**",))
+    monkeypatch.setattr("jobd.cli.jobs.fetching.fetch", lambda *_, **__: (done, None))
+    job = {"id": "a", "state": "succeeded", "started_at": "now"}
+    arrival = get_artifacts(None, job, before)
+    assert (arrival.fact, arrival.unmatched) == (f"Downloaded the changes to {words} (2 B).", [])

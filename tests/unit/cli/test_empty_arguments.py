@@ -10,7 +10,11 @@ import click
 import pytest
 from msgspec import inspect
 
+from actors.core.store.txn import Txn
 from actors.errors import InvalidInput, NotFound
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.node import NodeRecord
 from jobd.api.routing.query import parse_query
 from jobd.api.table import ROUTES
 from jobd.cli.__main__ import cli
@@ -229,3 +233,9 @@ def test_a_prune_without_names_still_deletes_the_spare_items(served, jobctl, pru
     served.api("POST", "/nodes/n1/prune", of_released_clients)
     jobctl("node", "prune", "n1", code=0)
     assert pruned == [[], []]
+
+
+def test_a_prune_of_another_node_deletes_nothing_on_this_one(served, pruned):
+    served.do(served.node.commit, Txn((), ((keys.node("pc"), encode(NodeRecord("pc"))),)))
+    assert "node pc can't be reached" in served.api("POST", "/nodes/pc/prune", {}).json["detail"]
+    assert not pruned

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
 from actors.core.store.txn import Txn
@@ -10,6 +12,7 @@ from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.keeping import FOREVER_MS, Keep
 from actors.model.level import Level
+from jobd.cli.jobs.job_keep import kept_facts
 from jobd.cli.jobs.list_screen import kept_mark
 from jobd.client import Client
 from tests.unit.http.facade import Facade
@@ -117,6 +120,13 @@ def test_a_resumed_job_does_not_take_the_checkpoint_of_a_kept_job_with_it(served
     assert served.api("DELETE", f"/jobs/{resumed}").status == 204
 
 
+def test_a_promise_that_has_ended_does_not_protect_a_resumed_job(served):
+    original = kept(served, finished(served, submit(served, checkpoint={}), code=1), "1h")
+    resumed = resume(served, original, code=1)
+    served.node.clock.time_ms += 3_600_000 - 60_000
+    assert served.api("DELETE", f"/jobs/{resumed}").status == 204
+
+
 def test_a_resumed_job_of_a_workspace_takes_no_files_with_it(served):
     workspace = {"id": served.node.new_id()}
     served.api("PUT", f"/workspaces/{workspace['id']}", {})
@@ -126,3 +136,22 @@ def test_a_resumed_job_of_a_workspace_takes_no_files_with_it(served):
 
 def test_the_row_of_several_jobs_has_no_mark():
     assert not kept_mark({"is_kept": True, "definition": "schedule/etl", "jobs": 2})
+
+
+def test_the_newest_artifacts_are_shown_without_a_date():
+    part = {"kind": "artifacts", "nodes": [], "until": "2027-01-08T00:00:00Z", "is_newest": True}
+    assert (
+        "until a later run succeeds"
+        in kept_facts(SimpleNamespace(node_name=str), {"kept": [part]})["Kept"]
+    )
+
+
+def test_a_run_ends_with_the_code_of_a_job_that_was_deleted_at_once(served, jobctl, monkeypatch):
+    def fail(client, job_id, **_):
+        finished(served, job_id, code=3)
+        (ended,) = served.api("GET", "/jobs").json["items"]
+        assert served.api("DELETE", f"/jobs/{job_id}").status == 204
+        return ended
+
+    monkeypatch.setattr("jobd.cli.jobs.starting.follow_log", fail)
+    assert not jobctl("run", "false", code=3).err

@@ -8,11 +8,19 @@ from pathlib import Path
 import pytest
 
 from actors.core.job import Ending
-from actors.model.codec import SCHEMA
+from actors.core.store.txn import Txn
+from actors.core.text.unmatched import unmatched_note
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.file_set import FileSet
+from actors.model.job_files import ArtifactRecord
 from actors.model.leftovers import LeftFiles, Leftovers
+from jobd.client import Client
 from jobd.client.endpoints import Ops
 from jobd.client.spec_changes import changed
 from tests.unit.cli.jobs import newest, spec_of
+from tests.unit.http.jobs import submit
+from tests.unit.jobs.file_sets import A
 from tests.unit.rules.work import set_level
 
 SCRIPT = '# /// script\n# dependencies = ["six==%s"]\n# ///\n'
@@ -264,3 +272,17 @@ def test_a_resume_sends_the_script_that_it_names(run, script):
     resumed, said = run(f"--resume j {script}")
     assert resumed["files"][-1]["set"] == run(script)[0]["files"][0]["set"]
     assert "[edited_files]" not in said
+
+
+def test_a_resume_that_corrects_a_result_drops_only_the_path_that_failed(served):
+    set_level(served, SCHEMA)
+    with Client(served.url, token=served.token) as client:
+        job_id = submit(served, artifacts=["log", "modle"], checkpoint={"folder": True})
+        left = ArtifactRecord(set=A, files=1, size_bytes=1, unmatched=("modle",))
+        served.do(
+            served.node.commit, Txn((), ((keys.file_set(A), encode(FileSet(1, 1, ("n1",)))),))
+        )
+        ending = Ending("failed", "artifacts", 0, detail=unmatched_note(["modle"]), artifacts=left)
+        served.do(served.node.end, served.do(served.node.start, job_id), ending)
+        resumed = client.retry(job_id, resume=True, changes={"artifacts": ["model"]})
+    assert spec_of(served, resumed.id)["artifacts"]["paths"] == ["log", "model"]

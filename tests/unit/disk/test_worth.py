@@ -64,6 +64,17 @@ def test_cheap_work_goes_first_and_then_the_oldest_of_the_name_that_takes_the_mo
     assert len(beyond(results, NOW, count=0, size_bytes=0)) == 6
 
 
+@pytest.mark.parametrize(
+    ("costly", "order"), [(False, "success2 failure1"), (True, "failure1 success2")]
+)
+def test_only_among_cheap_work_does_a_failure_outlast_a_later_success(costly, order):
+    results = [
+        result("failure1", costly=costly, is_failure=True),
+        result("success2", costly=costly),
+    ]
+    assert keys_of(in_order(results, NOW)) == order
+
+
 def test_the_name_with_the_most_overdue_results_loses_its_oldest_unless_that_is_in_vain():
     model, nightly = result("model0", 40, PAST), [result(f"night{n}", 5, PAST) for n in (1, 2, 3)]
     assert keys_of(beyond([model, *nightly], NOW, size_bytes=50)) == "night1"

@@ -5,24 +5,30 @@ from __future__ import annotations
 import io
 import posixpath
 import tarfile
+from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
 
+from actors.backends.job_files.sent_files import Stamp
 from actors.backends.job_supervisor.containers.artifacts import ContainerFiles
 from actors.backends.job_supervisor.containers.changed_files import append_changes
-from actors.backends.job_supervisor.containers.places import Places, save_places
+from actors.backends.job_supervisor.containers.docker.search import Matches
+from actors.backends.job_supervisor.containers.engine import Search, Written
+from actors.backends.job_supervisor.containers.places import Places, artifact_notices, save_places
+from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE
 from actors.core.job.finish import Ending
 from actors.core.job.kept_files.artifacts import own_files
 from actors.core.job.kept_files.folder_fate import folder_fate
 from actors.core.spec import job_from_mapping
-from actors.core.supervisor.launch import Work
+from actors.core.supervisor.launch import Container, Launch, Work
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import InvalidSpec
 from actors.folders.archives import TAR_END
 from actors.model.job_files import ArtifactRecord, Artifacts, Changes, FileSource
 from actors.model.spec import JobSpec
+from tests.support.tables import table
 
 LONG = "é" * 120
 
@@ -127,3 +133,56 @@ def test_each_volume_is_searched_without_the_volumes_inside_it(tmp_path):
     with tarfile.open(tmp_path / ARCHIVE) as tar:
         assert tar.getnames() == ["a", "out/r"]
     assert {path.name for path in tmp_path.iterdir()} == {"places", ARCHIVE}
+
+
+class UpToDate(Exited):
+    """A container that has written nothing, although it has some files."""
+
+    def copy_artifacts(self, search, archive):
+        if search.written is None or search.takes_unwritten:
+            super().copy_artifacts(search, archive)
+            return {"out/r": Stamp(2, 7)} if search.written else {}
+        archive.write(TAR_END)
+        return {}
+
+
+@pytest.mark.parametrize(("volume", "collected"), [("/app/out", {"/app/out/r"}), ("/o", set())])
+def test_a_result_in_a_relative_volume_may_be_up_to_date(volume, collected, tmp_path):
+    save_places(tmp_path, Places(others=("/app",)))
+    work = Work(directory=str(tmp_path), chunks="", has_volume=True, first_folder="")
+    work = replace(work, artifacts=("out/r",), changes=((volume, "out"),))
+    files = ContainerFiles(container := UpToDate("/app/out/r"), work, "")
+    assert (files.copy_out(), files.collected) == ("", collected)
+    assert container.searches[-1].takes_unwritten is bool(collected)
+
+
+@table(
+    {
+        "Docker reads any path": ("/out", True, False),
+        "containerd doesn't": ("/out", False, True),
+        "but it reads the job's folder": ("/jobd/work/out", False, False),
+    }
+)
+def test_a_job_is_warned_if_its_changes_cannot_come_home(path, reads_any_path, is_warned):
+    work = Work(directory="", chunks="", has_volume=True, first_folder="", changes=((path, "o"),))
+    launch = Launch(argv=(), container=Container(image="a"), work=work)
+    notices = artifact_notices(launch, Places(), reads_any_path=reads_any_path)
+    assert [f"the changes to {path}" in notice.text for notice in notices] == [True] * is_warned
+
+
+@table(
+    {
+        "a file from before the start": (6, False, False),
+        "a file from its first second": (7, False, True),
+        "an unpacked file with an old time, in a volume that began empty": (6, True, True),
+    }
+)
+def test_which_files_in_a_volume_the_job_has_written(modified_s, began_empty, is_written):
+    start = "1970-01-01T00:00:07.5Z"
+    found = {"State": {"StartedAt": start}, "Created": start, "Mounts": []}
+    written = Written({}, ("/jobd/work",), began_empty=began_empty)
+    engine = SimpleNamespace(inspect_container=lambda _: found)
+    matches = Matches(engine, "id", Search("/jobd/work", Patterns(["."]), written=written))
+    member = tarfile.TarInfo("model")
+    member.mtime = modified_s
+    assert matches._is_written(member, written) is is_written

@@ -201,6 +201,24 @@ def test_a_download_from_a_workspace_may_be_the_last_copy(first, second, answers
     assert ("r/old" in folder.files()) is stays
 
 
+@table(
+    {
+        "the job has left it unchanged": ("r", "old", True),
+        "the job never got it": ("r", "", False),
+        "nobody knows what it got": ("r", None, True),
+        "another folder is the volume": ("s", "old", False),
+    }
+)
+def test_a_file_in_a_relative_volume_is_no_rest_of_its_run(home, sent, stays, folder):
+    def with_volume(digest):
+        files = [{"set": "a" * 64 if sent is None else digest, "target": "/out"}]
+        return {"files": files, "artifacts": {"changes": [{"path": "/out", "to": home}]}}
+
+    folder.get("A", "r/w r/old")
+    folder.get("B", "r/w", sent=sent or "", spec=with_volume)
+    assert ("r/old" in folder.files()) is stays
+
+
 def test_a_rest_that_cannot_be_moved_is_an_error_and_the_next_download_moves_it(folder):
     folder.get("A", "r/w r/old")
     write(folder.mine, {".jobd-replaced": "not a folder"})

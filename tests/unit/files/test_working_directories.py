@@ -10,14 +10,16 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.listing import FileEntry, digest_of
-from actors.core.files.work_port import ARCHIVE
+from actors.core.files.work_port import ARCHIVE, FOR_WORKER
 from actors.core.job.kept_files.artifacts import Collected
+from actors.core.python.variables import GUARDED_FILES
 from actors.execution.inputs import file_errors
 from actors.folders.archives import TAR_END, tar_header
 from actors.folders.packing import pack, walk
-from actors.model.job_files import FileSource
-from actors.model.spec import JobSpec
+from actors.model.job_files import Artifacts, Changes, FileSource
+from actors.model.spec import Checkpoint, JobSpec, Placement
 from tests.support.small_disk import shrink_disk
+from tests.support.tables import table
 from tests.support.waiting import eventually
 from tests.unit.files.nodes import MIB, damage, on_loop, pass_time
 from tests.unit.files.working_directories import LEAVES, UPLOADS, attempt, bench
@@ -254,3 +256,41 @@ async def test_an_internal_error_is_logged_without_the_names_of_a_job_s_files(tm
         assert "an internal error" in (await it.run(0)).problem
     assert "ValueError" in caplog.text and "in pack_directory" in caplog.text
     assert name not in caplog.text
+
+
+# -- what a process or a container is given
+
+
+@on_loop
+async def test_a_new_worker_gets_its_files_and_the_list_that_guards_them(tmp_path):
+    async with bench(tmp_path) as it:
+        sent = FileSource(set=await it.store(repeated("a", b"sent", 1), data=b"sent"))
+        spec = JobSpec(name="j", type="python", backend={"function": "run"}, files=(sent,))
+        await it.service.prepare_worker(attempt(0), spec, it.files)
+        top = it.directories.path(attempt(0)) / FOR_WORKER
+        assert (top / "a").read_text() == "sent" and (top / GUARDED_FILES).exists()
+
+
+RESUMABLE = {"checkpoint": Checkpoint(folder=True)}
+VOLUME = Artifacts((), changes=(Changes("/out", "out"),))
+
+
+@table(
+    {
+        "no files": ({}, None),
+        "a resumable job has its folder mounted": (RESUMABLE, None),
+        "it starts in that folder": (RESUMABLE | {"files": (FileSource(set="a"),)}, ((), ())),
+        "its folder travels to a pool": (RESUMABLE | {"placement": Placement(pool="p")}, ((), ())),
+        "a file at an absolute path": ({"files": (FileSource(set="a", target="/in"),)}, ((), ())),
+        "a result outside its folder": (
+            RESUMABLE | {"artifacts": Artifacts(("/model",))},
+            (("/model",), ()),
+        ),
+        "a relative volume": (RESUMABLE | {"artifacts": VOLUME}, ((), (("/out", "out"),))),
+    }
+)
+@on_loop
+async def test_what_is_copied_out_of_a_container(fields, copied, tmp_path):
+    async with bench(tmp_path) as it:
+        work = it.service._work_of(tmp_path, JobSpec(name="j", type="container", **fields))
+    assert (work and (work.artifacts, work.changes)) == copied

@@ -18,6 +18,7 @@ from actors.backends.job_files import sent_files
 from actors.backends.job_files.secret_files import write_secret_files
 from actors.core.disk.workspace_paths import (
     PathDeletion,
+    checked_paths,
     how_to_free,
     last_deletion_ms,
     with_deletion,
@@ -25,7 +26,7 @@ from actors.core.disk.workspace_paths import (
 from actors.core.files.kept import KeptFolder, Selection, workspace_folder
 from actors.core.retention.folder_limits import FolderAge
 from actors.core.store.txn import Committed
-from actors.errors import Busy, Conflict
+from actors.errors import Busy, Conflict, InvalidInput
 from actors.execution.folder_service import workspace_paths
 from actors.execution.folder_service.kept import InSlot, KeptFolders, Membership
 from actors.execution.folder_service.workspaces import WorkspaceFolders
@@ -140,6 +141,12 @@ def test_a_deletion_is_noted_first_or_else_once_it_has_made_room(node, monkeypat
     old_ms, new_ms = _deleted_ms(node, "old", "new")
     assert old_ms >= before_ms and not new_ms
     assert was_there == ([True, False] if is_full else [True])
+
+
+@pytest.mark.parametrize("path", ["", ".", "./"])
+def test_no_path_stands_for_the_whole_workspace(path):
+    with pytest.raises(InvalidInput, match="would be the whole workspace"):
+        checked_paths(["old", path])
 
 
 def test_a_deletion_in_the_checkpoint_says_nothing_about_the_files(node):

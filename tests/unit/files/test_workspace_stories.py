@@ -10,10 +10,14 @@ import msgspec
 import pytest
 
 from actors.backends.job_files import sent_files
-from actors.errors import InvalidInput
+from actors.errors import Conflict, InvalidInput
+from jobd.client.workspace_runs import Sender, with_all_sets
+from jobd.files.downloads.received import Received
+from jobd.files.outputs import EarlierJobs
 from jobd.files.workspaces import local_workspace
 from jobd.files.workspaces.ignored_paths import IgnoredPaths
 from jobd.files.workspaces.local_workspace import LocalWorkspace, Mark
+from jobd.notices import collecting_facts
 from jobd.system import machine
 from tests.support.tables import table
 from tests.unit.files.workspace_pair import ID, Pair, files_of, go_on, set_aside_in
@@ -461,6 +465,33 @@ def test_an_edited_file_of_a_replaced_run_is_still_known_as_a_download(pair):
 def test_a_file_that_you_restore_from_the_rest_of_a_run_is_yours(pair):
     pair.play(f"{DOWNLOADED}; run; job out/d= out/w=2; get r2; you out/d/a=1; run")
     assert files_of(pair.theirs) == "out/d/a=1 out/w=2"
+
+
+def test_an_unchanged_download_belongs_to_the_latest_run_of_its_workspace(pair):
+    pair.play("run; job out/w=1; get r1; run r1; job; get r2")
+    assert Received(pair.mine).job_of("out/w") == "r2"
+
+
+@pytest.mark.parametrize("has_workspace", [False, True])
+def test_a_resume_from_another_folder_says_where_its_files_go(has_workspace, tmp_path):
+    spec = {"type": "command", "cmd": "make", "project": "."}
+    spec |= {"workspace": {"id": "1" * 26}} if has_workspace else {}
+    with collecting_facts() as facts:
+        with_all_sets(
+            spec,
+            tmp_path,
+            EarlierJobs(resumed="r1"),
+            Sender(None, lambda _: "a" * 64, is_dry_run=True),
+        )
+    assert any("another folder's workspace" in fact for fact in facts) is has_workspace
+
+
+def test_a_resume_does_not_start_a_new_workspace(tmp_path):
+    spec = {"type": "command", "cmd": "make", "workspace": "."}
+    with pytest.raises(Conflict, match="job r1 didn't run in a workspace of"):
+        with_all_sets(
+            spec, tmp_path, EarlierJobs(resumed="r1"), Sender(None, None, is_dry_run=True)
+        )
 
 
 def test_a_download_transfers_nothing_twice(pair):

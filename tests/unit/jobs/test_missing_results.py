@@ -174,6 +174,13 @@ def test_a_job_does_not_start_from_artifacts_without_a_file(given):
     check_sent(given.state, replace(spec, files=(replace(source, set=B),)))  # as in a retry
 
 
+def test_artifacts_whose_set_is_unknown_do_not_count_as_empty(given):
+    source = FileSource(job=given.accept(artifacts=KEPT))
+    given.finish(given.claim(source.job), artifacts=record())
+    given.commit(Txn((), ((keys.file_set(A), None),)))
+    check_sent(given.state, JobSpec(name="j", type="command", files=(source,)))
+
+
 @pytest.mark.parametrize("left", [None, record("model")])
 def test_only_uncollected_artifacts_make_a_cheap_folder_a_sole_copy(given, left):
     job_id = given.accept(artifacts=KEPT)

@@ -2,23 +2,35 @@
 
 import ctypes
 import os
+import resource
+import shutil
+import signal
+import socket
 import sqlite3
+import struct
 import time
 from contextlib import ExitStack, closing
 from pathlib import Path
+from types import SimpleNamespace
 
+import msgspec
 import pytest
 
+from actors.backends.job_supervisor.python.worker import Worker
 from actors.backends.job_supervisor.python.written_files import OWN_FOLDER, move_written
 from actors.backends.python.boundary import Boundary
 from actors.backends.python.calls import call_function
 from actors.backends.python.event_loop import EventLoop
+from actors.backends.python.job_module import JobModule
 from actors.backends.python.sent_files import SentFiles
 from actors.backends.python.watched_files import WatchedFiles
+from actors.backends.python.worker import work
 from actors.core.files.guarded_files import guarded_files, with_guard_list
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.job.waiting.retry import may_retry
+from actors.core.python.worker_packets import CallEnd, WorkerCall
 from actors.core.python.worker_settings import differing_settings
+from actors.core.supervisor.launch import Launch, Python, Reuse
 from actors.model.job_files import Artifacts, FileSource
 from actors.model.spec import Checkpoint, JobSpec, Retry
 from tests.support.tables import table
@@ -104,6 +116,7 @@ A = Path("data/a")
         "a touch": (A.touch, [], []),
         "the same contents": (lambda: A.write_text("old"), [], []),
         "as many other bytes": (lambda: A.write_text("new"), [A], []),
+        "more bytes at the end": (lambda: A.write_text("older"), [A], []),
         "a removal": (A.unlink, [], [A]),
         "a moved folder": (lambda: A.parent.rename("moved"), [], [A]),
         "a pipe in its place": (lambda: (A.unlink(), os.mkfifo(A)), [A], []),
@@ -153,6 +166,53 @@ def test_a_file_goes_to_the_first_call_that_writes_it(watcher, tmp_path):
     assert files_in(tmp_path / "3") == {"_state": b"22"}
 
 
+@pytest.mark.parametrize("watcher", WORKERS)
+def test_a_file_goes_to_a_later_call_once_the_first_folder_is_deleted(watcher, tmp_path):
+    files = WORKERS[watcher]()
+    for text in ("1", "22"):
+        Path("_state").write_text(text)
+        files.check()
+        files.link_written(str(tmp_path / text))
+        assert files_in(tmp_path / text) == {"_state": text.encode()}
+        shutil.rmtree(tmp_path / text)
+
+
+@pytest.mark.parametrize("watcher", WORKERS)
+def test_a_replaced_file_goes_to_the_call_that_replaces_it(watcher, tmp_path):
+    files = WORKERS[watcher]()
+    for text in ("1", "2"):
+        (written := tmp_path / f"written-{text}").write_text(text)
+        Path("_state").unlink(missing_ok=True)
+        Path("_state").hardlink_to(written)
+        files.check()
+        files.link_written(str(tmp_path / text))
+    assert [files_in(tmp_path / text) for text in "12"] == [{"_state": b"1"}, {"_state": b"2"}]
+
+
+def test_a_call_gets_a_link_to_a_folder_but_not_the_files_behind_it(tmp_path):
+    files = WORKERS["inotify"]()
+    Path("latest").symlink_to(tmp_path / "files/data")
+    files.check()
+    files.link_written(str(tmp_path / "call"))
+    assert (tmp_path / "call/latest").is_symlink()
+
+
+class WithLostEvents:
+    """Its queue of events has overflowed."""
+
+    def __init__(self, pipe):
+        self.inotify_init1, self.inotify_add_watch = lambda _: pipe, lambda *_: 1
+
+
+def test_a_change_is_noticed_although_its_event_is_lost():
+    reading, writing = os.pipe()
+    with os.fdopen(reading, "rb"), os.fdopen(writing, "wb", buffering=0) as events:
+        files = WatchedFiles(WithLostEvents(reading), has_cwd=False)
+        A.write_text("new")
+        events.write(struct.pack("iIII", -1, 0x4000, 0, 0))  # IN_Q_OVERFLOW
+        assert "copy of 'data/a'" in files.check().text
+
+
 def test_a_worker_leaves_the_users_directory_alone(tmp_path):
     files = WatchedFiles(WithoutInotify(), has_cwd=True)
     Path("new").touch()
@@ -172,6 +232,22 @@ def test_how_a_call_ends(function, code, output, tmp_path, monkeypatch):
     monkeypatch.setenv("JOBD_OUTPUT", str(tmp_path / "output"))
     assert call_function(lambda: function, (), Boundary(EventLoop()), SentFiles()) == code
     assert (tmp_path / "output").read_bytes().endswith(output)
+
+
+@table(
+    {
+        "a removal": (A.unlink, True),
+        "a change before an exception": (lambda: A.write_text("new") / 0, True),
+        "no change": (A.touch, False),
+    }
+)
+def test_a_change_that_does_not_fail_the_call_is_still_reported(
+    function, is_reported, tmp_path, monkeypatch
+):
+    monkeypatch.setenv("JOBD_OUTPUT", str(tmp_path / "output"))
+    monkeypatch.setattr("actors.backends.python.calls.report", (notices := []).append)
+    call_function(lambda: function, (), Boundary(EventLoop()), SentFiles())
+    assert [notice.code for notice in notices] == ["discarded_changes"] * is_reported
 
 
 def test_the_files_of_a_call_are_taken_from_a_dead_worker(tmp_path):
@@ -195,3 +271,87 @@ def test_the_files_of_a_call_are_taken_from_a_dead_worker(tmp_path):
         "shop.db",
     ]
     assert (tmp_path / "outside/a").exists()
+
+
+def test_a_dead_worker_keeps_only_the_files_that_it_was_sent(tmp_path):
+    reuse, folder = Reuse(b"key"), tmp_path / "call"
+    launch = Launch(argv=(), python=Python(module="main.py", code="", reuse=reuse))
+    attempt = SimpleNamespace(
+        key="a", directory=str(folder), launch=launch, most_sent_output_bytes=0
+    )
+    plan = SimpleNamespace(cwd=str(folder), environment={}, user=None)
+    folder.mkdir()
+    worker = Worker("key", attempt, reuse)
+    with worker.channel, worker.their_end:
+        worker.make_folder(plan, str(Path.cwd()))
+        worker.send(attempt, plan)
+    time.sleep(0.011)  # a tick of the clock for the times of files
+    for path in ("model", "data/new", "_state", "main.py"):
+        Path(path).write_text("new")
+    descriptors = set(Path("/proc/self/fd").iterdir())
+    worker.rescue_files()
+    assert sorted(files_in(folder)) == ["_state", "data/new", "model"]
+    assert len(set(Path("/proc/self/fd").iterdir())) <= len(descriptors)
+
+
+# -- a whole worker
+
+MODULE = """
+import os, sys
+for name in ("own.db", "_setup.log"):
+    open(name, "w").close()
+
+def write():
+    for path in sys.argv[1:]:
+        with open(path, "w") as file:
+            file.write("new")
+
+def remove():
+    os.remove(sys.argv[1])
+"""
+
+
+@pytest.fixture
+def run(tmp_path):
+    """Fork a reused worker. A call returns its `CallEnd`, or why the worker exits instead."""
+
+    def send(function, *args):
+        (tmp_path / "call").mkdir()
+        variables, folder = {"JOBD_OUTPUT": str(tmp_path / "output")}, str(tmp_path / "call")
+        sent = WorkerCall(
+            module="job.py",
+            code=None,
+            function=function,
+            args=args,
+            variables=variables,
+            secrets=(),
+            mark=resource.RLIM_INFINITY,
+            folder=folder,
+        )
+        channel.send(msgspec.msgpack.encode(sent))
+        return msgspec.msgpack.decode(channel.recv(4096), type=CallEnd | str)
+
+    channel, their_end = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+    with channel:
+        with their_end:
+            if not (pid := os.fork()):
+                try:
+                    os.dup2(their_end.fileno(), 0)
+                    work(JobModule("job.py", MODULE))
+                finally:
+                    os._exit(1)
+        yield send
+    os.kill(pid, signal.SIGKILL)
+    os.waitpid(pid, 0)
+
+
+def test_a_call_gets_its_new_files_and_the_worker_keeps_those_that_it_needs(run, tmp_path):
+    staying, moving = ["_state", ".state", "own.db-wal", "data/new"], ["a", "a-wal", "own.db-2"]
+    assert run("write", *staying, *moving).code == 0
+    assert set(files_in(tmp_path / "call")) == {*staying, *moving}
+    assert set(files_in(".")) == {*staying, "data/a", "shop.db", "own.db", "_setup.log"}
+
+
+@pytest.mark.parametrize("function", ["write", "remove"])
+def test_no_later_call_meets_a_changed_sent_file(function, run):
+    assert run(function, "data/a") == "changed a sent file"

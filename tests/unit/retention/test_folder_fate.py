@@ -75,6 +75,7 @@ from tests.unit.retention.records import (
 
 IN_POOL, GPU, FUNCTION = Placement(pool="ray"), GpuRequest(), {"function": "train"}
 COLLECTED = artifact_record()
+WITH_VOLUME = {"backend": {"volumes": [{"source": "hf", "target": "hf"}]}}
 PARTLY_MATCHED = artifact_record(unmatched=("plots",))
 ONLY_FOLDERS = artifact_record(files=0)
 WITH_SKIPPED = artifact_record(skipped=("pipe: not a file",))
@@ -140,6 +141,7 @@ NO_FILES, CARRIED, NOT_CARRIED = (
         "a quick job wrote only artifacts": (collected(files=SENT), NO_FILES, GOES),
         "a quick job wrote more than artifacts": (collected(), {}, FOR_A_LOOK),
         "a quick job wrote beside its code": (ended(files=SENT), {}, FOR_A_LOOK),
+        "a quick job wrote beside its volume": (ended(**WITH_VOLUME), {}, FOR_A_LOOK),
         "so did a cancelled job": (ended("cancel", files=SENT), {}, FOR_A_LOOK),
         "and a function": (ended(files=SENT, type="python", backend=FUNCTION), {}, FOR_A_LOOK),
         "a quick job wrote in a temporary folder": (ended(left_in="/t"), {}, FOR_A_LOOK),

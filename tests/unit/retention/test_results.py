@@ -1,12 +1,15 @@
 """The worth of artifacts, large outputs and logs, when they go, and what a user is then told."""
 
+import asyncio
 from contextlib import nullcontext
+from types import SimpleNamespace
 from typing import get_args
 
 import pytest
 from msgspec.structs import replace
 
-from actors import limits
+from actors import addresses, limits
+from actors.controllers.expiry import ExpiryHome
 from actors.core.dag.reuses import Reuses
 from actors.core.disk.ports import StoredLog
 from actors.core.python.tags import FILE
@@ -19,15 +22,24 @@ from actors.core.retention.logs import log_result, surplus_logs, with_superseded
 from actors.core.retention.new_ages import changed_policy, doomed_by, doomed_on
 from actors.core.retention.other_limits import limits_on
 from actors.core.retention.outputs import results_of_task
+from actors.core.retention.sole_copies import SoleCopy
 from actors.core.retention.uptime import add_hours, away_ms, postponed_ms
+from actors.core.store.txn import Txn
 from actors.core.worth import Result, Worth, worth_of
 from actors.errors import Conflict
 from actors.model import keys
+from actors.model.codec import encode
 from actors.model.job import Output
 from actors.model.keeping import FOREVER_MS, ResultKind
 from actors.model.node import NodeProfile
 from actors.model.resources import Resources
+from jobd.api.gateway.evacuations import Evacuations
+from jobd.api.view_builders.jobs import detail_of
+from jobd.api.view_builders.kept import with_kept
+from jobd.api.view_builders.result_limits import with_result_limits
 from tests.support.tables import table
+from tests.support.waiting import eventually
+from tests.unit.files.nodes import cluster, on_loop
 from tests.unit.retention.records import (
     ATTEMPT,
     BACKUP,
@@ -43,6 +55,7 @@ from tests.unit.retention.records import (
     PC,
     RERUN,
     RESULT,
+    RESUMABLE,
     RUN,
     THIRD,
     VOTER,
@@ -311,10 +324,16 @@ def test_which_artifacts_go_at_the_limit(worths, going):
         "young ones don't count": ("ccc", HOUR, []),
         "nor do costly or kept ones": ("cpkc", 2 * WEEK, []),
         "the oldest goes": ("pccc", 2 * WEEK, [1]),
+        "the oldest goes at the date of the third": ("ccc", WEEK + 2, [0]),
     }
 )
 def test_which_aged_artifacts_go_at_their_limit(worths, age_ms, going):
     assert trimmed(many(worths), age_ms) == going
+
+
+@pytest.mark.limits(RESULTS=3, AGED_RESULTS=2)
+def test_the_limit_on_aged_artifacts_holds_when_all_artifacts_just_fit():
+    assert trimmed(many("ccc"), 2 * WEEK) == [0]
 
 
 @pytest.mark.limits(RESULTS=100)
@@ -338,6 +357,54 @@ def test_the_limit_spares_a_record_that_has_changed_during_the_search(change):
     assert next(steps) is None
     write(state, change)
     assert list(steps) == [None]
+
+
+@pytest.mark.parametrize(
+    "count",
+    [
+        pytest.param(65, marks=pytest.mark.limits(RESULTS=64), id="in several pages"),
+        pytest.param(3, marks=pytest.mark.limits(AGED_RESULTS=2), id="aged"),
+    ],
+)
+@on_loop
+async def test_a_node_enforces_the_limits_on_artifacts_by_itself(count):
+    records = node(PC)
+    for n in range(count):
+        records |= artifacts(keys.artifacts(f"{n:03}", 0), created_ms=END + n)
+    async with cluster(1) as (home,):
+        home.commit(Txn((), tuple((key, encode(record)) for key, record in records.items())))
+        home.host.spawn(lambda: ExpiryHome(home.state, home.peers), addresses.EXPIRY)
+        await eventually(lambda: home.state.count("result") < count)
+        assert home.state.count("result") == count - 1
+
+
+def test_an_evacuation_takes_aged_artifacts_last():
+    aged, young = "a" * 64, "b" * 64
+    records = artifacts(set=aged) | artifacts(
+        keys.artifacts(OTHER, 0), set=young, created_ms=END + WEEK
+    )
+    host = SimpleNamespace(clock=SimpleNamespace(now_ms=lambda: END + WEEK))
+    evacuations = Evacuations(host, store(records), None, None, None)
+    found = asyncio.run(evacuations._find(PC, with_originals=True))
+    assert [item.digest for item in found] == [young, aged]
+
+
+@table(
+    {
+        "its node has it": ({}, PC, None),
+        "it has already left that node": ({}, VOTER, ""),
+        "it is in the job's own directory": ({"cwd": "/srv"}, PC, "in its own `cwd`"),
+    }
+)
+def test_which_saved_state_an_evacuation_moves(fields, drained, expected):
+    state = store(job("pending", checkpoint=RESUMABLE, last=(ran(outcome="failed"),), **fields))
+    asked = Evacuations(None, state, None, None, None)._request(
+        drained, SoleCopy("checkpoint", JOB)
+    )
+    if expected is None:
+        assert asked.move.source == PC
+    else:
+        assert asked.endswith(expected) and bool(asked) is bool(expected)
 
 
 # -- large outputs
@@ -674,6 +741,48 @@ def test_which_limits_a_job_names(records, kind, stays_longer, named):
         limits_on(store(records), kind, [PC], stays_longer=stays_longer, is_costly=True)
     )
     assert [words for words in LIMITS if words in text] == named
+
+
+OF_QUICK_JOB, OF_TRAINING = job(artifacts=MODEL), job(artifacts=MODEL, last=COSTLY)
+
+
+@table(
+    {
+        "cheap work": (OF_QUICK_JOB | artifacts(), ["artifacts", "record"], "aged artifacts"),
+        "cheap work with a keep": (OF_QUICK_JOB | artifacts(keep_ms=DAY), [], ""),
+        "costly work": (
+            job(artifacts=MODEL, last=COSTLY, started_ms=1) | artifacts(),
+            ["artifacts", "logs", "record"],
+            "overdue results",
+        ),
+        "the log of cheap work": (
+            job(artifacts=MODEL, started_ms=1) | artifacts(),
+            ["artifacts", "record"],
+            "aged artifacts",
+        ),
+        "costly work with a keep": (OF_TRAINING | artifacts(keep_ms=DAY), [], "the artifacts of"),
+        "an admin's age for records": (
+            OF_QUICK_JOB | artifacts() | policy(finished_ms=DAY),
+            ["artifacts"],
+            "aged artifacts",
+        ),
+    }
+)
+def test_a_job_shows_what_stays_after_its_date_and_which_limit_ends_that(records, lasting, words):
+    state = store(records)
+    detail = with_kept(state, state, detail_of(state, JOB, state.get(keys.job(JOB))), END)
+    assert {"artifacts", "record"} <= {part.kind for part in detail.kept}
+    assert [part.kind for part in detail.kept if part.stays_longer] == lasting
+    named = "; ".join(with_result_limits(state, detail).result_limits)
+    assert words in named if words else not named
+
+
+def test_a_kept_job_without_files_shows_that_its_record_stays():
+    state = store(job() | keep())
+    detail = with_kept(state, state, detail_of(state, JOB, state.get(keys.job(JOB))), END)
+    assert detail.is_kept and [(part.kind, part.until) for part in detail.kept] == [
+        ("record", None)
+    ]
 
 
 def test_cheap_artifacts_have_their_own_limit():

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from actors.errors import Forbidden
 from actors.model.codec import SCHEMA
 from jobd.client.job_download import JobDownload, TaskFiles
 from jobd.files.downloads.received import Received
@@ -60,3 +61,40 @@ def test_whether_the_rest_of_a_run_stays(has_majority, workspace_id, stays, desk
 def test_which_files_are_those_of_a_success(job, files, source, is_success):
     success = JobDownload(None, None, "id", (), **source)._success(job, files)
     assert (success and success.artifacts) == (["out"] if is_success else None)
+
+
+@table(
+    {
+        "all of them arrive": ({}, [], True, None),
+        "their attempt was lost": ({"was_lost": True}, [], True, "may be incomplete"),
+        "the token can't read them": ({}, [], False, "need the scope run"),
+        "a node that may have some is away": ({}, ["pc"], True, "node pc is unreachable"),
+    }
+)
+def test_uncollected_artifacts_may_make_a_download_incomplete(facts, away, may_read, words):
+    def open_folder(*_, **__):
+        if not may_read:
+            raise Forbidden("no scope")
+        return FILES
+
+    folders = [{"task": 0, "attempt": 1, "was_lost": False} | facts]
+    page, notices = {"items": folders, "unreachable": away}, []
+    download = JobDownload(lambda _: page, notices.append, "id", ())
+    download._open = open_folder
+    assert list(download._uncollected()) == [FILES] * may_read
+    assert [words in notice.text for notice in notices] == [True] * bool(words)
+    assert (download._success(SUCCEEDED, FILES) is None) is bool(words)
+
+
+@table(
+    {
+        "the checkpoints of all tasks": ({"checkpoints": [{"tasks": [2, 1]}]}, {}, [1, 2]),
+        "those of a job that a restore has undone": (None, {}, [3]),
+        "the files of a running task": ({}, {"live": FILES}, [0]),
+    }
+)
+def test_a_download_of_saved_work_takes_no_artifacts_in_its_place(job, source, tasks):
+    page = {"items": [{"task": 3}], "unreachable": []}
+    download = JobDownload(lambda _: page, None, "id", (), checkpoint=True, **source)
+    download._open = lambda task, *_, **__: FILES._replace(task=task)
+    assert [files.task for files in download._sets(job, is_cut_off=False)] == tasks

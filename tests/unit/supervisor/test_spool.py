@@ -4,11 +4,16 @@ from __future__ import annotations
 
 import shutil
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.job_supervisor.spool import Entry, Spool
+from actors.backends.job_supervisor.commands.process import Process
+from actors.backends.job_supervisor.commands.spawn import Child
+from actors.backends.job_supervisor.spool import Entry, Spool, left_directory
+from actors.core.supervisor.launch import Launch, Python
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from tests.support.tables import table
 
 
 def key(name: str) -> str:
@@ -106,3 +111,31 @@ def test_a_directory_that_no_journal_names_is_found(tmp_path: Path) -> None:
     (tmp_path / "spool" / "a.00000.0001").mkdir(parents=True)
     (tmp_path / "spool" / "notes").mkdir()
     assert Spool(tmp_path).found() == [Entry(key("a"))]
+
+
+@table(
+    {
+        "nothing": ("", [], False),
+        "a file": ("", ["model"], True),
+        "a function's own module": ("main.py", ["main.py", "__pycache__/main.pyc"], False),
+        "a file beside it": ("main.py", ["main.py", "model"], True),
+        "a module in a package": ("app/main.py", ["app/main.py", "app/__pycache__/a"], False),
+        "a file in that package": ("app/main.py", ["app/main.py", "app/model"], True),
+        "a module that was never written": ("app/main.py", [], False),
+    }
+)
+def test_a_directory_is_left_only_if_the_job_wrote_in_it(module, paths, is_left, tmp_path):
+    (work := tmp_path / "work").mkdir()
+    for path in paths:
+        (work / path).parent.mkdir(parents=True, exist_ok=True)
+        (work / path).touch()
+    assert left_directory(str(tmp_path), module) == (str(work) if is_left else "")
+
+
+@pytest.mark.parametrize(("code", "is_left"), [("print()", False), (None, True)])
+def test_a_file_named_like_the_module_is_the_jobs_own_unless_jobd_wrote_it(code, is_left, tmp_path):
+    (tmp_path / "work").mkdir()
+    (tmp_path / "work/main.py").touch()
+    launch = Launch(argv=(), python=Python(module="main.py", code=code))
+    attempt = SimpleNamespace(key=key("a"), launch=launch, directory=str(tmp_path))
+    assert bool(Process(attempt, None, Child(0, 1, 2), None)._left_directory()) is is_left
