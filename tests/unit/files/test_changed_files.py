@@ -156,6 +156,15 @@ def test_a_result_in_a_relative_volume_may_be_up_to_date(volume, collected, tmp_
     assert container.searches[-1].takes_unwritten is bool(collected)
 
 
+@pytest.mark.parametrize("built", ["/app", ""])
+def test_a_result_that_came_with_the_built_code_is_marked_as_unwritten(built, tmp_path):
+    save_places(tmp_path, Places(built=built))
+    work = Work(directory=str(tmp_path), chunks="", has_volume=True, first_folder="")
+    container = Exited("/app/model")
+    assert not ContainerFiles(container, replace(work, artifacts=("/app/model",)), "").copy_out()
+    assert [search.takes_unwritten for search in container.searches] == [bool(built)]
+
+
 @table(
     {
         "Docker reads any path": ("/out", True, False),

@@ -13,9 +13,12 @@ from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.work_port import ARCHIVE, FOR_WORKER
 from actors.core.job.kept_files.artifacts import Collected
 from actors.core.python.variables import GUARDED_FILES
+from actors.core.store.txn import Txn
 from actors.execution.inputs import file_errors
 from actors.folders.archives import TAR_END, tar_header
 from actors.folders.packing import pack, walk
+from actors.model import keys
+from actors.model.codec import encode
 from actors.model.job_files import Artifacts, Changes, FileSource
 from actors.model.spec import Checkpoint, JobSpec, Placement
 from tests.support.small_disk import shrink_disk
@@ -23,6 +26,7 @@ from tests.support.tables import table
 from tests.support.waiting import eventually
 from tests.unit.files.nodes import MIB, damage, on_loop, pass_time
 from tests.unit.files.working_directories import LEAVES, UPLOADS, attempt, bench
+from tests.unit.retention.records import artifact_record, used_by
 
 
 def needing(**source):
@@ -256,6 +260,21 @@ async def test_an_internal_error_is_logged_without_the_names_of_a_job_s_files(tm
         assert "an internal error" in (await it.run(0)).problem
     assert "ValueError" in caplog.text and "in pack_directory" in caplog.text
     assert name not in caplog.text
+
+
+@on_loop
+async def test_only_aged_artifacts_make_way_for_a_cache(tmp_path):
+    async with bench(tmp_path) as it:
+        sets = [await it.store(FileEntry(name)) for name in ("aged", "young")]
+        pass_time([it.node], 2 * limits.FILE_PIN_S)
+        for digest, created_ms in zip(sets, (1, it.node.host.clock.now_ms()), strict=True):
+            key, record = (
+                keys.artifacts(digest[:4], 0),
+                artifact_record(set=digest, created_ms=created_ms),
+            )
+            records = {key: record} | used_by(key, digest)
+            it.node.commit(Txn((), tuple((key, encode(each)) for key, each in records.items())))
+        assert await it.files.holdings._aged_sets() == sets[:1]
 
 
 # -- what a process or a container is given

@@ -17,7 +17,7 @@ from actors.core.job.kept_files.artifacts import Collected, with_artifacts
 from actors.core.job.work import load_job
 from actors.core.retention import sole_copies
 from actors.core.store.txn import Txn
-from actors.core.text.unmatched import failed_for_results
+from actors.core.text.unmatched import failed_for_results, unmatched_note
 from actors.errors import InvalidSpec
 from actors.model import keys
 from actors.model.cache import Cache
@@ -27,6 +27,7 @@ from actors.model.job import Output
 from actors.model.job_files import ArtifactRecord, Artifacts, FileSource, Upload
 from actors.model.level import Level
 from actors.model.spec import JobSpec
+from jobd.cli.jobs.job_ending import Arrival, _warnings
 from tests.support.tables import table
 from tests.unit.files.nodes import on_loop
 from tests.unit.files.working_directories import UPLOADS, attempt, bench
@@ -100,6 +101,12 @@ def test_the_failure_names_the_closest_files_and_the_remedy():
     assert failed_for_results({"reason": "artifacts", "detail": ending.detail})
     assert not failed_for_results({"reason": "exit", "detail": ending.detail})
     assert not failed_for_results({"reason": "artifacts", "detail": "the disk is full"})
+
+
+@pytest.mark.parametrize(("reason", "warnings"), [("artifacts", 0), ("exit", 1)])
+def test_a_download_does_not_repeat_the_path_for_which_its_job_has_failed(reason, warnings):
+    job = {"state": "failed", "reason": reason, "detail": unmatched_note(["modle"])}
+    assert len(_warnings(job, Arrival("Downloaded log (1 B).", ["modle"]))) == warnings
 
 
 @on_loop

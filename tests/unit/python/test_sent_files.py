@@ -116,7 +116,6 @@ A = Path("data/a")
         "a touch": (A.touch, [], []),
         "the same contents": (lambda: A.write_text("old"), [], []),
         "as many other bytes": (lambda: A.write_text("new"), [A], []),
-        "more bytes at the end": (lambda: A.write_text("older"), [A], []),
         "a removal": (A.unlink, [], [A]),
         "a moved folder": (lambda: A.parent.rename("moved"), [], [A]),
         "a pipe in its place": (lambda: (A.unlink(), os.mkfifo(A)), [A], []),
@@ -130,6 +129,15 @@ def test_which_changes_are_noticed(change, changed, removed, watcher):
     assert files.changed == [str(path.absolute()) for path in changed]
     assert files.removed == [str(path.absolute()) for path in removed]
     assert (notice is not None and "copy of 'data/a'" in notice.text) == bool(changed or removed)
+
+
+def test_a_write_to_an_empty_sent_file_is_noticed():
+    entries, read = with_guard_list(call(), [FileEntry("empty")], None)
+    for entry in entries:
+        Path(entry.path).write_bytes(b"".join(map(read, entry.chunks)))
+    files = SentFiles()
+    Path("empty").write_text("new")
+    assert "copy of 'empty'" in files.check().text
 
 
 @pytest.mark.parametrize("watcher", WATCHERS)
@@ -336,6 +344,7 @@ def run(tmp_path):
         with their_end:
             if not (pid := os.fork()):
                 try:
+                    channel.close()
                     os.dup2(their_end.fileno(), 0)
                     work(JobModule("job.py", MODULE))
                 finally:
