@@ -27,7 +27,7 @@ _log: Final = logging.getLogger(__name__)
 _NAME: Final = "jobd.duckdb"
 _SPILL: Final = "spill"
 _LOCKED_S: Final = 10.0  # as long as an earlier process may take to end
-# The oldest DuckDB that JobD runs with: every one of those opens the file, also after a downgrade.
+# The oldest DuckDB that this release or the previous one allows, so that a rollback opens the file.
 _STORAGE: Final = "v1.2.0"
 _RETRY_S: Final = 0.05
 _NO_ROOM: Final = ("No space left", "Disk quota exceeded")

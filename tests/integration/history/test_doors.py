@@ -179,7 +179,7 @@ def test_sql_that_takes_all_memory_or_never_ends_stops_no_other(past: Past) -> N
     hungry = refused("select repeat('x', 10000000) from range(1000)", 20)
     assert (hungry.status, "exceeded its memory limit" in hungry.body["detail"]) == (413, True)
     assert "select fewer" in hungry.body["remedy"]
-    endless = "damerau_levenshtein(repeat('a', 6000 + r::int), repeat('b', 6000))"
+    endless = "damerau_levenshtein(repeat('a', 1000 + r::int), repeat('b', 1000))"
     assert refused(f"select max({endless}) from range(2048) t(r)", 1).status == 503
     assert past.node.call("POST", "/query", {"sql": "select 1"})["rows"] == [[1]]
     assert past.node.job(past.plain)["name"] == "plain"

@@ -10,6 +10,7 @@ from pathlib import Path
 import duckdb
 import msgspec
 import pytest
+from packaging.version import Version
 
 from actors.backends.history.file import HistoryFile
 from actors.backends.history.records import HistoryReading
@@ -209,4 +210,4 @@ def test_every_duckdb_that_is_allowed_opens_the_file(tmp_path: Path) -> None:
     assert row is not None
     oldest = re.search(r'"duckdb>=([0-9.]+)', Path("pyproject.toml").read_text())
     assert oldest is not None
-    assert row[0] == f"v{oldest[1]}.0"
+    assert Version(row[0]) == min(Version(oldest[1]), Version("1.2"))  # which 0.9.0 allows
