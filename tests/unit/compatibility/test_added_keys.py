@@ -8,12 +8,14 @@ from msgspec.structs import replace
 
 from actors.core.attention.earlier_defaults import added_codes, earlier_defaults_item
 from actors.core.job.apps.deployed import find_function
+from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.model import keys
-from actors.model.added_keys import DEFAULTS_SCHEMA
+from actors.model.added_keys import DEFAULTS_SCHEMA, missing_codes
 from actors.model.app import AppCall
 from actors.model.codec import decode, encode
 from actors.model.job_files import Artifacts, FileSource
 from actors.model.spec import JobSpec
+from tests.support.tables import table
 from tests.unit.cli.conftest import jobctl, served
 from tests.unit.deploys.shop import Shop, schedule
 from tests.unit.http.jobs import forget
@@ -194,3 +196,19 @@ def test_the_item_names_the_first_twenty_with_the_remedy_for_each_kind():
     assert of_app.endswith("instead of losing a result, deploy each app again")
     many = earlier_defaults_item({f"trigger/{n:02}": codes for n in range(21)}).detail
     assert "trigger/19 and 1 more." in many and many.endswith(" trigger/19`")
+
+
+SCRIPT = {"type": "python", "code": "def run(): pass"}
+
+
+@table(
+    {
+        "a function": (SCRIPT | {"function": "run"}, ("discarded_changes",)),
+        "a script": (SCRIPT, ()),
+        "a command with artifacts": (JOB, ("unmatched_artifacts",)),
+        "optional artifacts": (JOB | {"ignore": OPTIONAL}, ()),
+    }
+)
+def test_a_pipeline_gets_only_the_keys_that_its_steps_need(step, codes):
+    pipeline = pipeline_from_mapping({"name": "p", "jobs": {"a": step}}, now_ms=0)
+    assert missing_codes(pipeline.spec) == codes

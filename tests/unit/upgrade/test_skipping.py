@@ -10,7 +10,7 @@ import jobd
 from actors.core.store.level import raise_level
 from actors.core.store.state import State as Store
 from actors.core.upgrade import gate
-from actors.core.upgrade.skipping import PREVIOUS, is_before_previous
+from actors.core.upgrade.skipping import PREVIOUS, is_before_previous, refusal
 from actors.errors import Conflict
 from actors.model.codec import SCHEMA
 from actors.model.level import FLOOR
@@ -82,3 +82,8 @@ def test_a_client_asks_once_and_only_a_node_that_states_no_version():
     old = OldNodes(Troubles())
     assert not must_ask("a:1", OF_A_NODE | {VERSION_HEADER: CLIENT_VERSION})
     assert [must_ask("b:1", headers) for headers in ({}, OF_A_NODE, OF_A_NODE)] == [0, 1, 0]
+
+
+def test_a_refusal_names_the_older_nodes():
+    assert "and cloud, pc run an earlier release" in refusal(["cloud", "pc"]).message
+    assert "and this node runs an earlier release" in refusal().message
