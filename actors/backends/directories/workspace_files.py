@@ -74,6 +74,8 @@ class WorkspaceUpdate:
         begun = SentFiles(
             dict(self._received),
             arriving,
+            image=self._before.image,
+            first_user=self._before.first_user,
             path=self._before.path,
             was_isolated=was_isolated,
             sendings={p: it for p, it in earlier if p not in sends and not self._is_covered(p)},

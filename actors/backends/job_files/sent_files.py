@@ -57,6 +57,7 @@ class ImageFiles(msgspec.Struct, frozen=True, array_like=True):
     directory: str
     files: dict[str, Stamp] = {}
     arriving: frozenset[str] = frozenset()  # the paths of an update that hasn't completed
+    downloads: frozenset[str] = frozenset()  # the user's unchanged downloads from a workspace
 
 
 class SentFiles(msgspec.Struct, frozen=True, array_like=True):
@@ -69,7 +70,7 @@ class SentFiles(msgspec.Struct, frozen=True, array_like=True):
     unreplaced: tuple[str, ...] = ()  # the written files that it left as they were
     start: str = ""  # the directory in which the last container started
     image: ImageFiles | None = None
-    first_user: str = ""  # of the first container that used the folder
+    first_user: str = ""  # of the folder's first container; in a workspace, of the last run's
     # Only a workspace has the following; see `workspace_files.py`.
     path: str = ""  # at which the last job saw it
     was_isolated: bool = False

@@ -42,6 +42,7 @@ class LocalChanges(msgspec.Struct, frozen=True, omit_defaults=True):
     sends: dict[str, str] = {}
     relies_on: dict[str, str] = {}
     unchecked: tuple[Download, ...] = ()  # the client couldn't learn whether the run gets them
+    own_downloads: frozenset[str] = frozenset()  # unchanged results of the workspace, for an image
 
 
 class Visit(NamedTuple):
@@ -52,6 +53,15 @@ class Visit(NamedTuple):
     notices: tuple[Notice, ...] = ()
     changes: LocalChanges = LocalChanges()
     copies: Collection[str] = ()  # another job's artifacts; they count as written
+
+
+class LastVisit(NamedTuple):
+    """The last job that got its files in a workspace."""
+
+    job_id: str
+    path: str  # at which the last command saw the workspace
+    was_isolated: bool  # this job, or an earlier one
+    was_container: bool
 
 
 def take_changes(entries: Sequence[FileEntry], read: Read) -> tuple[list[FileEntry], LocalChanges]:
