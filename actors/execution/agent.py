@@ -201,11 +201,10 @@ class NodeAgent(StoreActor):
             return "its session"
         return "" if "command" in self._compared else "the job supervisor"  # others may never come
 
-    @property
-    def is_clearing(self) -> bool:
-        """Whether a command may still be running without a slot, as after a restart."""
-        compared = self._compared.get("command")
-        return compared is None or bool(compared.ending)
+    def is_clearing(self, job_type: str) -> bool:
+        """Return whether such a job may still be running without a slot, as after a restart."""
+        compared = self._compared.get(job_type)
+        return job_type in self._job_types if compared is None else bool(compared.ending)
 
     def on_start(self) -> Iterator[Effect]:
         """Open the session, and follow the feed to see when it ends."""

@@ -64,7 +64,7 @@ def keep_deletable(path: str) -> None:
     """Let this user delete what others create below a directory, such as root in a container.
 
     It is `setfacl --default --modify user:UID:rwx`. A directory that its creator restricts by an
-    explicit mode stays restricted.
+    explicit mode stays restricted. The group gets all rights, because `chmod` can't add them later.
     """
     with suppress(OSError):  # a file system without ACLs: the node logs what it can't delete
-        write_list(path, with_user(of_mode(0o755), os.geteuid(), 0o7), is_default=True)
+        write_list(path, with_user(of_mode(0o775), os.geteuid(), 0o7), is_default=True)

@@ -10,10 +10,13 @@ from actors.model.job_files import CHANGES_SCHEMA
 from actors.model.level import FLOOR
 from actors.model.pipeline import Definition, PipelineSpec
 from actors.model.spec import JobSpec
+from actors.model.workspace import CONTAINER_SCHEMA
 
 
 def schema_of_spec(spec: JobSpec) -> int:
     """Return the schema that a spec's keys need, whichever defaults it has."""
+    if spec.workspace is not None and spec.type == "container":
+        return CONTAINER_SCHEMA
     return CHANGES_SCHEMA if spec.artifacts and spec.artifacts.changes else FLOOR
 
 

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 import msgspec
+
+CONTAINER_SCHEMA: Final = 13  # of a container's spec with a workspace
 
 
 class WorkspaceId(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -130,6 +130,11 @@ def _without_name(entry: Any) -> Any:
 
 def resent_project(old: dict[str, Any], keys: Mapping[str, Any]) -> StrPath | None:
     """Return the project to read again: that of `keys`, or the old one if they send its lists."""
+    if "project" not in keys and (folder := _container_folder(old)):
+        if _context_of(keys) and _context_of(old) == folder["source"]:
+            return _context_of(keys)  # or the workspace's old files would hide the new build's
+        same = (path for path in _local_paths(keys) if absolute(path) == absolute(folder["source"]))
+        return next(same, None)
     if "project" in keys or not _has_project(old):
         return keys.get("project")
     from jobd.files.projects.project import requirements_file, top_of
@@ -143,6 +148,19 @@ def resent_project(old: dict[str, Any], keys: Mapping[str, Any]) -> StrPath | No
         if requirements_file(Path(top)) and any(is_sent_by(e, p) for e in lists for p in paths):
             return str(top)
     return None
+
+
+def _container_folder(spec: dict[str, Any]) -> dict[str, Any] | None:
+    """Return the entry of `files` that has the folder of a container's workspace, if any."""
+    if spec["type"] != "container" or not spec.get("workspace"):
+        return None
+    files = (each for each in spec.get("files", ()) if isinstance(each, dict))
+    return next((each for each in files if each.keys() == {"set", "source"}), None)
+
+
+def _context_of(job: Mapping[str, Any]) -> StrPath | None:
+    build = job.get("build")
+    return build.get("context") if isinstance(build, dict) else build
 
 
 def without_script_needs(spec: dict[str, Any]) -> dict[str, Any]:
@@ -182,6 +200,8 @@ def _without_project(spec: dict[str, Any], project: StrPath) -> dict[str, Any]:
     from jobd.files.projects.project import packages_of
     from jobd.files.projects.project_marks import own_values
 
+    if folder := _container_folder(spec):
+        return spec | {"files": [each for each in spec["files"] if each != folder]}
     if not _has_project(spec):
         return dict(spec)
     entries = project_entries(spec)
@@ -191,5 +211,6 @@ def _without_project(spec: dict[str, Any], project: StrPath) -> dict[str, Any]:
         kind, _, name = option.removeprefix("--").partition("=")
         chosen.setdefault(f"{kind}s", []).append(name)
     files = [each for each in spec.get("files", ()) if each not in entries]
-    current = partial(packages_of, absolute(project), options, is_command=spec["type"] == "command")
+    kind = {"is_command": spec["type"] == "command", "may_be_none": "workspace" in spec}
+    current = partial(packages_of, absolute(project), options, **kind)
     return spec | chosen | own_values(spec, current) | {"files": files}

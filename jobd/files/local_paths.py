@@ -46,8 +46,10 @@ def env_files_of(job: dict[str, Any]) -> tuple[str, ...]:
 
 
 def has_project(job: dict[str, Any]) -> bool:
-    """Return whether a command or a Python job names a local project."""
+    """Return whether a job names a local project. That of a container is its workspace."""
     is_path = isinstance(job.get("project"), str | os.PathLike)
+    if job.get("type") == "container":
+        return is_path and "workspace" in job
     return is_path and job.get("type") in ("command", "python")
 
 

@@ -32,9 +32,7 @@ from jobd.files.digest_cache import DigestFile
 from jobd.files.downloads.sent_sets import remember
 from jobd.files.large_script import with_modules_sent
 from jobd.files.local_paths import (
-    artifact_paths,
     has_project,
-    jobs_in,
     local_build,
     map_files,
     map_jobs,
@@ -109,9 +107,8 @@ def with_sets(
         return send(Source(label, folder, "", is_temporary=True))
 
     start = start.absolute()
-    spec = map_jobs(
-        spec, lambda job: with_project(job, start, send_made) if has_project(job) else job
-    )
+    read = partial(with_project, start=start, send=send_made, continues=bool(earlier.workspace))
+    spec = map_jobs(spec, lambda job: read(job) if has_project(job) else job)
     has_shared_files = isinstance(spec, dict) and bool(spec.get("files"))
     spec = map_jobs(spec, lambda job: _with_module(job, start, has_shared_files))
     map_sources(spec, lambda written, target: _locate(written, target, start))
@@ -215,15 +212,13 @@ def _with_contexts(
     spec: Any, start: Path, send: Callable[[Source], str], earlier: EarlierJobs
 ) -> Any:
     """Return a spec in which each build has the set of its folder."""
-    # Steps with the same folder must leave out the same downloads, or they couldn't share an image.
-    artifacts = tuple(path for job in jobs_in(spec) for path in artifact_paths(job))
     send_once = cache(send)
 
     def with_context(job: dict[str, Any]) -> dict[str, Any]:
         if not (build := local_build(job)):
             return job
         source, _ = _locate(build["context"], None, start)
-        choices = BuildChoices(build.get("dockerfile", DOCKERFILE), artifacts)
+        choices = BuildChoices(build.get("dockerfile", DOCKERFILE))
         # The output folders are laid over the image, because the Dockerfile might not copy them.
         outputs = outputs_in(source.path, "", spec, earlier)._replace(folders=OutputFolders())
         source = source._replace(name="", build=choices, outputs=outputs)

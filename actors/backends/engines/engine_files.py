@@ -13,6 +13,7 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Final, Protocol
 
+from actors.backends.engines.owners import AccessChanger, ChangeAccess
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import Check
 from actors.errors import Unavailable
@@ -30,7 +31,7 @@ class Unlocker(Protocol):
         """Open some folders below a directory to all users, and keep their times (in ns)."""
 
 
-class KeptVolumes(Unlocker, Protocol):
+class KeptVolumes(Unlocker, AccessChanger, Protocol):
     """The container engine's access to folders. Methods raise JobdError."""
 
     def archive(self, attempt: str, directory: Path) -> AbstractContextManager[Readable]:
@@ -50,6 +51,11 @@ class KeptVolumes(Unlocker, Protocol):
 
 
 Connect = Callable[[], KeptVolumes]  # raises Unavailable
+
+
+def through(connect: Connect) -> ChangeAccess:
+    """Return a function that connects to the engine only if it is called. Raises Unavailable."""
+    return lambda directory, changes: connect().change_access(directory, changes)
 
 
 def has_private_files(top: Path, patterns: Patterns, check: Check) -> bool:

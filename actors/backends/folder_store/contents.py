@@ -15,7 +15,8 @@ from msgspec.structs import replace
 from actors import limits
 from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.disks.disk import link_or_copy, refusing
-from actors.backends.engines.engine_files import Connect, has_private_files
+from actors.backends.engines.engine_files import Connect, has_private_files, through
+from actors.backends.engines.owners import open_to_node
 from actors.backends.job_files.secret_files import delete_secret_files, secret_paths
 from actors.backends.job_files.sent_files import SENT, SentFiles, Stamp, read_sent, stamp_of
 from actors.backends.job_supervisor.work_files import write_files
@@ -154,13 +155,11 @@ class FolderContents:
         check: Check,
     ) -> Packed:
         """Like `pack`, but read no unchanged file of a workspace whose chunks are still stored."""
-        directory, skipped = self._work.path(selection.attempt), list[Skipped]()
-        known = KnownDigests(directory / DIGESTS, has_chunks)
-        found = artifacts_in(directory / FILES, Patterns(selection.patterns), skipped, check)
-        packed = pack(found, store=store, cache=known, progress=lambda _: check(), strict=False)
-        packed.skipped += skipped + dangling_links(packed)
-        with suppress(OSError):  # the next run then reads the files again
-            replace_file(known.file, known.encoded(with_others=True))
+        directory, patterns = self._work.path(selection.attempt), Patterns(selection.patterns)
+        packed = _pack_changes(directory, patterns, has_chunks, store, check)
+        with suppress(Unavailable):  # the set then names the unreadable files
+            if packed.skipped and open_to_node(directory, patterns, through(self._connect), check):
+                return _pack_changes(directory, patterns, has_chunks, store, check)
         return packed
 
     @refusing(_WHAT)
@@ -251,6 +250,22 @@ class FolderContents:
         for entry in entries:
             times = (written[entry.path].modified_ns,) * 2
             os.utime(top / entry.path, ns=times, follow_symlinks=False)
+
+
+def _pack_changes(
+    directory: Path,
+    patterns: Patterns,
+    has_chunks: Callable[[Sequence[str]], bool],
+    store: Store,
+    check: Check,
+) -> Packed:
+    known, skipped = KnownDigests(directory / DIGESTS, has_chunks), list[Skipped]()
+    found = artifacts_in(directory / FILES, patterns, skipped, check)
+    packed = pack(found, store=store, cache=known, progress=lambda _: check(), strict=False)
+    packed.skipped += skipped + dangling_links(packed)
+    with suppress(OSError):  # the next run then reads the files again
+        replace_file(known.file, known.encoded(with_others=True))
+    return packed
 
 
 def _written_in_archive(

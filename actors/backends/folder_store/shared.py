@@ -20,6 +20,7 @@ from actors.backends.directories.work_directories import WorkDirectories, hand_o
 from actors.backends.directories.workspace_files import WorkspaceUpdate
 from actors.backends.disks.disk import refusing
 from actors.backends.engines.engine_files import Connect, unlock
+from actors.backends.folder_store.container_runs import before_command, before_container
 from actors.backends.job_files.linked_files import Layout, Layouts, mark_linked, unlink_sent
 from actors.backends.job_files.secret_files import delete_secret_files, write_secret_files
 from actors.backends.job_files.sent_files import (
@@ -87,6 +88,10 @@ class JobDirectories:
         directory = self._work.path(folder)
         with self._arriving(folder, check) as arriving:
             sent = read_sent(directory)
+            if sending.visit is not None and sending.is_mounted:
+                before_container(directory, sent, sending.visit.changes.own_downloads)
+            elif sending.visit is not None:
+                before_command(directory, sent, self._connect, check)
             if not sending.is_for_pool:
                 unlink_sent(directory, arriving, check)
             # The files that a resume brings must be newer than those in its own folder.

@@ -16,11 +16,13 @@ from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.directories.workspace_comparison import Comparison
 from actors.backends.disk_users.directories import size_of
 from actors.backends.disks.disk import refusing, sync_path
+from actors.backends.engines.engine_files import Connect, unlock
 from actors.backends.folder_store.inner_paths import delete_inside, size_inside, survey
-from actors.backends.job_files.sent_files import commit, read_sent
+from actors.backends.job_files.sent_files import ImageFiles, commit, folders_above, read_sent
 from actors.core.disk.workspace_paths import PathDeletion, PathSize, WorkspaceUsage, with_deletion
 from actors.core.files.kept import workspace_folder
 from actors.core.files.work_port import FILES, GENERATION, Check
+from actors.core.files.workspace_update import LastVisit
 from actors.model.workspace_files import AskedFile, HeldFile
 from actors.system.replace_file import replace_file
 
@@ -30,8 +32,9 @@ _WHAT: Final = "the workspace"
 class WorkspaceDirectories:
     """Implements `WorkspaceStore`."""
 
-    def __init__(self, work: WorkDirectories) -> None:
+    def __init__(self, work: WorkDirectories, connect: Connect) -> None:
         self._work = work
+        self._connect = connect
         self.ids = work.workspaces
 
     def path(self, workspace_id: str) -> str:
@@ -66,10 +69,10 @@ class WorkspaceDirectories:
             sync_path(directory)
 
     @refusing(_WHAT)
-    def last_visit(self, workspace_id: str) -> tuple[str, bool]:
-        """Return the last job that got its files, and whether an isolated job has ever done so."""
+    def last_visit(self, workspace_id: str) -> LastVisit:
+        """Describe the last job that got its files."""
         sent = read_sent(self._work.path(workspace_folder(workspace_id)))
-        return sent.job_id, sent.was_isolated
+        return LastVisit(sent.job_id, sent.path, sent.was_isolated, bool(sent.first_user))
 
     @refusing(_WHAT)
     def compare(
@@ -99,8 +102,11 @@ class WorkspaceDirectories:
 
     @refusing(_WHAT)
     def sizes(self, asked: PathDeletion, check: Check) -> list[PathSize]:
-        """Measure the paths of a deletion, and check that each of them can be deleted."""
+        """Measure the paths of a deletion, and make sure that each of them can be deleted."""
         top = self._top(asked.workspace_id, checkpoint=asked.checkpoint)
+        inside = [f"{top.name}/{path}" for path in asked.paths]
+        above = folders_above(inside)
+        unlock(top.parent, self._connect, check, lambda e: e in above or _is_inside(e, inside))
         return [PathSize(path, size_inside(top, path, check)) for path in asked.paths]
 
     @refusing(_WHAT)
@@ -121,11 +127,24 @@ class WorkspaceDirectories:
         sent = read_sent(directory)
         deleted = with_deletion(sent.deleted, asked.paths, now_ms)
         try:
-            commit(directory, replace(sent, deleted=deleted))
+            commit(directory, replace(sent, deleted=deleted, image=_without(sent.image, asked)))
         except OSError:
             return False
         return True
 
     def delete(self, workspace_id: str, check: Check) -> None:
         """Delete a workspace's folder, if it is there."""
+        unlock(self._work.path(workspace_folder(workspace_id)), self._connect, check)
         self._work.discard(workspace_folder(workspace_id), check)
+
+
+def _is_inside(path: str, tops: Sequence[str]) -> bool:
+    return any(f"{path}/".startswith(f"{top}/") for top in tops)
+
+
+def _without(image: ImageFiles | None, asked: PathDeletion) -> ImageFiles | None:
+    """Let the next container get its image's files at the deleted paths."""
+    if image is None:
+        return None
+    files = {path: it for path, it in image.files.items() if not _is_inside(path, asked.paths)}
+    return image if files == image.files else replace(image, id="", files=files)

@@ -21,9 +21,10 @@ from actors import limits
 from actors.backends.directories.work_directories import WorkDirectories, hand_over
 from actors.backends.disks.disk import check_room, refusing, sync_path
 from actors.backends.disks.syncfs import sync_file_system
-from actors.backends.job_files.sent_files import SENT
+from actors.backends.job_files.sent_files import SENT, read_sent
 from actors.backends.moving.departure import parts_of
 from actors.core.files.bundle import Chunk
+from actors.core.files.kept import is_workspace
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.saved_state import ASIDE, CHECKPOINT, Recipient, Row
 from actors.core.files.work_port import FILES, FROM_IMAGE, GENERATION, Check
@@ -122,6 +123,8 @@ class ArrivingFolder:
     @refusing(_WHAT)
     def complete(self, check: Check) -> None:
         """Restore the owners, modes and times, and make everything durable."""
+        if is_workspace(self._folder) and read_sent(self._top).first_user:  # until its next run
+            self._recipient = Recipient(is_container=True, user=None)
         is_container, user = self._recipient
         for part in (self._top / CHECKPOINT, self._top / FILES):
             if user is not None and not is_container and part.exists():

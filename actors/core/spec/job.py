@@ -59,9 +59,9 @@ from actors.core.spec.unexpanded_values import unexpanded_values
 from actors.core.spec.unfilled_templates import may_have_templates, unfilled_in_job
 from actors.core.spec.upload_folders import upload_warnings
 from actors.core.text.workspace_refusals import (
-    FRESH_FOLDER,
     NOT_IN_DEFINITIONS,
-    ONLY_COMMANDS,
+    OTHER_TYPE,
+    fresh_folder_remedy,
     overruled_checkpoint,
     workspace_remedy,
 )
@@ -87,7 +87,7 @@ _OWNERS: Final = {
 _ELSEWHERE: Final = {
     type_: JOB_HINTS
     | {k: f"{k} belongs to type {_OWNERS[k]}, not {type_}" for k in _ALL.keys() - keys.keys()}
-    | {"workspace": f"{ONLY_COMMANDS}; {workspace_remedy({'type': type_})}"}
+    | {"workspace": f"{OTHER_TYPE}; {workspace_remedy({'type': type_})}"}
     | JOB_TYPES[type_].hints
     for type_, keys in _KEYS.items()
 }
@@ -276,7 +276,7 @@ def read_job(
     A spec `stands_alone` unless it is a part of another spec, such as a step.
     """
     if obj.get("workspace") is not None and not stands_alone:
-        problems.add(("workspace",), f"{NOT_IN_DEFINITIONS}; {FRESH_FOLDER}")
+        problems.add(("workspace",), f"{NOT_IN_DEFINITIONS}; {fresh_folder_remedy(obj)}")
     values = _read_values(obj, problems, now_ms, is_stored=is_stored, is_template=is_template)
     return None if problems else JobSpec(**values)
 

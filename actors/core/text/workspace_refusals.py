@@ -8,11 +8,8 @@ from typing import Any, Final
 from actors.model.notice import Notice
 
 FRESH_FOLDER: Final = "to give each job a fresh folder, use `project` (--project) instead"
-_RESUMED_CONTAINER: Final = (
-    "a container keeps its folder with `checkpoint: {folder: true}` (--resumable), and a later run "
-    "continues there with --resume JOB; send your code in `files` (--send) or `build` (--build)"
-)
-ONLY_COMMANDS: Final = "only a command can use a workspace, and no container or other type of job"
+_FRESH_CONTAINER: Final = "to give each job a fresh folder, use `files` (--send) or `build` alone"
+OTHER_TYPE: Final = "only a command or a container can use a workspace"
 NOT_IN_DEFINITIONS: Final = (
     "only a job that you submit yourself can use a workspace, and no schedule, trigger, saved job, "
     "hook, pipeline or broadcast"
@@ -23,8 +20,8 @@ def workspace_refusal(job: Mapping[str, Any]) -> str:
     """Return why a job, as it is written, can't run in a workspace, or ""."""
     trigger, checkpoint = job.get("trigger"), _mapping(job, "checkpoint")
     is_once = all(key.startswith(("at", "delay")) for key in _mapping(job, "trigger"))
-    if job.get("type") != "command":
-        return ONLY_COMMANDS
+    if job.get("type") not in ("command", "container"):
+        return OTHER_TYPE
     if trigger and not (isinstance(trigger, Mapping) and is_once):
         return NOT_IN_DEFINITIONS
     if job.get("tasks") not in (None, 1):
@@ -35,7 +32,7 @@ def workspace_refusal(job: Mapping[str, Any]) -> str:
         return "a workspace is on a node, so its jobs can't run in a pool"
     if any(key.startswith("copy_every") for key in checkpoint):
         return "a workspace has no copies, so its jobs can't have `copy_every`"
-    if job.get("cwd") or checkpoint.get("folder") is False:
+    if _works_elsewhere(job) or checkpoint.get("folder") is False:
         return "a job in a workspace always works there, so it can't have another folder"
     return ""
 
@@ -43,11 +40,16 @@ def workspace_refusal(job: Mapping[str, Any]) -> str:
 def workspace_remedy(job: Mapping[str, Any]) -> str:
     """Return what you can do about a job whose workspace is refused."""
     job_type = job.get("type")
-    if job_type not in ("command", "python"):
-        return _RESUMED_CONTAINER if job_type == "container" else "remove `workspace`"
-    if job_type == "command" and _has_pool(job):  # only some kinds of pools take a project
+    if job_type not in ("command", "container", "python"):
+        return "remove `workspace`"
+    if job_type != "python" and _has_pool(job):  # only some kinds of pools take a project
         return "leave out the pool"
-    return "leave out cwd" if job.get("cwd") else FRESH_FOLDER
+    return "leave out cwd" if _works_elsewhere(job) else fresh_folder_remedy(job)
+
+
+def fresh_folder_remedy(job: Mapping[str, Any]) -> str:
+    """Return how a job gets its files without a workspace."""
+    return _FRESH_CONTAINER if job.get("type") == "container" else FRESH_FOLDER
 
 
 def overruled_checkpoint(job: Mapping[str, Any]) -> Notice | None:
@@ -66,7 +68,14 @@ def overruled_checkpoint(job: Mapping[str, Any]) -> Notice | None:
         )
     else:
         return None
-    return Notice("overruled_checkpoint", text, f"remove the setting or, {FRESH_FOLDER}")
+    return Notice(
+        "overruled_checkpoint", text, f"remove the setting or, {fresh_folder_remedy(job)}"
+    )
+
+
+def _works_elsewhere(job: Mapping[str, Any]) -> bool:
+    """A container gets its workspace at its `cwd`."""
+    return bool(job.get("cwd")) and job.get("type") != "container"
 
 
 def _has_pool(job: Mapping[str, Any]) -> bool:

@@ -11,7 +11,6 @@ Under that lock, it checks that none has started earlier.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from typing import Final, NamedTuple
@@ -42,7 +41,7 @@ class DeletedPaths(NamedTuple):
 
 
 class WorkspacePaths:
-    """One per node. While it `is_clearing`, attempts that have no slot may still be running."""
+    """One per node."""
 
     def __init__(
         self,
@@ -52,7 +51,6 @@ class WorkspacePaths:
         membership: Membership,
         threads: FileThreads,
         clock: Clock,
-        is_clearing: Callable[[], bool],
     ) -> None:
         self.workspaces = workspaces
         self._kept = kept
@@ -60,17 +58,16 @@ class WorkspacePaths:
         self._node, self._view, self._has_session, _ = membership
         self._threads = threads
         self._clock = clock
-        self._is_clearing = is_clearing
 
     async def delete(self, asked: PathDeletion) -> DeletedPaths:
         """Delete all of the paths, or none if one is refused. Raises JobdError."""
         store, id_ = self.workspaces.store, asked.workspace_id
         until_s = self._clock.monotonic_s() + _ENDING_S
-        while self._obstacle(id_) and self._clock.monotonic_s() < until_s:
+        while await self._obstacle(id_) and self._clock.monotonic_s() < until_s:
             await asyncio.sleep(_AGAIN_S)
         async with self._kept.lock(folder := workspace_folder(id_)):
             await asyncio.gather(*(self._check_not_fetching(n, id_) for n in self._others.others()))
-            if error := self._obstacle(id_):
+            if error := await self._obstacle(id_):
                 raise error
             paths = await self._threads.run_long("disk", lambda w: store.sizes(asked, w.check))
             if not asked.dry_run:
@@ -92,15 +89,14 @@ class WorkspacePaths:
                         return await self.workspaces.record(workspace_id, size_bytes)
                     await asyncio.sleep(_AGAIN_S)
 
-    def _obstacle(self, workspace_id: str) -> JobdError | None:
+    async def _obstacle(self, workspace_id: str) -> JobdError | None:
         workspace = find_workspace(self._view, workspace_id).record
         if open_attempt(self._view, workspace):
             return Conflict(
                 f"job {workspace.owner} is running in the workspace, so nothing was deleted",
                 remedy=f"Wait for it, or interrupt it with `jobctl job hold {workspace.owner}`.",
             )
-        is_saving = self._kept.is_in_slot(workspace_folder(workspace_id)) or self._is_clearing()
-        if is_saving or not self._has_session():
+        if await self.workspaces.may_be_in_use(workspace_id) or not self._has_session():
             return Busy(
                 "an earlier attempt may still be using the workspace, so nothing was deleted",
                 remedy="Try again in a moment.",

@@ -7,8 +7,8 @@ Between its claim and its start, an attempt takes these steps. Each can be repea
 and none walks the workspace, so the files of earlier runs don't delay a start.
 1. If the workspace is on another node, it moves (`actors/core/job/files/moves.py`).
 2. The attempt waits while a slot holds an earlier attempt, which may have been given up and still
-   be saving. After a restart no slot does, but then the agent allows no claim of a command until
-   that attempt has exited. This is why all runs are commands.
+   be saving. After a restart no slot does, so it waits until the agent has cleared away such
+   attempts of the last run's type.
 3. A first attempt creates the folder, and then commits its node.
 4. The node stores the artifacts of the run before, if that run lacks them.
 5. The node updates the files, but only while the attempt is open
@@ -31,7 +31,7 @@ from actors.core.disk.workspace_paths import PathDeletion, PathSize, WorkspaceUs
 from actors.core.files.kept import workspace_folder
 from actors.core.files.unreceived import OutOfTime
 from actors.core.files.work_port import Check
-from actors.core.files.workspace_update import Visit
+from actors.core.files.workspace_update import LastVisit, Visit
 from actors.core.job.files.workspace import (
     check_not_lost,
     find_workspace,
@@ -47,6 +47,7 @@ from actors.core.job.files.workspace_life import (
     sign_off,
 )
 from actors.core.job.files.workspace_turns import isolation_refusal, misfit
+from actors.core.job.kept_files.artifacts import runs_apart
 from actors.core.job.kept_files.workspace_artifacts import (
     keep_late_artifacts,
     uncollected_run,
@@ -90,8 +91,8 @@ class WorkspaceStore(Protocol):
     def note_generation(self, workspace_id: str, generation: int) -> None:
         """Note the generation of a workspace in its folder."""
 
-    def last_visit(self, workspace_id: str) -> tuple[str, bool]:
-        """Return the last job that got its files, and whether an isolated job has ever done so."""
+    def last_visit(self, workspace_id: str) -> LastVisit:
+        """Describe the last job that got its files."""
 
     def compare(
         self, workspace_id: str, files: Sequence[AskedFile], check: Check
@@ -105,7 +106,7 @@ class WorkspaceStore(Protocol):
         """Return the size of a workspace, and its largest paths."""
 
     def sizes(self, asked: PathDeletion, check: Check) -> list[PathSize]:
-        """Measure the paths of a deletion, and check that each of them can be deleted."""
+        """Measure the paths of a deletion, and make sure that each of them can be deleted."""
 
     def delete_paths(self, asked: PathDeletion, now_ms: int, check: Check) -> None:
         """Delete paths in a workspace, even on a full disk, and note that a user has done so."""
@@ -126,6 +127,7 @@ class WorkspaceFolders:
         clock: Clock,
         *,
         isolates_all: bool,
+        is_clearing: Callable[[str], bool],
     ) -> None:
         self.store = store
         self._kept = kept
@@ -133,6 +135,7 @@ class WorkspaceFolders:
         self._threads = threads
         self._clock = clock
         self._isolates_all = isolates_all
+        self._is_clearing = is_clearing
 
     async def _commit(self, decide: Callable[[int], Txn | None]) -> None:
         """Decide again after each conflict. Raises JobdError."""
@@ -154,6 +157,16 @@ class WorkspaceFolders:
         if self._view.get(attempt) is None:
             raise Conflict("the attempt has ended")
 
+    async def may_be_in_use(self, workspace_id: str, apart_from: str = "") -> bool:
+        """Return whether an attempt that was given up may still be saving. Raises JobdError."""
+        if self._kept.is_in_slot(workspace_folder(workspace_id), apart_from=apart_from):
+            return True
+        if self._is_clearing("command"):
+            return True
+        if not self._is_clearing("container"):  # which lasts while the engine is away
+            return False
+        return (await self._threads.run(self.store.last_visit, workspace_id)).was_container
+
     async def enter(self, attempt: str, spec: JobSpec) -> tuple[Visit, str]:
         """Check that an attempt may use its workspace, and create a new workspace's folder.
 
@@ -166,8 +179,9 @@ class WorkspaceFolders:
             self._check_open(attempt)
             return settle(view, id_, attempt, self._node, now_ms)
 
-        while self._kept.is_in_slot(workspace_folder(id_), apart_from=attempt):
-            await asyncio.sleep(_AGAIN_S)  # an attempt that was given up is still saving
+        while await self.may_be_in_use(id_, apart_from=attempt):
+            self._check_open(attempt)
+            await asyncio.sleep(_AGAIN_S)
         async with self.held_by(attempt, id_):
             if not find_workspace(view, id_).record.node:
                 await run(store.create, id_)
@@ -181,11 +195,13 @@ class WorkspaceFolders:
                 text = f"the workspace's folder {store.path(id_)} is missing on its node"
                 raise NotFound(f"{text}; {lost_files_remedy(view)}")
             await run(store.note_generation, id_, workspace.generation)
-            last_job, was_isolated = await run(store.last_visit, id_)
+            last = await run(store.last_visit, id_)
         is_isolated = spec.isolated or self._isolates_all
-        if was_isolated and not is_isolated:  # the record knows only what the specs said
-            raise isolation_refusal()
-        return Visit(store.path(id_), is_isolated), last_job
+        if last.was_isolated and not is_isolated:  # the record knows only what the specs said
+            raise isolation_refusal(spec)
+        if runs_apart(spec):  # a container notices no move, and leaves no mark
+            return Visit(last.path, is_isolated=False), last.job_id
+        return Visit(store.path(id_), is_isolated), last.job_id
 
     def uncollected(self, job_id: str) -> Work | None:
         """Return a finished run whose artifacts are only in its workspace."""

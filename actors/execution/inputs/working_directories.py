@@ -29,6 +29,7 @@ from actors.core.files.workspace_update import Visit, take_changes
 from actors.core.job.attempt.launch import with_build_files, with_own_volume
 from actors.core.job.kept_files.artifacts import (
     runs_apart,
+    secret_places,
     works_in_job_folder,
 )
 from actors.core.supervisor.launch import Launch, Volume, Work
@@ -45,6 +46,7 @@ from actors.execution.results.uploads import Uploads
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.folders.modes import apply_umask
+from actors.folders.mount_points import add_mount_points
 from actors.model import keys
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
@@ -204,6 +206,8 @@ class WorkingDirectories:
     ) -> None:
         """Add the datasets and the volumes to a process's new files, and set their modes."""
         if runs_apart(spec):
+            if spec.workspace is not None:
+                add_mount_points(top, secret_places(spec))
             return
         for source in spec.datasets:
             self._trees.place(source, top, worker)

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from actors.core.files.container_files import is_from_container
 from actors.core.files.kept import Selection, workspace_folder
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import Stage
+from actors.core.files.work_port import Check, Stage
 from actors.core.job.files.copies import copy_every_ms
 from actors.core.job.files.missing_results import (
     lacks_result,
@@ -92,7 +92,7 @@ class ArtifactCollector:
                 files.take_from, "disk", pack, "one", at_any_size=copy_every_ms(spec) > 0
             )
             if spec.workspace is not None:
-                take = partial(self._take_changes, spec, files)
+                take = partial(self._take_changes, spec, files, attempt)
             packed = await patiently(attempt, take, is_stopping)
         except Exception as error:
             size = await self._size(attempt, spec, files) if isinstance(error, ReadOnly) else ""
@@ -137,7 +137,7 @@ class ArtifactCollector:
             return (lost_artifacts_notice(run.job_id, final_cause(error)),)
         return ()
 
-    async def _take_changes(self, spec: JobSpec, files: NodeFiles) -> Packed:
+    async def _take_changes(self, spec: JobSpec, files: NodeFiles, attempt: str = "") -> Packed:
         """Store a workspace's artifacts. Those of earlier runs aren't read again."""
         assert spec.workspace and spec.artifacts, "only such a job has them collected"
         folder = workspace_folder(spec.workspace.id)
@@ -149,6 +149,7 @@ class ArtifactCollector:
 
             self._folders.store.admit(folder, {}, None, worker.check)  # deletes its secret files
             packed = self._folders.contents.pack_changes(selection, has_chunks, store, worker.check)
+            packed = self._with_copied_out(packed, attempt, store, worker.check)
             return packed.without(secret_places(spec))
 
         async with files.temporary_name() as name:
@@ -187,11 +188,9 @@ class ArtifactCollector:
             self._folders.store.admit(folder, {}, None, check)  # which deletes its secret files
             in_folder = Selection(folder, relative_only(paths))
             packed = self._folders.contents.pack(in_folder, None, store, check)
-            packed = packed.without({e.path for e in packed.entries if is_from_container(e.path)})
-            if self._store.has_archive(
-                attempt
-            ):  # from elsewhere in a container, or a pool's result
-                return packed.overlaid(self._store.pack_archive(attempt, store, check))
+            packed = self._with_copied_out(packed, attempt, store, check)
+            if self._store.has_archive(attempt):
+                return packed
             result = self._store.pack_directory(attempt, None, Patterns(()), store, check)
             return packed.overlaid(result)
         if runs_apart(spec):
@@ -202,6 +201,13 @@ class ArtifactCollector:
             return packed
         own = Selection(attempt, all_as_collected(paths), is_artifacts=True)
         return self._folders.with_carried(packed, own, folder, store, check)
+
+    def _with_copied_out(self, packed: Packed, attempt: str, store: Store, check: Check) -> Packed:
+        """Complete a job folder's artifacts with those from elsewhere in a container or a pool."""
+        packed = packed.without({e.path for e in packed.entries if is_from_container(e.path)})
+        if attempt and self._store.has_archive(attempt):
+            return packed.overlaid(self._store.pack_archive(attempt, store, check))
+        return packed
 
     def _record_of(self, packed: Packed, artifacts: Artifacts, folder: str) -> ArtifactRecord:
         """Return the record of a folder's artifacts. The finish adds the attempt and the times."""

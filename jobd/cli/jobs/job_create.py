@@ -9,7 +9,11 @@ from typing import Any, Final
 
 import click
 
-from actors.core.text.workspace_refusals import FRESH_FOLDER, overruled_checkpoint, workspace_remedy
+from actors.core.text.workspace_refusals import (
+    fresh_folder_remedy,
+    overruled_checkpoint,
+    workspace_remedy,
+)
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import (
@@ -280,11 +284,13 @@ def _check_sweep(typed: TypedLine, file: str | None, workspace_flag: str | None)
         raise Failure(f"--sweep submits jobs, but this creates a {noun}", exit_code=USAGE)
     values = _values(typed.spec)
     # A job that can't have a project either gets the usual refusal of its workspace.
-    if (workspace := values.get("workspace")) and workspace_remedy(values) == FRESH_FOLDER:
+    workspace = values.get("workspace")
+    if workspace and workspace_remedy(values) == fresh_folder_remedy(values):
         from jobd.cli.jobs.advice.workspace_sweep import sweep_refusal
 
         beside_file = Path(file or "").parent / (workspace if isinstance(workspace, str) else "")
-        raise sweep_refusal(typed, workspace_flag or str(beside_file), is_in_file=file is not None)
+        folder = workspace_flag or str(beside_file)
+        raise sweep_refusal(typed, values, folder, is_in_file=file is not None)
 
 
 def _values(spec: Spec) -> dict[str, Any]:

@@ -223,7 +223,7 @@ _OPTIONS: Final = (
         "--workspace",
         metavar="DIR",
         help="Like --resumable --project DIR, but in a folder that lasts on its node, so each run "
-        "finds the files of the earlier runs.",
+        "finds the files of the earlier runs. A container has its image's packages.",
     ),
     click.option(
         "--extra",

@@ -1,7 +1,8 @@
 """Find the files to send for a job's `build`.
 
-As with Docker, only `.dockerignore` counts. Credentials, the repository's history and earlier
-results also stay behind, unless the Dockerfile or a line with `!` in `.dockerignore` names them.
+As with Docker, only `.dockerignore` counts. Credentials, the repository's history and the downloads
+that the job finds in its workspace also stay behind, unless the Dockerfile or a line with `!` in
+`.dockerignore` names them.
 """
 
 from __future__ import annotations
@@ -16,7 +17,6 @@ from stat import S_ISLNK
 from typing import Final, NamedTuple
 
 from actors import limits
-from actors.core.files.patterns import Patterns
 from actors.core.files.workspace_update import LOCAL_STATE, REPLACED
 from actors.core.text.dockerfile import Dockerfile
 from actors.errors import InvalidInput
@@ -33,26 +33,24 @@ from jobd.files.choosing.ignore import (
 )
 from jobd.files.choosing.ignore_files import ignore_text
 from jobd.files.choosing.selection import Selection, check_not_home, check_sendable
-from jobd.files.downloads.earlier_downloads import earlier_downloads
-from jobd.files.downloads.received import Received
 from jobd.files.sizes import some_of
 
 _ANY_NAME: Final = ".\1"  # only wildcards match it
 _HOW_TO_SEND: Final = f"`!PATH` in {DOCKERIGNORE} sends it"
 _CREDENTIALS: Final = f"{CREDENTIALS}; {_HOW_TO_SEND}"
 _HISTORY: Final = f"Git's history; `!.git` in {DOCKERIGNORE} sends it"
-_DOWNLOADED: Final = f"downloaded earlier; {_HOW_TO_SEND}"
 _OUTER_LINK: Final = "a link that leads out of the folder"
 _ADVISED_LINES: Final = 20
 _SPECIAL: Final = re.compile(r"^[#!]|[\[*\\]")  # in a line of an ignore file
-_TASK_FOLDER: Final = "[0-9]*"  # the results of several tasks are downloaded into numbered folders
+# Installers read these without being told their names.
+_PACKAGE_LIST: Final = re.compile(r"requirements.*\.txt|pyproject\.toml|package.*\.json|.*\.lock")
 
 
 class BuildChoices(NamedTuple):
-    """The keys of a job that affect which files its build gets."""
+    """The facts about a job that affect which files its build gets."""
 
     dockerfile: str  # as it was written
-    artifacts: tuple[str, ...] = ()  # patterns
+    in_workspace: frozenset[str] = frozenset()  # unchanged downloads from the job's workspace
 
 
 def select_context(folder: Path, choices: BuildChoices) -> Selection:
@@ -69,6 +67,8 @@ def select_context(folder: Path, choices: BuildChoices) -> Selection:
     left_out: dict[str, list[str]] = {}
 
     def keep(path: str, is_a_folder: bool) -> bool:
+        if not is_a_folder and path in choices.in_workspace and not rules.may_be_read(path):
+            return False
         reason = rules.reason_to_leave_out(path, is_a_folder)
         if reason:
             left_out.setdefault(reason, []).append(f"{path}/" if is_a_folder else path)
@@ -83,9 +83,8 @@ def select_context(folder: Path, choices: BuildChoices) -> Selection:
     if unneeded := set(filterfalse(rules.is_needed, outer_links)):
         left_out[_OUTER_LINK] = sorted(unneeded)
         found = [entry for entry in found if entry.path not in unneeded]
-    around = {part for path in left_out.get(_DOWNLOADED, ()) for part in with_folders(path)[:-1]}
-    of_downloads = set(filter(Received(folder).has_folder, around))
-    found = _without_emptied(found, of_downloads, rules.ignore)
+    around = {part for path in choices.in_workspace for part in with_folders(path)[:-1]}
+    found = _without_emptied(found, set(filterfalse(rules.is_needed, around)), rules.ignore)
     exposed = _ignored_credentials(folder, found, rules)
     return Selection(found, left_out, [_credentials_notice(exposed, rules)] if exposed else [])
 
@@ -130,9 +129,6 @@ class _Rules:
         self._required = {*with_folders(dockerfile), dockerfile + DOCKERIGNORE, DOCKERIGNORE}
         copied = Dockerfile(_read(folder / choices.dockerfile)).named_paths()
         self._named = {*copied, *self.ignore.exceptions} - {".", ""}
-        results = [*choices.artifacts, *(f"{_TASK_FOLDER}/{path}" for path in choices.artifacts)]
-        self._artifacts = Patterns(results)
-        self._downloads = earlier_downloads(folder, results)
         self._searched: dict[str, str] = {}  # folders that are left out, but for named contents
         self._whole: set[str] = set()  # private folders that were named, and those inside them
 
@@ -145,15 +141,15 @@ class _Rules:
         may_have_exceptions = is_a_folder and self.ignore.may_include_inside(path)
         if self.ignore.excludes(path) and not may_have_exceptions:
             return IGNORED
-        if path in self._downloads and not is_a_folder:
-            results = filter(self._artifacts.covers, with_folders(path))
-            if not any(map(self._is_named, results)):
-                return _DOWNLOADED
         return self._private_reason(path, is_a_folder)
 
     def is_needed(self, path: str) -> bool:
         """Return whether the engine reads a path, or the user has named it."""
         return path in self._required or self._is_named(path)
+
+    def may_be_read(self, path: str) -> bool:
+        """Return whether a file may matter to the build itself, and not only to its job."""
+        return bool(_PACKAGE_LIST.fullmatch(path)) or any(map(self.is_needed, with_folders(path)))
 
     def _private_reason(self, path: str, is_a_folder: bool) -> str:
         parent, _, name = path.rpartition("/")
@@ -202,7 +198,7 @@ def _read(file: Path) -> bytes:
 def _without_emptied(
     found: list[Found], of_downloads: set[str], ignore: DockerIgnore
 ) -> list[Found]:
-    """Drop the ignored folders that were searched in vain, and those that downloads created.
+    """Drop the ignored folders that were searched in vain, and those with only downloads.
 
     Otherwise the first download would change the context, and cause another build.
     """

@@ -99,9 +99,14 @@ def take_choices(job: dict[str, Any]) -> tuple[str, ...]:
 
 
 def with_project(
-    job: dict[str, Any], start: Path, send: Callable[[str, Path], str]
+    job: dict[str, Any], start: Path, send: Callable[[str, Path], str], *, continues: bool = False
 ) -> dict[str, Any]:
-    """Return a job without its `project`, a path from `start`. `send` gets a label and a folder."""
+    """Return a job without its `project`, a path from `start`. `send` gets a label and a folder.
+
+    A command that `continues` in a workspace may follow a container, so it needs no packages.
+    """
+    if job.get("type") == "container":
+        return _with_folder(job, start)
     if job.get("cwd") is not None:
         raise InvalidInput(
             "`project` can't be combined with cwd, because JobD never writes into an existing "
@@ -113,7 +118,7 @@ def with_project(
     folder = (start / os.path.expanduser(written)).resolve()  # noqa: PTH111 - never raises
     has_chosen = job.get("extras") is not None
     choices = take_choices(job)
-    packages = packages_of(folder, choices, is_command=is_command)
+    packages = packages_of(folder, choices, is_command=is_command, may_be_none=continues)
     if not packages.is_locked and _CHOSEN_INDEX.isdisjoint(_variables_of(job)):
         warn_of_foreign_indexes(folder, packages)
     tables = tables_of(folder)
@@ -144,6 +149,16 @@ def with_project(
     if is_command and job.get("dependencies") is None:
         job["dependencies"] = []  # even without packages, it has an environment
     return with_defaults(job, keys)
+
+
+def _with_folder(job: dict[str, Any], start: Path) -> dict[str, Any]:
+    """Return a container that gets its project's files. It has the packages of its image."""
+    job = dict(job)
+    written = os.fspath(job.pop("project"))
+    folder = (start / os.path.expanduser(written)).resolve()  # noqa: PTH111 - never raises
+    return with_defaults(
+        without_copy(job, start, folder), {"files": [{"source": written, "target": "."}]}
+    )
 
 
 def _variables_of(job: dict[str, Any]) -> dict[str, Any]:
@@ -259,7 +274,9 @@ def with_defaults(job: dict[str, Any], keys: dict[str, Any]) -> dict[str, Any]:
     return merged
 
 
-def packages_of(folder: Path, choices: tuple[str, ...], *, is_command: bool) -> Packages:
+def packages_of(
+    folder: Path, choices: tuple[str, ...], *, is_command: bool, may_be_none: bool = False
+) -> Packages:
     """Return a project's packages, with the extras and groups among the `choices`."""
     if not folder.is_dir():
         raise InvalidInput(f"the project {folder} is not a folder", remedy="Use `.` for this one.")
@@ -282,7 +299,7 @@ def packages_of(folder: Path, choices: tuple[str, ...], *, is_command: bool) -> 
             if owner.is_file()
             else f"Declare them in a {_PYPROJECT}, or leave them out.",
         )
-    if not (is_listed or is_declared):
+    if not (is_listed or is_declared or may_be_none):
         _check_no_other_list(folder, is_command=is_command)
     elif not is_listed and (
         other := next(filter(Path.is_file, map(folder.joinpath, _OTHER_LOCKS)), None)

@@ -179,7 +179,12 @@ class Node(NodeParts):
 
     def _open_folders(self) -> AttemptFolders:
         data, member = self.directory.path, membership_of(self.host, self.state, self.directory)
-        folders = open_folders(member, self.files, self.host, self.peers, data, self.config)
+
+        def is_clearing(job_type: str) -> bool:
+            return self.actors.get(addresses.AGENT, NodeAgent).is_clearing(job_type)
+
+        parts = self.files, self.host, self.peers, data, self.config
+        folders = open_folders(member, *parts, is_clearing)
         self.disk_users.append(folders.kept)
         self.space.owners.append(folders.kept)
         paths = WorkspacePaths(
@@ -189,7 +194,6 @@ class Node(NodeParts):
             member,
             self.files.threads,
             self.clock,
-            is_clearing=lambda: self.actors.get(addresses.AGENT, NodeAgent).is_clearing,
         )
         self.space.add_workspaces(paths)
         return folders

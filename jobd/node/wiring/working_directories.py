@@ -84,6 +84,7 @@ def open_folders(
     peers: Peers,
     data: Path,
     config: Config,
+    is_clearing: Callable[[str], bool],
 ) -> AttemptFolders:
     """Return the services for the folders that outlive their attempts."""
     sockets = engine_sockets(config.execution.container.address, os.environ)
@@ -100,12 +101,13 @@ def open_folders(
     copies = StateCopies(copy_regularly, contents, others, membership, peers, clock)
     old_paths = OldPaths(FolderPaths(work), kept, membership.view, files.threads)
     workspaces = WorkspaceFolders(
-        WorkspaceDirectories(work),
+        WorkspaceDirectories(work, connect),
         kept,
         membership,
         files.threads,
         clock,
         isolates_all=config.execution.isolate,
+        is_clearing=is_clearing,
     )
     return AttemptFolders(
         shared,

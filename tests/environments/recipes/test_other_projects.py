@@ -85,11 +85,11 @@ def test_a_training_gets_its_packages(reader, command, name, text, place):
     assert place in (reader.folder / "model/w").read_text()
 
 
-def test_a_dockerfile_is_built_and_a_fix_reaches_the_resumed_job(reader):
+def test_a_dockerfile_is_built_and_a_fix_reaches_the_next_run(reader):
     instructions = "RUN pip install six\nWORKDIR /app\nCOPY . .\nCMD python train.py"
     (reader.folder / "Dockerfile").write_text(f"FROM python:3.12\n{instructions}")
     (reader.folder / "train.py").write_text(f"{TRAIN}exit(1)")
-    reader.run("! " + example(PAGE, "--resumable --build"))
+    reader.run("! " + example(PAGE, "--build"))
     (reader.folder / "train.py").write_text("open('model/w', 'a').write(' fixed')")
-    reader.run(example(PAGE, "--resume train"))
+    reader.run(example(PAGE, "--build"))
     assert (reader.folder / "model/w").read_text().endswith("-packages/six.py fixed")

@@ -100,7 +100,7 @@ def test_a_line_that_cannot_continue_a_workspaces_run_says_so(served, jobctl, ge
         (
             "kubernetes",
             {"type": "container", "image": "x", "project": "."},
-            "send the folder in `files`",
+            "or in `files` (--send) instead",
         ),
         ("kubernetes", {"shell": "date", "workspace": "."}, "leave out the pool"),
         (
@@ -118,8 +118,8 @@ def test_a_spec_gets_advice_in_its_own_words(served, jobctl, tmp_path, kind, key
         assert advice in " ".join(jobctl(*verb, "-f", str(file)).err.split())
 
 
-@pytest.mark.parametrize("image", ["--image=x", "--build=."])
-def test_a_container_in_a_workspace_is_told_how_to_keep_its_folder(jobctl, image):
-    said = " ".join(jobctl("run", "-d", "--workspace", ".", image, "--", "true").err.split())
-    assert "--project" not in said and not Path(".jobd-workspace").exists()
-    assert "--resumable" in said and "--resume" in said.replace("--resumable", "")
+@pytest.mark.parametrize(("image", "more"), [("--image=x", " --send ."), ("--build=.", "")])
+def test_a_sweep_of_containers_in_a_workspace_is_given_fresh_folders(jobctl, image, more):
+    ran = jobctl("run", "-d", "--sweep", "n=1,2", "--workspace", ".", image, "--", "true")
+    assert f"--resumable{more} -d --sweep n=1,2 {image} -- true`" in " ".join(ran.err.split())
+    assert not Path(".jobd-workspace").exists()

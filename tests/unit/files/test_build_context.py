@@ -7,6 +7,7 @@ import re
 import pytest
 
 from actors.errors import InvalidInput
+from jobd.files.choosing.build_context import BuildChoices, select_context
 from jobd.files.downloads.received import Received
 from jobd.files.sources import prepare, with_sets
 
@@ -51,26 +52,27 @@ def test_private_files_are_sent_only_by_name(folder, instruction, ignore, named)
     assert sent(folder) & PRIVATE == named
 
 
-@pytest.mark.parametrize("pattern", ["model/", "/app/model"])
-def test_a_download_changes_the_context_only_if_it_is_named_or_edited(folder, pattern):
-    before = sent(folder, artifacts=[pattern])
-    write(folder, {"model/last/w": "1"})
-    with Received(folder) as received:
-        for path in ("model", "model/last", "model/last/w"):
-            received.add(path)
-    assert sent(folder, artifacts=[pattern]) == before
-    assert "model/last/w" in sent(folder)
-    write(folder, {".dockerignore": "!model"})
-    assert "model/last/w" in sent(folder, artifacts=[pattern])
-    write(folder, {".dockerignore": "", "model/last/w": "edited"})
-    assert "model/last/w" in sent(folder, artifacts=[pattern])
-
-
-def test_the_users_own_folder_for_results_stays_after_a_download(folder):
+def test_without_a_workspace_a_build_gets_your_downloads(folder):
     write(folder, {"model/w": "1"})
     with Received(folder) as received:
         received.add("model/w")
-    assert sent(folder, artifacts=["model"]) == {"Dockerfile", "model"}
+    assert "model/w" in sent(folder, artifacts=["model/"])
+
+
+@pytest.mark.parametrize(
+    ("files", "more"),
+    [
+        ({}, set()),
+        ({"model/mine": ""}, {"model", "model/mine"}),
+        ({"Dockerfile": "COPY model /model"}, {"model", "model/last", "model/last/w"}),
+        ({".dockerignore": "!model/last/w"}, {"model", "model/last", "model/last/w"}),
+    ],
+)
+def test_a_download_from_the_workspace_is_sent_only_if_the_build_may_read_it(folder, files, more):
+    downloads = {"model/last/w": "1", "uv.lock": ""}
+    write(folder, downloads | files)
+    found = select_context(folder, BuildChoices("Dockerfile", frozenset(downloads))).found
+    assert {entry.path for entry in found} - {".dockerignore"} == {"Dockerfile", "uv.lock", *more}
 
 
 def test_only_the_ignore_file_of_the_dockerfile_counts(folder):
@@ -110,14 +112,6 @@ def test_mistakes_are_refused_before_the_upload(folder, build, words):
     write(folder, {".dockerignore": "a["})
     with pytest.raises(InvalidInput, match=words):
         sent(folder, build)
-
-
-def test_the_downloads_of_numbered_tasks_stay_behind(folder):
-    write(folder, {"0/model/w": "1", "1/model/mine": "1"})
-    with Received(folder) as received:
-        for path in ("0", "0/model", "0/model/w"):
-            received.add(path)
-    assert sent(folder, artifacts=["./model/"]) == {"Dockerfile", "1", "1/model", "1/model/mine"}
 
 
 def test_a_link_out_of_the_folder_stops_only_a_build_that_names_it(folder):

@@ -16,6 +16,7 @@ from actors.backends.folder_store.kept import KeptDirectories
 from actors.backends.folder_store.workspaces import WorkspaceDirectories
 from actors.backends.job_files import sent_files
 from actors.backends.job_files.secret_files import write_secret_files
+from actors.backends.job_files.sent_files import SentFiles, commit
 from actors.core.disk.workspace_paths import (
     PathDeletion,
     checked_paths,
@@ -48,17 +49,18 @@ class Node:
 
     def __init__(self, data):
         self.project, self.work = Project(), WorkDirectories(data / "work")
-        self.is_clearing, self.move = False, MoveProgress(0, 0)
+        self.clearing, self.move = "", MoveProgress(0, 0)
         self.threads, clock = FileThreads(), SystemClock()
         member = Membership(NODE, self.project.state, lambda: True, self.submit)
-        self.store, self.contents = WorkspaceDirectories(self.work), FolderContents(self.work, None)
+        self.store = WorkspaceDirectories(self.work, None)
+        self.contents = FolderContents(self.work, None)
         self.folders, age = KeptDirectories(self.work, None), FolderAge(1, is_set=False)
         self.kept = KeptFolders(self.folders, self.contents.open, member, self.threads, clock, age)
         parts = self.kept, member, self.threads, clock
-        self.workspaces = WorkspaceFolders(self.store, *parts, isolates_all=False)
-        self.paths = workspace_paths.WorkspacePaths(
-            self.workspaces, self.kept, self, *parts[1:], lambda: self.is_clearing
+        self.workspaces = WorkspaceFolders(
+            self.store, *parts, isolates_all=False, is_clearing=lambda kind: kind == self.clearing
         )
+        self.paths = workspace_paths.WorkspacePaths(self.workspaces, self.kept, self, *parts[1:])
         self.store.create(ID)
         self.top = self.work.path(FOLDER) / "files"
         self.write({"old": 1, "new": 2})
@@ -90,6 +92,12 @@ def node(tmp_path, monkeypatch):
     node.threads.close()
 
 
+def _restarted_after_a_container(node):
+    node.clearing = "container"
+    assert not asyncio.run(node.workspaces.may_be_in_use(ID))  # only commands have used it
+    commit(node.top.parent, SentFiles(first_user="0"))
+
+
 def _still_saving(node):
     node.slot = node.kept.in_slots["given up"] = InSlot(FOLDER)
 
@@ -99,10 +107,11 @@ def _still_saving(node):
     [
         lambda node: node.project.claim(node.project.run()),
         _still_saving,
-        lambda node: setattr(node, "is_clearing", True),
+        lambda node: setattr(node, "clearing", "command"),
+        _restarted_after_a_container,
         lambda node: setattr(node, "move", MoveProgress(0, 0, is_under_way=True)),
     ],
-    ids=["running", "given up", "restarted", "evacuation"],
+    ids=["running", "given up", "restarted", "container", "evacuation"],
 )
 def test_nothing_is_deleted_in_a_workspace_that_is_in_use(node, use):
     use(node)

@@ -66,7 +66,8 @@ class Bench:
         self.node, self.files, self.network = node, node.files, SlowNetwork()
         self.directories = WorkDirectories(directory / "work")
         member = Membership(node.name, node.state, lambda: True, self._submit)
-        self.folders = open_folders(member, node.files, node.host, node.peers, directory, Config())
+        parts = node.files, node.host, node.peers, directory, Config()
+        self.folders = open_folders(member, *parts, is_clearing=lambda _: False)
         self.kept = self.folders.kept
         self.service = WorkingDirectories(
             self.directories,

@@ -58,7 +58,7 @@ class Pair:
         self.mine, work = top / "mine", WorkDirectories(top / "work")
         self.mine.mkdir()
         LocalWorkspace(self.mine).adopt(ID)
-        self._workspaces = WorkspaceDirectories(work)
+        self._workspaces = WorkspaceDirectories(work, None)
         self._store, self._folder = JobDirectories(work, None), work.path(workspace_folder(ID))
         self.theirs = self._folder / "files"
         self._chunks, self._sets, self._jobs = {}, {}, {}

@@ -27,6 +27,7 @@ from actors.core.placement import NodeCapacity, NodeRoom
 from actors.core.retention.sole_copies import SoleCopy, of_task, of_workspace, takers, why_unfit
 from actors.core.scheduling.explain import explain
 from actors.core.spec.job_types import JOB_TYPES
+from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, Forbidden, NotFound
 from actors.model import keys
@@ -335,12 +336,41 @@ def test_a_job_names_its_workspace_and_the_job_ahead_once(jobctl, served):
     assert jobctl("job", "why", second, code=0).text.count("waiting for job") == 1
 
 
-@pytest.mark.parametrize("job_type", sorted(JOB_TYPES.keys() - {"command"}))
+@pytest.mark.parametrize("job_type", sorted(JOB_TYPES.keys() - {"command", "container"}))
 def test_every_other_type_of_job_is_refused(served, job_type):
-    code = {"container": {"image": "alpine"}, "wasm": {"module": "a.wasm"}}.get(job_type)
+    code = {"wasm": {"module": "a.wasm"}}.get(job_type)
     spec = {"name": "j", "type": job_type, "workspace": {"id": ID}} | (code or {"code": "1"})
-    remedy = {"container": "--resumable", "python": "--project"}.get(job_type, "remove `workspace`")
+    remedy = {"python": "--project"}.get(job_type, "remove `workspace`")
     assert remedy in str(served.api("POST", "/jobs", spec).json)
+
+
+CONTAINER = {"name": "j", "type": "container", "image": "alpine", "workspace": {"id": ID}}
+
+
+@pytest.mark.parametrize("more", [{}, {"artifacts": ["model"]}])
+def test_a_container_gets_a_workspace_only_once_all_nodes_are_upgraded(served, more):
+    set_level(served, 12)
+    served.api("PUT", f"/workspaces/{ID}", {"folder": "/birds"})
+    for spec, is_refused in (JOB, False), (CONTAINER, True):
+        # The replica makes this check, but that of these tests doesn't.
+        key = keys.spec(served.api("POST", "/jobs", spec | more).json["id"])
+        txn = Txn((), ((key, encode(served.node.state.get(key).record)),))
+        assert bool(not_yet(served.node.state, txn)) == is_refused
+
+
+@pytest.mark.parametrize(
+    "more", [{"tasks": 2}, {"trigger": {"every": "1h"}}, {"placement": {"pool": "big"}}]
+)
+def test_a_container_has_no_workspace_where_a_command_has_none(served, more):
+    said = str(served.api("POST", "/jobs", CONTAINER | more).json)
+    assert "$.workspace" in said and "--project" not in said
+
+
+def test_no_container_follows_an_isolated_run(served):
+    set_level(served, SCHEMA)
+    served.api("PUT", f"/workspaces/{ID}", {"folder": "/birds"})
+    served.api("POST", "/jobs", JOB | {"isolated": True})
+    assert "Run a command with --isolated" in served.api("POST", "/jobs", CONTAINER).json["remedy"]
 
 
 def test_a_run_on_a_full_disk_gives_that_reason_first_and_once(it):

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import BinaryIO, Final, NamedTuple, Protocol, runtime_checkable
 
 from actors.backends.engines.engine_files import Unlocker
+from actors.backends.engines.owners import AccessChanger
 from actors.backends.job_files.sent_files import Stamp
 from actors.backends.job_supervisor.endpoint import SEAT_SUFFIX
 from actors.backends.job_supervisor.spool import directory_name
@@ -137,7 +138,7 @@ class Contents(Protocol):
 PlanSearches = Callable[[Contents], Iterable[Search]]
 
 
-class ImageFolder(Unlocker, Protocol):
+class ImageFolder(Unlocker, AccessChanger, Protocol):
     """A directory of an image, and the folder of the node that gets its files."""
 
     def stamps(self, check: Check) -> dict[str, Stamp]:

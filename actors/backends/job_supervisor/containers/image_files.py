@@ -10,7 +10,7 @@ import heapq
 import time
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -37,10 +37,18 @@ _SECOND_NS: Final = 10**9
 _NO_SIZE: Final = -2
 
 
+class Kept(NamedTuple):
+    """The files that have stayed as they were, although a new image has another version."""
+
+    sent: list[str]
+    written: list[str]
+    outdated: list[str]  # the written files that an earlier image had too, except for downloads
+
+
 def update_from_image(
     top: Path, source: ImageFolder, image_id: str, directory: str, check: Check
-) -> list[Notice]:
-    """Update a working directory, and return notices about the files that it has kept."""
+) -> Kept:
+    """Update a working directory, and return the files that it has kept."""
     sent = read_sent(top.parent)
     earlier = sent.image or ImageFiles("", directory)
     new = source.stamps(check)
@@ -48,7 +56,7 @@ def update_from_image(
     touched_folders = {*changed, *folders_above(changed)}
     unlock(top, lambda: source, check, touched_folders.__contains__)
 
-    replaceable = [path for path in changed if _is_replaceable(top, path, sent, earlier)]
+    replaceable = [path for path in changed if _is_replaceable(top, path, sent, earlier, new)]
     check_room(top, sum(max(new[path].size_bytes, 0) for path in replaceable if path in new))
     check()
     unfinished = replace(earlier, id="", arriving=frozenset(replaceable))
@@ -64,10 +72,12 @@ def update_from_image(
     unchanged = {path: earlier.files[path] for path in new.keys() - changed}
     files = unchanged | copied | {path: _version_only(new[path]) for path in kept}
     check()
-    commit(top.parent, replace(sent, image=ImageFiles(image_id, directory, _outermost(files))))
-    if not earlier.files:
-        return []
-    return list(_notices([path for path in kept if new[path] != FOLDER], sent))
+    updated = ImageFiles(image_id, directory, _outermost(files), downloads=earlier.downloads)
+    commit(top.parent, replace(sent, image=updated))
+    kept = [path for path in kept if earlier.files and new[path] != FOLDER]
+    written = [path for path in kept if path not in sent.files]
+    outdated = [path for path in written if path in earlier.files and path not in earlier.downloads]
+    return Kept([path for path in kept if path in sent.files], written, outdated)
 
 
 def _changed_paths(earlier: ImageFiles, new: Mapping[str, Stamp]) -> list[str]:
@@ -79,12 +89,17 @@ def _changed_paths(earlier: ImageFiles, new: Mapping[str, Stamp]) -> list[str]:
     return sorted(paths)
 
 
-def _is_replaceable(top: Path, path: str, sent: SentFiles, earlier: ImageFiles) -> bool:
+def _is_replaceable(
+    top: Path, path: str, sent: SentFiles, earlier: ImageFiles, new: Mapping[str, Stamp]
+) -> bool:
     if path in sent.files:
         return False
     if path in earlier.arriving:
         return True
     there = stamp_at(top, path)
+    # A build omits a download that is there, and may have one that a job has deleted since.
+    if path in earlier.downloads and (there is None or path not in new):
+        return False
     return there is None or sent.find(path, there) is not None
 
 
@@ -133,15 +148,16 @@ def _outermost(files: Mapping[str, Stamp]) -> dict[str, Stamp]:
     return {path: files[path] for path in paths}
 
 
-def _notices(kept: list[str], sent: SentFiles) -> Iterator[Notice]:
-    if paths := [path for path in kept if path in sent.files]:
+def kept_notices(kept: Kept) -> Iterator[Notice]:
+    """Yield the warnings of a resumed job."""
+    if paths := kept.sent:
         yield Notice(
             "image_files_not_updated",
             f"the image has a new version of {named_paths(paths)}, but the files that you sent "
             "win over the image's",
             "--send replaces them",
         )
-    if paths := [path for path in kept if path not in sent.files]:
+    if paths := kept.written:
         yield Notice(
             "image_files_not_updated",
             f"the resume kept the job's own {named_paths(paths)}, because an image's files never "

@@ -12,13 +12,14 @@ from actors.backends.job_supervisor.containers.engine import Handle, Image, Log
 from actors.backends.job_supervisor.containers.places import Places, artifact_notices, save_places
 from actors.backends.job_supervisor.containers.problems import cannot
 from actors.backends.job_supervisor.containers.resumable import JobFolder
-from actors.backends.job_supervisor.containers.start import choose_start, start_note
+from actors.backends.job_supervisor.containers.start import Start, choose_start, start_note
 from actors.backends.job_supervisor.containers.volumes import (
     borrowed_mounts,
     chosen_mounts,
     with_borrowed_moved,
 )
 from actors.backends.job_supervisor.containers.work import WORK, files_of, is_within, normal_path
+from actors.backends.job_supervisor.containers.workspace import WorkspaceFolder, is_in_workspace
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.core.files.work_port import READY
 from actors.core.supervisor.launch import Launch
@@ -38,7 +39,8 @@ def place(
     `directory` is that of the attempt on the node. Raises as `Handle.create` does.
     """
     try:
-        folder = JobFolder(launch, image, handle, log.warn, is_given_up) if launch.folder else None
+        kind = WorkspaceFolder if is_in_workspace(launch) else JobFolder
+        folder = kind(launch, image, handle, log.warn, is_given_up) if launch.folder else None
         launch, places = _place(launch, image, handle, log, folder)
         if launch.work is not None:
             save_places(directory, places)
@@ -68,15 +70,7 @@ def _place(
 ) -> tuple[Launch, Places]:
     container = launch.container
     assert container is not None, "a launch of this runner has a container"
-    job_files = {f"/{entry.path}" for entry in files_of(launch.work)}
-    earlier = ""
-    if folder is not None:
-        job_files |= folder.sent_paths()
-        earlier = folder.earlier_start()
-    start = choose_start(launch, image, earlier, job_files, partial(handle.image_has_any, image))
-    if text := start_note(launch, image, start):
-        log.note(text)
-
+    start = _start(launch, image, handle, log, folder)
     mounts = folder.mounts_for(start) if folder is not None else []
     work = WORK
     if mounts:
@@ -103,6 +97,22 @@ def _place(
     if container.build is not None and work == WORK and folder is None:
         places = replace(places, built=_built_directory(image, places))
     return replace(launch, cwd=start.directory, container=container), places
+
+
+def _start(
+    launch: Launch, image: Image, handle: Handle, log: Log, folder: JobFolder | None
+) -> Start:
+    if isinstance(folder, WorkspaceFolder):
+        return folder.start_of(launch)
+    job_files = {f"/{entry.path}" for entry in files_of(launch.work)}
+    earlier = ""
+    if folder is not None:
+        job_files |= folder.sent_paths()
+        earlier = folder.earlier_start()
+    start = choose_start(launch, image, earlier, job_files, partial(handle.image_has_any, image))
+    if text := start_note(launch, image, start):
+        log.note(text)
+    return start
 
 
 def _built_directory(image: Image, places: Places) -> str:

@@ -13,9 +13,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from actors.backends.job_files.sent_files import FOLDER, commit, read_sent, stamp_at
+from actors.backends.job_files.sent_files import FOLDER, SentFiles, commit, read_sent, stamp_at
 from actors.backends.job_supervisor.containers.engine import Handle, Image
-from actors.backends.job_supervisor.containers.image_files import update_from_image
+from actors.backends.job_supervisor.containers.image_files import (
+    Kept,
+    kept_notices,
+    update_from_image,
+)
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.start import Start
 from actors.backends.job_supervisor.containers.work import WORK, files_of, is_within, normal_path
@@ -23,7 +27,7 @@ from actors.core.files.work_port import FROM_IMAGE
 from actors.core.supervisor.launch import Launch, Volume
 from actors.model.notice import Notice
 
-_ROOT: Final = "0"  # by number, because an image may have no list of users
+ROOT: Final = "0"  # by number, because an image may have no list of users
 
 
 class JobFolder:
@@ -79,18 +83,20 @@ class JobFolder:
             self._update(directory)
             mounts = [Volume(str(self._top), directory, is_own=True), *self._volumes_in(directory)]
         if self._sent.start != start.directory:
-            self._check()
-            commit(self._top.parent, replace(self._sent, start=start.directory))
+            self._record(replace(self._sent, start=start.directory))
         return mounts
+
+    def _record(self, sent: SentFiles) -> None:
+        self._check()
+        commit(self._top.parent, sent)
+        self._sent = sent
 
     def _check_user(self) -> None:
         """Record the folder's first user, or warn a later user that its files may be read-only."""
         first = self._sent.first_user
         if not first:
-            self._check()
-            self._sent = replace(self._sent, first_user=self._user)
-            commit(self._top.parent, self._sent)
-        elif self._user not in (first, _ROOT):
+            self._record(replace(self._sent, first_user=self._user))
+        elif self._user not in (first, ROOT):
             text = (
                 f"the job now runs as user {self._user}, who may be unable to change the files "
                 f"that it saved as user {first}"
@@ -144,10 +150,13 @@ class JobFolder:
                 Notice("image_files_not_updated", text, "to run the new code, start a new job")
             )
         with self._handle.image_folder(image, directory, self._top) as source:
-            notices = update_from_image(self._top, source, image.id, directory, self._check)
+            kept = update_from_image(self._top, source, image.id, directory, self._check)
         self._marker.write_text(image.id)
         self._sent = read_sent(self._top.parent)
-        for notice in notices:
+        self._report(kept)
+
+    def _report(self, kept: Kept) -> None:
+        for notice in kept_notices(kept):
             self._warn(notice)
 
     def _volumes_in(self, directory: str) -> Iterator[Volume]:
@@ -176,4 +185,4 @@ class JobFolder:
 def _user_of(launch: Launch, image: Image) -> str:
     """Return the name or number of a container's user, without the group."""
     user, _, _group = (launch.user or image.user).partition(":")
-    return _ROOT if user in ("", "root") else user
+    return ROOT if user in ("", "root") else user

@@ -119,13 +119,17 @@ def _check_newest(view: View, workspace: Workspace, old_id: str, ahead: tuple[st
         )
 
 
-def isolation_refusal() -> Forbidden:
+def isolation_refusal(spec: JobSpec) -> Forbidden:
     """Return the error for a run without isolation among the files of an isolated run."""
     return Forbidden(
         "an isolated run has had this workspace, so it accepts only isolated runs: its files may "
         "contain that run's code",
-        remedy="Add --isolated, or start anew with `jobctl workspace delete DIR --all`.",
+        remedy=f"{_how_to_isolate(spec)}, or start anew with `jobctl workspace delete DIR --all`.",
     )
+
+
+def _how_to_isolate(spec: JobSpec) -> str:
+    return "Run a command with --isolated" if spec.type == "container" else "Add --isolated"
 
 
 def _check_isolation(
@@ -141,13 +145,13 @@ def _check_isolation(
                 )
         return
     if workspace.is_isolated:
-        raise isolation_refusal()
+        raise isolation_refusal(spec)
     for other in _unfinished(view, ahead):
         if other.spec.isolated:
             raise Forbidden(
                 f"job {other.job_id} is isolated, so only isolated runs may follow it in its "
                 "workspace",
-                remedy="Add --isolated, or cancel that job before it starts.",
+                remedy=f"{_how_to_isolate(spec)}, or cancel that job before it starts.",
             )
 
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import posixpath
 import shlex
+from pathlib import PurePosixPath
 from typing import Any, Final
 
 import msgspec
@@ -11,7 +13,9 @@ from actors.core.docker.options import COMPOSE_HINTS
 from actors.core.spec.job_types.build import BUILD, check_build
 from actors.core.spec.job_types.compose import EXTRA_HOSTS, ULIMITS
 from actors.core.spec.job_types.job_type import SUMMARY_CHARS, JobType, LaunchContext, Values
+from actors.core.spec.job_types.packages import PACKAGES
 from actors.core.spec.job_types.process import CHECKPOINT, PROCESS, SHELL_LINE, USER
+from actors.core.spec.job_types.workspace import WORKSPACE, take_workspace
 from actors.core.spec.kinds import (
     BOOLEAN,
     LINE,
@@ -44,6 +48,7 @@ from actors.errors import Conflict, InvalidInput
 from actors.model.build import dockerfile_in_set, is_built
 from actors.model.devices import DEVICE_PATH, NodeDevices
 from actors.model.ids import NAME_RE
+from actors.model.job_files import FileSource
 from actors.model.spec import Checkpoint, JobSpec
 from actors.model.type_keys import ContainerKeys
 
@@ -91,9 +96,9 @@ def _port() -> Kind:
 
 
 _NO_PROJECT: Final = (
-    "a container has the packages of its image, so send the folder in `files` (--send) instead; to "
-    "get the project's packages, leave out the image, "
-    'or see "Add packages to an image" in the manual'
+    "a container has the packages of its image, so send the folder as its `workspace` "
+    "(--workspace) or in `files` (--send) instead; to get the project's packages, leave out the "
+    'image, or see "Add packages to an image" in the manual'
 )
 _FORM: Final = {
     "image": Field("image", text(r"[A-Za-z0-9][\w./:@-]*", "an image"), "an OCI image"),
@@ -108,6 +113,13 @@ _FORM: Final = {
     ),
     "entrypoint": Field(
         "entrypoint", list_of(LINES), "the program that runs the command", "the image's own"
+    ),
+    "workspace": WORKSPACE._replace(
+        doc="a local folder, whose lasting copy on a node is the container's working "
+        "directory; a client replaces the path with the workspace's id"
+    ),
+    "project": PACKAGES["project"]._replace(
+        doc="the local folder whose files go to a `workspace` that is given by its id"
     ),
     "volumes": Field(
         "volumes",
@@ -197,6 +209,7 @@ _FORM: Final = {
 def _normalize(written: Values, values: Values, problems: Problems) -> None:
     own = values["backend"]
     check_build(own, problems)
+    _take_workspace(written, values, problems)
     if own.get("kill_signal", "TERM") != "TERM":
         values["kill_signal"] = own.pop("kill_signal")
     if own.get("network") == "host" and own.get("ports"):
@@ -215,6 +228,28 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
             )
         argv = list(script_argv(line, keeps_shell=True))
         own |= {"entrypoint": argv[:2], "command": argv[2:]}
+
+
+def _take_workspace(written: Values, values: Values, problems: Problems) -> None:
+    """Also refuse a `cwd` at which the workspace can't be mounted."""
+    has_workspace, own = values.get("workspace") is not None, values["backend"]
+    if project := values.pop("project", None):  # a node refuses an unsent path
+        values["files"] = (*(values.get("files") or ()), FileSource(source=project))
+        if not has_workspace:
+            problems.add(("project",), _NO_PROJECT)
+    take_workspace(written, values, problems)
+    if not (has_workspace and values.get("cwd") and problems.clean("volumes", "tmpfs")):
+        return
+    start = PurePosixPath(posixpath.normpath(f"/{values['cwd'].lstrip('/')}"))
+    mounted = [*(volume["target"] for volume in own.get("volumes", ())), *own.get("tmpfs", ())]
+    is_in_volume = any(map(start.is_relative_to, mounted))
+    if is_in_volume or str(start) in ("/", "/jobd"):
+        place = "inside a volume" if is_in_volume else f"at {start}"
+        problems.add(
+            ("cwd",),
+            f"the workspace is the container's working directory, and can't be {place}; "
+            "leave out cwd",
+        )
 
 
 def _publish(port: int, own: Values, problems: Problems) -> None:
@@ -324,7 +359,7 @@ CONTAINER: Final = JobType(
     name="container",
     form=_FORM,
     needs=("image", "build"),
-    hints=COMPOSE_HINTS | {"project": _NO_PROJECT},
+    hints=COMPOSE_HINTS,
     keys=ContainerKeys,
     normalize=_normalize,
     summary=_summary,

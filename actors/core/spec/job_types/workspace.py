@@ -1,4 +1,4 @@
-"""The key `workspace` of a command."""
+"""The key `workspace` of a command or a container."""
 
 from __future__ import annotations
 

@@ -145,9 +145,14 @@ def _from_artifacts(typed: TypedLine, spec: _Spec, job: str) -> TypedLine:
         flags += ["--gpu", str(gpu.get("count", 1) if isinstance(gpu, dict) else gpu)]
     flags += [word for path in paths for word in ("--get", path)]
     typed = _without(typed, "--resume", "--gpu", "--get")
-    if typed.command:
+    if spec.get("image"):
+        typed, flags = typed.without("--image"), ["--image", spec["image"], *flags]
+    if typed.command or not (command := _command_of(spec)):
         return typed._replace(arguments=[*flags, *typed.arguments])
-    command = (
-        ["sh", "-c", spec["shell"]] if "shell" in spec else [spec["cmd"], *spec.get("args", ())]
-    )
     return typed._replace(arguments=[*flags, *typed.arguments, "--", *command], command=command)
+
+
+def _command_of(spec: _Spec) -> list[str]:
+    if spec["type"] == "container":
+        return [*spec.get("entrypoint", ()), *spec.get("command", ())]
+    return ["sh", "-c", spec["shell"]] if "shell" in spec else [spec["cmd"], *spec.get("args", ())]

@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.jobs.advice.typed_line import TypedLine
 
 
-def sweep_refusal(typed: TypedLine, folder: str, *, is_in_file: bool) -> Failure:
+def sweep_refusal(
+    typed: TypedLine, job: dict[str, Any], folder: str, *, is_in_file: bool
+) -> Failure:
     """Return the error. Only the user can tell the workspace's data from its checkpoints."""
-    flags = ["--resumable", "--project", folder]
+    flags = ["--resumable"]
+    if not job.get("build"):
+        flags += ["--send" if job.get("type") == "container" else "--project", folder]
     if is_in_file:
         flags += ["--set", "workspace=null"]
     fresh = typed.without("--workspace").without("--project")

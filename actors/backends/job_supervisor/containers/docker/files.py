@@ -17,12 +17,14 @@ from docker.utils import decode_json_header
 from requests import Response
 from requests.exceptions import HTTPError
 
+from actors.backends.engines.owners import SPARE_NAME, Changes
 from actors.backends.job_supervisor.containers.engine import CopyError
 from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.backends.job_supervisor.containers.placeholder import PLACEHOLDER, placeholder
 from actors.core.files.patterns import names_of
 from actors.core.supervisor.launch import Launch
 from actors.folders.archives import TAR_END, tar_padding
+from actors.folders.packing import is_folder
 from actors.folders.tar_reader import Readable, TarReader
 
 _ANSWER_S: Final = 60.0
@@ -140,6 +142,22 @@ def open_folder(path: str, modified_ns: int) -> bytes:
     """Return the tar header of a folder that all users may change."""
     member = tarfile.TarInfo(path)
     member.type, member.mode = tarfile.DIRTYPE, 0o777
+    return _header(member, modified_ns)
+
+
+def access_archive(changes: Changes) -> Iterator[bytes]:
+    """Yield an archive that changes owners. A file gets its owner through a hard link."""
+    for found, access in changes:
+        member = tarfile.TarInfo(found.path)
+        member.type = tarfile.DIRTYPE
+        if not is_folder(found.stat):
+            member.type, member.name, member.linkname = tarfile.LNKTYPE, SPARE_NAME, found.path
+        member.uid, member.gid, member.mode = access
+        yield _header(member, found.stat.st_mtime_ns)
+    yield TAR_END
+
+
+def _header(member: tarfile.TarInfo, modified_ns: int) -> bytes:
     member.pax_headers = {"mtime": f"{Decimal(modified_ns).scaleb(-9):f}"}
     return member.tobuf(tarfile.PAX_FORMAT, "utf-8")
 

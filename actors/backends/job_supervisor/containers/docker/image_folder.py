@@ -19,12 +19,14 @@ from typing import IO, Final
 from docker.api.client import APIClient
 from requests.exceptions import HTTPError
 
+from actors.backends.engines.owners import Changes
 from actors.backends.job_files.sent_files import FOLDER, Stamp
 from actors.backends.job_supervisor.containers.docker.daemon import remove_if_possible
 from actors.backends.job_supervisor.containers.docker.files import (
     DIRECTORY_BIT,
     PIECE_BYTES,
     Pieces,
+    access_archive,
     archive_at,
     member_pieces,
     open_folder,
@@ -131,6 +133,10 @@ class DockerImageFolder:
         """Open some folders in the node's folder to all users."""
         headers = b"".join(starmap(open_folder, folders.items()))
         self._client.put_archive(self._writer, WORK, headers + TAR_END)
+
+    def change_access(self, directory: Path, changes: Changes) -> None:
+        """Change the owners of some files and folders in the node's folder."""
+        self._client.put_archive(self._writer, WORK, access_archive(changes))
 
     def _members(self, check: Check) -> Iterator[tuple[tarfile.TarInfo, IO[bytes]]]:
         """Yield the entries with their data. Unlike `TarReader`, `tarfile` reads their owners."""

@@ -26,12 +26,14 @@ from requests.exceptions import HTTPError
 
 from actors import limits
 from actors.backends.disks.disk import check_room, sync_path
+from actors.backends.engines.owners import Changes
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.docker.contents import DockerContents
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
 from actors.backends.job_supervisor.containers.docker.files import (
     PIECE_BYTES,
     Pieces,
+    access_archive,
     archive_at,
     member_pieces,
     open_folder,
@@ -328,6 +330,14 @@ class DockerVolumes:
         headers = b"".join(starmap(open_folder, folders.items()))
         with self._mounted(directory) as (client, reader):
             client.put_archive(reader, WORK, headers + TAR_END)
+
+    def change_access(self, directory: Path, changes: Changes) -> None:
+        """Change the owners of some files and folders."""
+        with self._mounted(directory) as (client, reader):
+            try:
+                client.put_archive(reader, WORK, access_archive(changes))
+            except APIError as error:
+                raise Unavailable(f"the container engine failed: {error.explanation}") from None
 
     def sizes(self, attempts: Collection[str]) -> dict[str, int]:
         """Return the size of each attempt's volume."""
