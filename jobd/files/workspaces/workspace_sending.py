@@ -66,6 +66,8 @@ def with_workspace_sets(
     named, outside = _named(job, start, local.folder)
     run, ignored = _run(sent, local, states, named, earlier, start)
     changes = _changes(local, run, ignored)
+    if job.get("type") == "container":
+        changes = replace(changes, own_downloads=frozenset(unsent))
     if cluster is None:
         return Delivery(_with_changes(sent, changes, send))
     review = Review(local, run, ignored, cluster)
@@ -83,12 +85,15 @@ def _without(source: Source, top: Path, downloads: Collection[str]) -> Source:
 
     A deleted download is among them, because it may have left an empty folder.
     """
-    if source.name or source.is_temporary or not (source.path == top or source.is_addition):
+    is_own = source.path == top or source.is_addition or source.build is not None
+    if source.name or source.is_temporary or not is_own:
         return source
     if not source.path.is_relative_to(top):
         return source
     prefix = "".join(f"{name}/" for name in source.path.relative_to(top).parts)
     inside = tuple(path.removeprefix(prefix) for path in downloads if path.startswith(prefix))
+    if source.build is not None:
+        return source._replace(build=source.build._replace(in_workspace=frozenset(inside)))
     return source._replace(outputs=source.outputs._replace(in_workspace=inside))
 
 
