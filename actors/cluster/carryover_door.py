@@ -23,6 +23,7 @@ from actors.core.job.outages.newer_state import (
 )
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
+from actors.core.upgrade.gate import admitted
 from actors.errors import Forbidden, JobdError
 from actors.runtime import (
     Answered,
@@ -96,7 +97,7 @@ class CarryoverDoor(LoopActor):
         except JobdError as error:
             return Fail(reply, error)
         if txn is not None:
-            return Ask(addresses.REPLICA, SubmitTxn(txn), request)
+            return Ask(addresses.REPLICA, SubmitTxn(admitted(self._view, txn)), request)
         unknown = unknown_checkpoints(self._view, node, page)
         folders = unknown_attempts(self._view, node, page.folders)
         logs = unknown_attempts(self._view, node, page.logs)

@@ -129,9 +129,12 @@ RECORD_TYPES: Final[dict[str, Any]] = {
     "webhook": str,
     "workspace": Workspace,
 }
-# A node writes these at any level, because the level can't rise without them. The last three are
-# its admin token, the archive for a member's upgrade, and the reference to that archive.
-GATE_RECORDS: Final = (Leader, Level, NodeRecord, Restore, Session, Token, FileSet, bool)
+# A node writes these at any level, because the level can't rise without them.
+GATE_RECORDS: Final = (
+    *(Leader, Level, NodeRecord, Restore, Session),
+    *(Token, IdempotencyKey, Authority, NodeCertificate),  # by which an admin reaches the node
+    *(FileSet, bool),  # the archive for a member's upgrade, and the reference to that archive
+)
 _NEEDS: Final = NEEDS | dict.fromkeys(GATE_RECORDS, lambda _: 1)
 _DECODERS: Final = {kind: msgspec.msgpack.Decoder(record) for kind, record in RECORD_TYPES.items()}
 _ENCODER: Final = msgspec.msgpack.Encoder()

@@ -167,7 +167,7 @@ class Connection:
                 remedy="set its SASL mechanism to PLAIN, with a JobD token as the password",
             )
         if api.needs_login and not gate.is_open(session.view):
-            raise gate.refusal([])
+            raise gate.refusal(session.view, [])
         if api.request not in (HeartbeatRequest, OffsetCommitRequest):
             await self._commits.finish()
         request = await _coded(partial(_request, frame, api.request))

@@ -33,6 +33,7 @@ from jobd.service.layout import Layout
 from jobd.service.local_node import (
     check_other_members,
     drained_by_uninstall,
+    older_members,
     running_node,
     why_not_ready,
 )
@@ -207,7 +208,7 @@ def _by_hand(layout: Layout, plan: Plan) -> str:
 
 def _start_with_certificate(
     layout: Layout, systemd: Systemd, plan: Plan, options: Options, say: Say
-) -> Client:
+) -> Client | None:
     """Start the service. With `--acme`, also wait for the result of its order."""
     switch_port_80(layout, systemd, is_wanted=bool(plan.config.http.tls.acme))
     renewal = None if options.acme is None else end_back_off(plan.config)
@@ -217,8 +218,11 @@ def _start_with_certificate(
     return client
 
 
-def _start(layout: Layout, systemd: Systemd, data: Path, say: Say) -> Client:
-    """Start or restart the service, and return a client once the node is ready."""
+def _start(layout: Layout, systemd: Systemd, data: Path, say: Say) -> Client | None:
+    """Start or restart the service, and return a client once the node is ready.
+
+    Return None if it waits for the upgrade of other nodes, which is the owner's next step.
+    """
     if not layout.is_system and not systemd.linger(user := pwd.getpwuid(os.geteuid()).pw_name):
         say(f"Warning: the node stops when you log out. Run `sudo loginctl enable-linger {user}`.")
     seen = max((line.seq for line in read_own_log(data / "run", None, 1)), default=0)
@@ -226,7 +230,10 @@ def _start(layout: Layout, systemd: Systemd, data: Path, say: Say) -> Client:
     say("Waiting for the node...")
     deadline = time.monotonic() + _READY_S
     while (reason := why_not_ready(data)) or (node := running_node(data)) is None:
+        is_waiting = bool(older_members(data))  # first, so that the warning is in the log
         seen = _say_obstacles(data, seen, say)
+        if is_waiting:
+            return None
         remedy = f"Read its log with `{systemd.journal_command}`, or run `jobd doctor`."
         if not systemd.is_running():
             remedy += f" Its configuration is in {layout.config}."

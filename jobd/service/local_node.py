@@ -7,8 +7,10 @@ from pathlib import Path
 
 from actors.core.upgrade import skipping
 from actors.errors import ActorUnavailable, JobdError
+from jobd import __version__
 from jobd.cli.base.client import Client
 from jobd.cli.base.skipped_release import skipping_nodes
+from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 from jobd.discovery import is_alive, node_in
 from jobd.discovery.choice import Given, discover
@@ -26,19 +28,28 @@ def running_node(data: Path) -> tuple[Client, str] | None:
         return None
 
 
+def older_members(data: Path) -> list[str]:
+    """Return the other members that this release has to wait for, if the node can be asked."""
+    return _releases(data)[1]
+
+
 def check_other_members(data: Path) -> None:
     """Raise Conflict if the running node would have to wait for older members after its upgrade.
 
     A node that is stopped or can't be asked is upgraded, and its gate names those members.
     """
-    names: list[str] = []
+    own, names = _releases(data)
+    if names and own != __version__:  # otherwise it is waiting already, as after a restore
+        raise skipping.refusal(names)
+
+
+def _releases(data: Path) -> tuple[str, list[str]]:
     with suppress(JobdError), without_waiting():
         if node := running_node(data):
             client, node_id = node
             client.nodes.old.excuse(client.nodes.current)
-            names = skipping_nodes(client, but=node_id)
-    if names:
-        raise skipping.refusal(names)
+            return client.call(Ops.get_status())["version"], skipping_nodes(client, but=node_id)
+    return "", []
 
 
 def why_not_ready(data: Path) -> str:

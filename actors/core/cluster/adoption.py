@@ -29,7 +29,6 @@ from actors.core.cluster.node_state import describe
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
-from actors.core.upgrade.earlier import FOLLOWING_SCHEMA
 from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
@@ -44,7 +43,7 @@ _JOIN_AGAIN: Final = "Add the machine as a new node with `jobctl invite --node`.
 class AskDescent(msgspec.Struct, frozen=True):
     """A worker asks an unknown cluster at its voter's address. Answered with a Descent."""
 
-    reads: int = FOLLOWING_SCHEMA  # its newest schema; release 0.4.0 doesn't say
+    reads: int = 7  # its newest schema; release 0.4.0, the first that asks, doesn't say
 
 
 class Descent(msgspec.Struct, frozen=True):

@@ -15,7 +15,7 @@ Rules:
   revision jumps, events report the jump, and the cluster gets a new id.
 - The records of the old cluster's nodes are deleted, so they are no longer dialled. After a
   restore, each node's session keeps a copy for an adoption.
-- The level rises to the floor, and then waits for the workers (`actors/core/upgrade/steps.py`).
+- The level stays, and waits for the workers as for any member (`actors/core/upgrade/gate.py`).
 - The node becomes the only replica of every partition, and offsets jump too (`topic/only_copy.py`).
 - Invites and join tokens are withdrawn, because the old cluster may have used or revoked them.
 - The restored node takes the place of the node whose keys it has, with its name, cordon and
@@ -36,7 +36,6 @@ from actors.core.cluster.session import end_session
 from actors.core.security.invites import withdrawals
 from actors.core.store.txn import Op, Txn
 from actors.core.store.view import View
-from actors.core.upgrade.steps import to_floor
 from actors.errors import Conflict
 from actors.model import keys
 from actors.model.codec import encode
@@ -77,7 +76,7 @@ def starting_txns(
     data = {"cluster": cluster, "revision": backup}
     told = EventDraft("jobd:cluster:restored", "cluster", data)
     ops = (*sealing, *_formers(view, cluster, made_ms), *_records(view), *withdrawals(view))
-    ops += ((keys.RESTORE, encode(_record(view, cluster, backup, hold=hold))), *to_floor(view))
+    ops += ((keys.RESTORE, encode(_record(view, cluster, backup, hold=hold))),)
     return [*_losses(view, made_ms), Txn((), ops, (told,), now_ms=now_ms)]
 
 
@@ -102,7 +101,6 @@ def forced_txns(
     told = EventDraft("jobd:cluster:forced", "cluster", data)
     lost = {keys.last(key) for key, _ in view.scan(keys.SESSIONS)} - {node}
     ops = (*_records(view, but=node), *revocations(view, lost, now_ms), *withdrawals(view))
-    ops += to_floor(view)
     return [*_losses(view, now_ms, but=node), Txn((), ops, (told,), now_ms=now_ms)]
 
 

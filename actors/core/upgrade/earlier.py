@@ -11,8 +11,6 @@ from typing import Any, Final
 
 from actors.model.end_cause import EndCause
 
-FOLLOWING_SCHEMA: Final = 7  # a worker that reads less can't follow a restored cluster
-
 # The wording of the releases up to 0.4.0, by reason. The first match counts.
 _RELEASED: Final[dict[str, dict[EndCause, str]]] = {
     "evicted": {

@@ -7,6 +7,7 @@ Rules:
   supervisors keep their jobs running meanwhile.
 - The level rises by the rules of `store/level.py`, never by force. Until then, the node writes only
   `codec.GATE_RECORDS`, which older nodes can read, so the old release can still take over again.
+- A restore leaves the level as it is, so an old worker can follow it and be upgraded remotely.
 - The level never falls, so the gate never closes again, and no other code meets a lower level.
 """
 
@@ -14,6 +15,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from actors.core.cluster.adoption import former_of
 from actors.core.store.level import level_of, older_members
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
@@ -31,8 +33,12 @@ def is_open(view: View) -> bool:
 
 def awaited(view: View, node: str) -> list[str]:
     """Return the names of the other members that keep the gate closed."""
-    older = older_members(view, FLOOR)
-    return sorted(record.name for member, record in older.items() if member != node)
+    return sorted(name for member, name in _too_old(view).items() if member != node)
+
+
+def _too_old(view: View) -> dict[str, str]:
+    older = {} if is_open(view) else older_members(view, FLOOR)
+    return {member: record.name for member, record in older.items()}
 
 
 def waits_for(names: list[str]) -> str:
@@ -40,42 +46,62 @@ def waits_for(names: list[str]) -> str:
     return f"the upgrade of {', '.join(names)}" if names else "the cluster schema version to rise"
 
 
-def remedy(names: list[str]) -> str:
-    """Return what opens a gate that these members keep closed."""
-    name = names[0] if len(names) == 1 else "NODE"
-    return f"{skipping.steps(names)}; `jobctl cluster remove {name}` gives up a node that is gone"
-
-
 def remedies(view: View) -> dict[str, str]:
     """Return the remedy, by id, for each member that keeps the gate closed."""
-    older = {} if is_open(view) else older_members(view, FLOOR)
-    return {member: remedy([record.name]) for member, record in older.items()}
+    return {member: _remedy(view, [name]) for member, name in _too_old(view).items()}
+
+
+def _remedy(view: View, names: list[str]) -> str:
+    name = names[0] if len(names) == 1 else "NODE"
+    steps = f"{skipping.steps(names)}; `jobctl cluster remove {name}` gives up a node that is gone"
+    formers = (former_of(view, member) for member in _too_old(view))
+    if any(former and not former.is_adopted for former in formers):
+        return f"bring each worker back with `jobctl cluster adopt {name}`; then {steps}"
+    return steps
 
 
 def check_upgrade(view: View, node: str) -> None:
     """Raise Conflict if a node that is upgraded to this release would have to wait at its gate."""
-    if not is_open(view) and (names := awaited(view, node)):
+    if names := awaited(view, node):
         raise skipping.refusal(names)
 
 
-def refusal(names: list[str]) -> Unavailable:
+def refusal(view: View, names: list[str]) -> Unavailable:
     """Return the error for a request that a closed gate keeps out."""
     return Unavailable(
         f"the cluster takes no work yet, because it waits for {waits_for(names)}",
-        remedy=remedy(names) if names else "`jobctl node list` shows which nodes are up",
+        remedy=_remedy(view, names) if names else "`jobctl node list` shows which nodes are up",
     )
 
 
-def admitted(view: View, removal: Txn, busy: str) -> Txn:
-    """Return a node's removal without the records that can't be written at a closed gate.
+def warning(view: View, node: str) -> str:
+    """Return a sentence about the members that keep the gate closed, or an empty string."""
+    if not (names := awaited(view, node)):
+        return ""
+    error = refusal(view, names)
+    return f"{error.message}: {error.remedy}"
 
-    Nothing settles attempts before the gate opens, and their loss counts from the end of their
-    session. So a node that is still `busy` keeps its session, but no longer holds the level.
+
+def admitted(view: View, txn: Txn) -> Txn:
+    """Return a restore's, an adoption's or a removal's transaction in a form that all members read.
+
+    Behind a closed gate, these only change what an old release has stored. That release skips the
+    fields that it doesn't know, so the records get the cluster's schema instead of the floor.
     """
     if is_open(view):
-        return removal
+        return txn
     level = level_of(view)
-    ops = {key: value for key, value in removal.ops if value is None or value[0] <= level}
-    if busy and (session := view.get(keys.session(busy))):
-        ops[keys.session(busy)] = encode(replace(session.record, former=None))
+    ops = ((key, value and bytes([min(value[0], level)]) + value[1:]) for key, value in txn.ops)
+    return replace(txn, ops=tuple(ops))
+
+
+def with_session_kept(view: View, removal: Txn, node: str) -> Txn:
+    """Return the removal of a node that still has attempts, which only a closed gate allows.
+
+    Nothing settles attempts before the gate opens, and their loss counts from the end of their
+    session. So the node keeps its session, but no longer holds the level.
+    """
+    ops = dict(removal.ops)
+    if session := view.get(keys.session(node)):
+        ops[keys.session(node)] = encode(replace(session.record, former=None))
     return replace(removal, ops=tuple(ops.items()))

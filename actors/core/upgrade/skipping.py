@@ -12,6 +12,7 @@ from typing import Final
 from actors.errors import Conflict
 
 PREVIOUS: Final = "0.9.0"  # the release whose schema is `FLOOR`
+PREVIOUS_COMMIT: Final = "7ab6a8a3"
 
 
 def is_before_previous(version: str) -> bool:
@@ -27,8 +28,8 @@ def steps(names: Sequence[str] = ()) -> str:
     """Return the way to a new release for nodes from before the previous release."""
     name = names[0] if len(names) == 1 else "NODE"
     return (
-        f"first upgrade each older node to {PREVIOUS} with `jobctl node upgrade {name} "
-        f"jobd-{PREVIOUS}.zip` (`scripts/release` builds it in a checkout of that release), "
+        f"upgrade each older node to {PREVIOUS} with `jobctl node upgrade {name} "
+        f"jobd-{PREVIOUS}.zip` (`scripts/release` builds it after `git checkout {PREVIOUS_COMMIT}`), "
         "and then to the new release; or stop all nodes, and upgrade each one on its machine"
     )
 

@@ -28,7 +28,7 @@ from actors.core.security import client_keys
 from actors.core.store.level import holding_back, level_of
 from actors.core.store.txn import Txn, at, merged
 from actors.core.topic.grants import check_removal
-from actors.core.upgrade import gate, steps
+from actors.core.upgrade import gate
 from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.epoch import Member
@@ -148,7 +148,7 @@ class Cluster:
             )
             nodes.append(other)
         awaited = holding_back(self._state)
-        behind = gate.remedies(self._state) | steps.left_behind(self._state)
+        behind = gate.remedies(self._state)
         return [outdated(n, behind.get(n.id)) if n.id in awaited else n for n in nodes]
 
     def home_of(self, key: str) -> str:
@@ -306,8 +306,10 @@ class Cluster:
         release = references.drop_all(self._state, keys.node(node))  # of an unfinished upgrade
         now_ms = self._clock.now_ms()
         removal = Txn(checks, (*ops, *release), now_ms=now_ms)
+        if running:
+            removal = gate.with_session_kept(self._state, removal, node)
         named = name_removed_node(self._state, node, now_ms)
-        return gate.admitted(self._state, merged(now_ms, removal, *named), node if running else "")
+        return gate.admitted(self._state, merged(now_ms, removal, *named))
 
     async def at_a_voter(self, operation: str, params: dict[str, str], body: bytes) -> int | None:
         """Have a voter make a change of members where this node is none; None where it is."""

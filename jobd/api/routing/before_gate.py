@@ -22,6 +22,10 @@ BEFORE_GATE: Final = frozenset(
         "list_secrets",
         "list_datasets",
         "list_workspaces",
+        # `jobctl cluster adopt`, which lists the files of the jobs that the backup lacks.
+        "adopt_node",
+        "get_node_disk",
+        "get_job",
         # `jobctl node upgrade`, which may upload a release.
         "get_node_machine",
         "upgrade_node",

@@ -46,6 +46,9 @@ def adopt(session: Session, reference: str, force: bool) -> None:
         client.call(Ops.adopt_node(node))
     _wait(session, node, reference)
     say_outcome(f"node/{reference} is a member of this cluster")
+    for condition in client.call(Ops.get_node(node))["conditions"]:
+        if condition["type"] == "outdated":
+            note(condition["message"])
     names = (item["name"] for item in client.run(all_items(Ops.list_datasets())))
     if count := sum(name.startswith(RECOVERED) for name in names):
         note(
@@ -101,7 +104,7 @@ def _wait(session: Session, node: str, name: str) -> None:
                 f"node/{name} hasn't connected yet, but it will try as soon as it can",
                 remedy="Check that it is awake, that the old voter is off, and that the old "
                 "voter's name now leads to the new machine. A former voter never follows, and a "
-                "worker of an older release first needs an upgrade on its machine.",
+                "worker from before JobD 0.4.0 first needs an upgrade on its machine.",
             )
         time.sleep(_LOOK_S)
 

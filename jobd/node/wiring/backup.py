@@ -29,7 +29,7 @@ from actors.core.store.txn import Committed, Op, Txn
 from actors.core.store.view import View
 from actors.core.topic.only_copy import lacking, logs_of, only_copy
 from actors.core.topic.port import TopicLog
-from actors.core.upgrade.steps import left_behind
+from actors.core.upgrade import gate
 from actors.errors import Corrupt
 from actors.model import keys
 from actors.model.codec import decode
@@ -260,8 +260,9 @@ def _begin_anew(
         *lacking_sets(state, sets),
         *lacking_workspaces(state),
         *lacking_keys,
-        *left_behind(state).values(),
     ]
+    if waiting := gate.warning(state, node):
+        lacked.append(waiting)
     return Restored(state.revision, lacked, ports, inherited)
 
 
@@ -282,7 +283,7 @@ def _start(
 
 def _applied(state: State, txns: list[Txn]) -> list[Row]:
     rows: list[Row] = []
-    for txn in txns:
+    for txn in (gate.admitted(state, txn) for txn in txns):
         result = state.apply(txn)
         assert isinstance(result, Committed), "nobody else changes a state that is being restored"
         rows += [Row(key, result.revision, value) for key, value in txn.ops]

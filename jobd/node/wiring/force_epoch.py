@@ -19,6 +19,7 @@ from actors.core.consensus.position import Position, encode_position
 from actors.core.retention.recoverability import lacking_sets
 from actors.core.snapshot import Arrived
 from actors.core.topic.only_copy import lacking, logs_of, only_copy
+from actors.core.upgrade.gate import admitted
 from actors.model.epoch import Epoch, Member
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.wiring.files import marked_sets
@@ -72,7 +73,7 @@ def force_epoch(directory: NodeDirectory, now_ms: int) -> Forced:
         state, node=node, old=before.cluster, cluster=cluster, revision=last, now_ms=now_ms
     )
     topics = only_copy(state, node, logs, now_ms)
-    apply_all(found, [*forced, *topics.txns])
+    apply_all(found, [admitted(state, txn) for txn in (*forced, *topics.txns)])
     with closing(copy):
         copy.write(
             found.unwritten_rows.values(),

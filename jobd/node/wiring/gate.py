@@ -35,7 +35,10 @@ _UNHELD: Final = frozenset(
         addresses.INCOMING,
         addresses.EXECUTION,
         addresses.AGENT,
-        addresses.RUN_LOG,  # a worker takes its logs to a restored cluster
+        # A worker's way to a restored cluster, whose node has no certificate yet.
+        addresses.RUN_LOG,
+        addresses.CARRYOVER,
+        addresses.CERTIFICATES,
         # The API, and the transfer of a release to a member.
         addresses.API,
         addresses.DIRECTORY,
@@ -63,7 +66,7 @@ class Gate:
         self._node = node
         self._fail = fail
         self._root = root
-        self._named: list[str] = []
+        self._warned = ""
         self.opened = asyncio.Event()
         host.supervision.hold(root, but=_UNHELD)
         self.follow_level()
@@ -78,9 +81,9 @@ class Gate:
         if gate.is_open(self._view):
             self.opened.set()
             self._host.supervision.release(self._root)
-        elif (names := self._awaited) and names != self._named:
-            self._named = names
-            _log.warning("%s: %s", gate.refusal(names).message, gate.remedy(names))
+        elif (warning := gate.warning(self._view, self._node)) not in ("", self._warned):
+            self._warned = warning
+            _log.warning("%s", warning)
 
     @property
     def waits_for(self) -> str:
@@ -97,4 +100,4 @@ class Gate:
             with suppress(TimeoutError):
                 await asyncio.wait_for(self.opened.wait(), limits.LEVEL_WAIT_S)
         if not self.opened.is_set():
-            raise gate.refusal(self._awaited)
+            raise gate.refusal(self._view, self._awaited)

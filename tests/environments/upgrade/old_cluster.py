@@ -12,7 +12,7 @@ from tests.cluster.cluster import ClusterNode
 from tests.environments.install.unprivileged import unprivileged
 from tests.environments.upgrade.releases import COMMITS, checkout_of
 from tests.integration.job_files.conftest import succeeded
-from tests.integration.node_process import until
+from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Jobctl
 
 OLD = [*COMMITS][[*COMMITS].index(PREVIOUS) - 1]
@@ -58,6 +58,19 @@ class OldCluster:
         self._stack.callback(node.end)
         return node.start(120)
 
+    def restore(self, backup):
+        """Replace the voter with a node of this release at its address. Return what was printed."""
+        lost = self.cloud
+        lost.kill()
+        self.cloud = NodeProcess(self._place / "restored", f"--cluster={lost.at['cluster']}")
+        self.cloud.environment |= lost.environment
+        self.jobctl = Jobctl(self.cloud.data, self._place)
+        said = self.jobctl("backup", "restore", "--hold", backup, code=0).err
+        self._stack.callback(self.cloud.end)
+        self.cloud.launch()
+        until(self.cloud.is_serving)
+        return said
+
     def upgrade(self, *words, code=0, jobctl=None):
         """Run `jobctl node upgrade`, which may take longer than other commands. Return stderr."""
         with (jobctl or self.jobctl).start("node", "upgrade", *words, text=True) as process:
@@ -78,17 +91,13 @@ class OldCluster:
         shown = self.jobctl("node", "config", name, "-o", "json", code=0)
         return json.loads(shown.out)["last_change"]
 
-    def await_worker(self):
-        """Run a job on the worker. An old one has to catch up after each restart of the voter."""
-        succeeded(self.cloud, self.cloud.submit(cmd="true", placement={"node": "pc"}))
-
     def check_work(self):
         """The long job has run once, with its whole log, and the worker takes new jobs."""
         cloud = self.cloud
         self._go.touch()
         assert cloud.job(succeeded(cloud, self._job))["attempt"] == 1
         assert "".join(each["text"] for each in cloud.logs(self._job)) == "before\nafter\n"
-        self.await_worker()
+        succeeded(cloud, cloud.submit(cmd="true", placement={"node": "pc"}))
 
 
 @contextmanager

@@ -111,12 +111,10 @@ def test_the_trial_refuses_while_another_node_lacks_the_previous_release(site, r
 
 
 def test_the_printed_steps_lead_to_this_release(site, release):
-    site.await_worker()
     assert "node_too_old" not in site.upgrade("pc")
     until(lambda: site.level() == FLOOR)
     site.upgrade("cloud", release)
     assert site.level() == FLOOR
-    site.await_worker()
     site.upgrade("pc")
     until(lambda: site.level() == SCHEMA)
     assert site.versions() == (jobd.__version__,) * 2

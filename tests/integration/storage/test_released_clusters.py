@@ -137,22 +137,23 @@ def test_a_node_stops_cleanly_at_the_gate(stopped):
     assert "did not stop" not in first.log()
 
 
-def test_its_backup_is_restored_and_names_the_workers_that_are_too_old(stopped, request):
+def test_its_backup_is_restored_and_waits_for_its_workers_until_they_are_removed(stopped, request):
     workers = WORKERS[request.node.callspec.params["stopped"]]
     node = stopped.add(NodeProcess(stopped.place / "restored"))
     jobctl, (backup,) = Jobctl(node.data), stopped.place.glob("backup/*")
     said = jobctl("backup", "restore", str(backup), code=0).both
-    node.start()
-    for text in (said, jobctl("status").both):
-        text = " ".join(text.split())
-        assert tuple(name for name in NAMES if f"worker {name} ran JobD 0.8.0" in text) == workers
-    assert outcome(node, stopped.ids["done"]) == ("succeeded", 1, "done\n")
-    assert outcome(node, stopped.ids["delayed"]) == ("succeeded", 1, "")
-    until(lambda: level(node) == (FLOOR if workers else SCHEMA))
+    assert ("waits for the upgrade of" in said) is bool(workers)
+    start(node)
+    if workers:
+        wait_at_the_gate(node, ", ".join(workers))
     for name in workers:
-        until(lambda name=name: jobctl("cluster", "remove", name, "--yes").code == 0)
+        assert f"`jobctl cluster adopt {name}`" in " ".join(jobctl("status").both.split())
+        jobctl("cluster", "remove", name, "--yes", code=0)
+    until(node.is_ready)
     until(lambda: level(node) == SCHEMA)
-    assert outcome(node, stopped.ids["queued"]) == ("succeeded", 1, "")
+    assert outcome(node, stopped.ids["done"]) == ("succeeded", 1, "done\n")
+    for name in ("delayed", "queued"):
+        assert outcome(node, stopped.ids[name]) == ("succeeded", 1, "")
     check_that_no_node_has_failed(stopped)
 
 

@@ -11,11 +11,11 @@ from actors import limits
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
-from actors.core.upgrade.steps import to_floor
 from actors.errors import Conflict
 from actors.execution import agent as node_agent
+from actors.model import keys
 from actors.model.codec import SCHEMA, encode
-from actors.model.level import FLOOR
+from actors.model.level import FLOOR, Level
 from tests.sim.cluster import nodes
 from tests.sim.cluster.machine import Machine
 from tests.sim.cluster.nodes import Cluster
@@ -44,7 +44,8 @@ def _write_what_is_new(sim: _Cluster) -> list[Any]:
 
 
 def _stay_at_the_floor(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:
-    return Txn((), to_floor(view), now_ms=now_ms) if to_floor(view) else None
+    raised = Txn((), ((keys.LEVEL, encode(Level(FLOOR))),), now_ms=now_ms)
+    return raised if level_of(view) < FLOOR else None
 
 
 def test_a_write_waits_for_a_level_that_is_about_to_rise(monkeypatch: pytest.MonkeyPatch) -> None:

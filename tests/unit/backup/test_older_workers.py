@@ -5,12 +5,11 @@ import pytest
 from actors.core.cluster.adoption import AskDescent, adopt, descent
 from actors.core.cluster.node_state import describe
 from actors.core.cluster.restore import starting_txns, succession
-from actors.core.store.level import holding_back, level_of, raise_level
+from actors.core.store.level import holding_back, level_of, not_yet, raise_level
 from actors.core.store.txn import Txn, at
 from actors.core.upgrade import gate
-from actors.core.upgrade.steps import left_behind
 from actors.model import keys
-from actors.model.codec import SCHEMA, encode
+from actors.model.codec import SCHEMA
 from actors.model.level import FLOOR, Level
 from actors.model.node import NodeRecord
 from actors.model.session import Session
@@ -38,7 +37,7 @@ def raise_if_possible(state):
 
 def test_a_worker_of_the_previous_release_follows_and_holds_the_level_until_its_upgrade():
     state = restored(FLOOR)
-    assert (holding_back(state), left_behind(state)) == ({"pc"}, {})
+    assert (holding_back(state), gate.warning(state, "new")) == ({"pc"}, "")
     state.apply(adopt(state, "pc", 9))
     raise_if_possible(state)
     assert descent(state, "restored", "pc", AskDescent(FLOOR)).is_adopted
@@ -48,21 +47,34 @@ def test_a_worker_of_the_previous_release_follows_and_holds_the_level_until_its_
     assert level_of(state) == SCHEMA
 
 
-@pytest.mark.parametrize(("level", "has_other_way"), [(FLOOR - 1, True), (6, False)])
-def test_an_older_worker_is_named_and_follows_after_its_upgrade(level, has_other_way):
+@pytest.mark.parametrize("level", [FLOOR - 1, 7])
+def test_an_older_worker_follows_too_and_keeps_the_gate_closed_until_its_upgrade(level):
     state = restored(level)
-    assert level_of(state) == FLOOR
-    assert ("restore the backup again" in left_behind(state)["pc"]) is has_other_way
+    assert level_of(state) == level
+    assert "upgrade of pc: bring each worker back with `jobctl cluster adopt pc`; then upgrade" in (
+        gate.warning(state, "new")
+    )
     state.apply(adopt(state, "pc", 9))
-    follows = [descent(state, "restored", "pc", AskDescent(n)).is_adopted for n in (level, FLOOR)]
-    assert follows == [False, True]
+    assert descent(state, "restored", "pc", AskDescent(level)).is_adopted
+    assert "upgrade of pc: upgrade each older node" in gate.warning(state, "new")
+
+    state.apply(describe(state, "pc", NodeRecord("pc", level=FLOOR, worker=True), now_ms=9))
+    raise_if_possible(state)
+    assert gate.is_open(state) and not gate.warning(state, "new")
 
 
-def test_the_removal_of_a_busy_worker_opens_the_gate_of_a_cluster_that_an_old_release_restored():
+@pytest.mark.parametrize(("level", "schemas"), [(FLOOR - 1, [FLOOR - 1, 1]), (FLOOR, [SCHEMA, 1])])
+def test_only_a_closed_gate_gives_records_the_clusters_schema(level, schemas):
+    state = restored(level)
+    txn = Txn((), (("kv/a/new", bytes([SCHEMA, 7])), ("kv/a/old", b"\1\7"), ("kv/a/gone", None)))
+    admitted = gate.admitted(state, txn)
+    assert [value for _, value in admitted.ops] == [*(bytes([n, 7]) for n in schemas), None]
+    assert (not_yet(state, admitted) is None) is (level < FLOOR)
+
+
+def test_the_removal_of_a_busy_worker_opens_the_gate():
     state, key = restored(FLOOR - 1), keys.session("pc")
-    state.apply(Txn((), ((keys.LEVEL, encode(Level(FLOOR - 1))),)))
-    assert gate.awaited(state, "new") == ["pc"]
     removal = Txn((at(key, state.get(key).revision),), ((key, None),))
-    state.apply(gate.admitted(state, removal, "pc"))
+    state.apply(gate.with_session_kept(state, removal, "pc"))
     raise_if_possible(state)
     assert (level_of(state), state.get(key).record.since_ms) == (SCHEMA, 5)

@@ -20,6 +20,8 @@ from jobd.client.old_node import OldNodes
 from jobd.client.troubles import Troubles
 from jobd.upgrade.state import Setup, State, begun, confirmed, on_trial
 from jobd.upgrade.takeover import check_previous
+from tests.docs.pages import ROOT
+from tests.environments.upgrade.releases import COMMITS
 from tests.unit.cluster.joining import NOW, come, commit
 
 OF_A_NODE = {"X-JobD-Revision": "1"}
@@ -82,6 +84,11 @@ def test_a_client_asks_once_and_only_a_node_that_states_no_version():
     old = OldNodes(Troubles())
     assert not must_ask("a:1", OF_A_NODE | {VERSION_HEADER: CLIENT_VERSION})
     assert [must_ask("b:1", headers) for headers in ({}, OF_A_NODE, OF_A_NODE)] == [0, 1, 0]
+
+
+def test_the_steps_and_the_manual_name_the_commit_of_the_previous_release():
+    for text in (refusal().remedy, (ROOT / "docs/operations/upgrade.md").read_text()):
+        assert f"git checkout {COMMITS[PREVIOUS]}" in text
 
 
 def test_a_refusal_names_the_older_nodes():
