@@ -28,6 +28,7 @@ from jobd.client.operation import Operation
 
 _LOOK_S: Final = 0.3
 _RECONNECT_S: Final = 15
+_CATCH_UP_S: Final = 60
 _KINDS: Final = {"upgrade": "upgrade", "config": "change of settings", "restart": "restart"}
 _UNDER_WAY: Final = ("preparing", "trial")
 
@@ -75,6 +76,7 @@ def upgrade(
             raise skipping.refusal(names)
         with transferring(file.name) as progress:
             body["release"] = upload_release(SetUploads(session.client.persist), file, progress)
+    node.let_catch_up()
     node.change("upgrade", Ops.upgrade_node(node.id, body=body), form)
 
 
@@ -212,6 +214,22 @@ class _Node:
                     raise
             self._say(f"unreachable; trying again for up to {_RECONNECT_S} s")
             time.sleep(_LOOK_S)
+
+    def let_catch_up(self) -> None:
+        """Wait a while for a node that lags, because it couldn't record the release's transfer.
+
+        A worker lags after the restart of a voter of an earlier release.
+        """
+        self.when_reachable(self.machine)
+        deadline = time.monotonic() + _CATCH_UP_S
+        newest = max(self._executed().values())
+        while self._executed().get(self.id, newest) < newest and time.monotonic() < deadline:
+            self._say("waiting for the node to catch up")
+            time.sleep(_LOOK_S)
+
+    def _executed(self) -> dict[str, int]:
+        nodes = self._client.call(Ops.list_nodes())["items"]
+        return {node["id"]: node["executed"] for node in nodes}
 
     def _outcome(self, change: dict[str, Any]) -> Any:
         """Print each step of a change, and return the machine once the change has ended."""
