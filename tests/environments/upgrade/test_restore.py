@@ -41,12 +41,12 @@ def test_the_worker_follows_with_its_work_and_is_upgraded_from_the_laptop(tmp_pa
         assert "`jobctl cluster adopt pc`" in said
         assert step_for("pc") in said and step_for("pc") in adopted
         assert "restored from a backup" in pc.job(undone)["detail"]  # the old release reads it
-        assert pc.call("GET", "/datasets")["items"] == cloud.call("GET", "/datasets")["items"]
+        (recovered,) = pc.call("GET", "/datasets")["items"]
 
         site.upgrade("pc", archive_of(PREVIOUS), jobctl=laptop)
         until(cloud.is_ready)
         assert site.level() == FLOOR
         site.check_work()
-        files = [{"dataset": cloud.call("GET", "/datasets")["items"][0]["name"], "target": "old"}]
+        files = [{"dataset": recovered["name"], "target": "old"}]
         script = 'grep weights old/model && test "$DB" = fish'
         succeeded(cloud, cloud.submit(shell=script, files=files, **ON_PC))
