@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
 
@@ -12,7 +11,6 @@ import click
 
 from actors import limits
 from actors.errors import ActorUnavailable, JobdError, NodeUnreachable
-from jobd.api.base.failure import NO_ROUTE
 from jobd.cli.base import failure
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.drawing.details import facts
@@ -165,14 +163,12 @@ class _Node:
 
     def machine(self) -> Any:
         """Return its release, its remote settings and its last change."""
-        with _explaining_an_old_node():
-            return self._client.call(Ops.get_node_machine(self.id))
+        return self._client.call(Ops.get_node_machine(self.id))
 
     def change(self, kind: str, begin: Operation[Any], form: str) -> None:
         """Make a change and report its outcome. Raises Failure unless it succeeds."""
         try:
-            with _explaining_an_old_node():
-                begun = self.when_reachable(lambda: self._client.call(begin))["change"]
+            begun = self.when_reachable(lambda: self._client.call(begin))["change"]
             machine = self._outcome(begun) if begun else self.machine()
         except KeyboardInterrupt:
             note(f"jobctl: the {_KINDS[kind]} continues if it has begun. {self._to_see}")
@@ -278,9 +274,7 @@ class _Node:
         try:
             return self._client.call(Ops.get_node_machine(self.id))
         except JobdError as error:
-            if error.message == NO_ROUTE:  # the client has failed over to an old node
-                self._client.nodes.failed(self._client.nodes.current)
-            elif error.status != 503 and not isinstance(error, ActorUnavailable):
+            if error.status != 503 and not isinstance(error, ActorUnavailable):
                 raise
         return None
 
@@ -288,19 +282,6 @@ class _Node:
         if step != self._said:
             note(f"jobctl: {self._name}: {step}")
         self._said = step
-
-
-@contextmanager
-def _explaining_an_old_node() -> Iterator[None]:
-    try:
-        yield
-    except JobdError as error:
-        if error.message == NO_ROUTE:
-            error.remedy = (
-                "The node that jobctl contacts may be older than JobD 0.3.0. "
-                "Upgrade it on its machine, or contact another node."
-            )
-        raise
 
 
 def _release(machine: dict[str, Any]) -> str:

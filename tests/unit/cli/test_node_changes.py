@@ -24,7 +24,6 @@ from actors.model.level import Level
 from actors.model.node import NodeRecord
 from actors.model.session import Session
 from jobd.api.base.message import ApiReply
-from jobd.cli.base.client import Client
 from jobd.cli.cluster import node_changes
 from jobd.release.installed import Release
 from jobd.release.installer.manifest import MANIFEST, Manifest
@@ -202,24 +201,6 @@ def test_a_repeated_request_begins_one_change_and_each_end_is_announced(
     assert [restart("a"), restart("a"), restart("b")] == [202, 200, 202]
     until(lambda: len(ended(served)) == 2)
     assert [event["change"] for event in ended(served)] == [each.id for each in machine.begun]
-
-
-def test_a_contacted_node_that_lacks_the_routes_is_explained_or_waited_out(
-    jobctl: InProcess, machine: MemoryMachine, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """While the contacted node restarts, jobctl turns to another node, which may run 0.2.0."""
-    request, unknown = Client.send, ["restart", "machine"]
-
-    def as_of_0_2_0(client: Client, asked: Any, *more: Any) -> Any:
-        path = asked.request.target
-        if unknown and path.endswith(unknown[0]):
-            del unknown[0]
-            raise NotFound("no such route")
-        return request(client, asked, *more)
-
-    monkeypatch.setattr(Client, "send", as_of_0_2_0)
-    assert "Upgrade it on its machine" in jobctl("node", "restart", "n1").err
-    assert (jobctl("node", "restart", "n1").code, unknown) == (0, [])
 
 
 class Failing:
