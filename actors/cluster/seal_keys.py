@@ -24,12 +24,9 @@ class SealKeys(StoreActor):
 
     follows: ClassVar = ("node", "sealkey")
 
-    def __init__(
-        self, view: View, vault: Vault, *, node: str, make_ready: Callable[[], object]
-    ) -> None:
+    def __init__(self, view: View, vault: Vault, *, make_ready: Callable[[], object]) -> None:
         super().__init__(view)
         self._vault = vault
-        self._node = node
         self._make_ready = make_ready
         self._is_due = True
         self._is_asked = False

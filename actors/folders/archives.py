@@ -55,22 +55,20 @@ def tar_padding(size_bytes: int) -> bytes:
     return bytes(-size_bytes % tarfile.BLOCKSIZE)
 
 
-def tar_size(entries: Iterable[FileEntry], *, prefix: str = "") -> int:
+def tar_size(entries: Iterable[FileEntry]) -> int:
     """Return the size of the archive of these entries."""
     return len(TAR_END) + sum(
-        len(tar_header(entry, prefix=prefix))
-        + entry.size_bytes
-        + len(tar_padding(entry.size_bytes))
+        len(tar_header(entry)) + entry.size_bytes + len(tar_padding(entry.size_bytes))
         for entry in entries
     )
 
 
 def tar_pieces(
-    entries: Iterable[FileEntry], read: Read, *, prefix: str = "", world_writable: bool = False
+    entries: Iterable[FileEntry], read: Read, *, world_writable: bool = False
 ) -> Iterator[bytes]:
     """Yield a tar archive of these entries. No piece is empty."""
     for entry in entries:
-        yield tar_header(entry, prefix=prefix, world_writable=world_writable)
+        yield tar_header(entry, world_writable=world_writable)
         yield from map(read, entry.chunks)
         if padding := tar_padding(entry.size_bytes):
             yield padding

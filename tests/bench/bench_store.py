@@ -22,7 +22,6 @@ from actors import addresses
 from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.segment_log import SegmentLog
 from actors.backends.replica.state_sqlite import SqliteStateStore
-from actors.core.consensus.chain import alone
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn, absent
 from actors.model import keys
@@ -37,6 +36,7 @@ from actors.store.replica import ConsensusReplica, SubmitTxn
 from tests.bench.bench_store_disk import PAYLOAD, bare_commit, sqlite_commit, sqlite_kv_commit
 from tests.bench.bench_store_disk import measure as measure_disk
 from tests.bench.report import Report
+from tests.support.lone_group import alone
 
 _VALUE = encode(PAYLOAD)
 _SECONDS = 1.0

@@ -93,7 +93,6 @@ class Supervisor:
         seat: int = 0,
     ) -> None:
         self._linger_s = linger_s
-        self._seat = seat
         self._spool = Spool(data, seat)
         self._boot_id = boot_id()
         self._poller = Poller()

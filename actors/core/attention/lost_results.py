@@ -25,7 +25,7 @@ class LostResults:
 
     def add(self, key: str, deletion: Deletion) -> None:
         """Note a recorded deletion, if it is a loss."""
-        if deletion.at_ms <= self._from_ms or not (loss := loss_of(self._view, key, deletion)):
+        if deletion.at_ms <= self._from_ms or not (loss := loss_of(key, deletion)):
             return
         job_id = loss.job_id
         job = self._view.get(keys.job(job_id))

@@ -25,7 +25,6 @@ from actors.core.consensus.catch_up import CatchUp
 from actors.core.consensus.change import unfit
 from actors.core.consensus.contradiction import in_decisions, in_fetched
 from actors.core.consensus.executed_commands import ExecutedCommand, ExecutedCommands
-from actors.core.consensus.executed_ids import ExecutedIds
 from actors.core.consensus.group import (
     Alive,
     Apply,
@@ -55,7 +54,7 @@ from actors.core.consensus.status import pending_of, status_of
 from actors.core.consensus.tempo import Tempo
 from actors.core.disk.ports import LogEntry
 from actors.errors import Conflict, JobdError
-from actors.model.epoch import Epoch, Member
+from actors.model.epoch import Epoch
 from actors.model.reports import PendingCommand
 
 _BUSY_TICK_MS: Final = 20
@@ -427,16 +426,7 @@ def make_group(
     """Return a node's part in an epoch that it begins with nothing known."""
     me = epoch.replica_of(node)
     if me is None:
-        return Learner(epoch, journal, executed)
+        return Learner(journal, executed)
     if len(epoch.members) == 1:
         return Solo(epoch, journal, executed)
     return Tempo(epoch, me, incarnation, journal, executed, durable_decisions=durable_decisions)
-
-
-def alone(node: str, last_index: int = 0, *, cluster: str = "", incarnation: int = 1) -> Chain:
-    """Return the group of a node alone; `last_index` is its log's last durable record."""
-    epoch = Epoch(1, cluster or node, (Member(node),), 1)
-    journal, executed = Journal(last_index), ExecutedCommands(last_index, ids=ExecutedIds())
-    return Chain(
-        node, Solo(epoch, journal, executed), epoch, journal, executed, incarnation=incarnation
-    )

@@ -14,7 +14,6 @@ from actors.core.consensus.group import Apply, Read, Reconfigure, Submit
 from actors.core.consensus.journal import Journal
 from actors.core.consensus.records import EXECUTE, Executed, encode_record
 from actors.errors import JobdError, Unavailable
-from actors.model.epoch import Epoch
 
 
 class Learner:
@@ -23,8 +22,7 @@ class Learner:
     role: Final = "learner"
     reserved: Final = 0
 
-    def __init__(self, epoch: Epoch, journal: Journal, executed: ExecutedCommands) -> None:
-        self._epoch = epoch
+    def __init__(self, journal: Journal, executed: ExecutedCommands) -> None:
         self._journal = journal
         self._executed = executed
         self._forward: list[Submit | Read] = []

@@ -30,7 +30,7 @@ class Loss(NamedTuple):
     deletion: Deletion
 
 
-def loss_of(view: View, key: str, deletion: Deletion) -> Loss | None:
+def loss_of(key: str, deletion: Deletion) -> Loss | None:
     """Return a recorded deletion, unless the user has asked for it or has no reason to care."""
     job_id = key.split("/")[1]
     if deletion.reason in ("age", "pruned"):
@@ -67,7 +67,7 @@ def assess_losses(view: View, now_ms: int) -> HealthRecord | None:
     losses = []
     for key, entry in view.scan(keys.DELETIONS):
         is_new = entry.revision > health.counted and entry.record.at_ms > from_ms
-        if is_new and (loss := loss_of(view, key, entry.record)):
+        if is_new and (loss := loss_of(key, entry.record)):
             losses.append(loss)
     if not losses:
         return replace(health, last=None) if stored else None

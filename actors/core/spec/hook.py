@@ -143,7 +143,6 @@ _ALERT_FIELDS: Final = {
         "20",
     ),
 }
-_TYPES: Final = text("[!-~]{1,128}", "an event's type, or a glob such as order:*")
 _JOB: Final = map_of(text(), JSON)
 _FIELDS: Final = {
     "name": Field("name", NAME, "the hook's name, which must match the name in the request path"),

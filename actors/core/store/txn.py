@@ -65,12 +65,6 @@ class Stale(msgspec.Struct, frozen=True, array_like=True, tag=True):
 Result = Committed | Conflict | Stale
 
 
-class Batch(msgspec.Struct, frozen=True, array_like=True):
-    """The unit that consensus orders: transactions that are checked separately, in this order."""
-
-    txns: tuple[Txn, ...]
-
-
 def at(key: str, revision: int) -> Check:
     """Return the check that a key is at this revision."""
     return (key, revision)

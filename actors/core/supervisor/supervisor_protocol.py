@@ -406,7 +406,6 @@ SupervisorFrame = (
     | PoolStatus
     | GpuWorkers
 )
-Frame = NodeFrame | SupervisorFrame
 
 _ENCODER: Final = msgspec.msgpack.Encoder()
 

@@ -38,11 +38,6 @@ def closest(word: str, known: Iterable[str], least: float = 0.6) -> str:
     return words[close[0]] if close else ""
 
 
-def one_of(word: str, known: Collection[str]) -> str:
-    """Return the `alternatives` as the end of a sentence."""
-    return f"; {alternatives(word, known)}"
-
-
 def alternatives(word: str, known: Collection[str]) -> str:
     """Return `did you mean X?` when a known word is close, and otherwise list the known words."""
     listed = ", ".join([each[:_COMPARED_CHARACTERS] for each in sorted(known)[:_LISTED]])

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Hashable
 from typing import TYPE_CHECKING, Any
 
@@ -42,11 +41,6 @@ class ActorAsk:
     def fail(self, error: BaseException) -> None:
         """Answer with an error."""
         self._engine.carry_answer(self, self._target, self._cell.address, None, error)
-
-    def set_exception(self, exc_info: Any = None) -> None:
-        """Answer with an error, as Pykka does."""
-        error = (exc_info or sys.exc_info())[1]
-        self.fail(error if error is not None else RuntimeError("no exception"))
 
     def settle(self, value: Any, error: BaseException | None) -> None:
         """Put the response into the asker's mailbox. Only the first response counts."""

@@ -11,7 +11,6 @@ An `Outlet` is the `context.reply` of a request that was made with `stream`. Rul
 
 from __future__ import annotations
 
-import sys
 from collections import deque
 from typing import TYPE_CHECKING, Any, Protocol
 
@@ -110,11 +109,6 @@ class Outlet:
     def fail(self, error: BaseException) -> None:
         """End the stream with an error, after the items that are still held."""
         self._stop(None, error)
-
-    def set_exception(self, exc_info: Any = None) -> None:
-        """End the stream with an error, as Pykka does."""
-        error = (exc_info or sys.exc_info())[1]
-        self.fail(error if error is not None else RuntimeError("no exception"))
 
     # -- the reader
 

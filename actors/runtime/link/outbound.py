@@ -6,7 +6,6 @@ decides what happens to the request if its peer is lost.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
 from functools import partial
 from itertools import count
@@ -306,11 +305,6 @@ class RemoteReply:
     def fail(self, error: BaseException) -> None:
         """Answer with an error."""
         self._answer(_ERROR, encode_error(error))
-
-    def set_exception(self, exc_info: Any = None) -> None:
-        """Answer with an error, as Pykka does."""
-        error = (exc_info or sys.exc_info())[1]
-        self.fail(error if error is not None else RuntimeError("no exception"))
 
     def _answer(
         self, kind: int, body: msgspec.Raw, name: str = "", blobs: tuple[Blob, ...] = ()

@@ -57,12 +57,6 @@ class Contact:
     def _now_ms(self) -> int:
         return int(self._clock.monotonic_s() * 1000)
 
-    @property
-    def stale_ms(self) -> int:
-        """The same once it is cut off; else 0."""
-        isolated_ms = self.isolated_ms
-        return isolated_ms if isolated_ms >= self._failure_timeout_ms else 0
-
     def check(self, what: str) -> None:
         """Refuse what a majority is needed for. Raises NoQuorum while the node is cut off."""
         if self.is_cut_off:

@@ -69,7 +69,7 @@ class Jobs:
         self._clock = repeats.clock
         self._new_id = repeats.new_id
         self._check = check
-        self.specs = KnownSpecs(repeats.state)
+        self.specs = KnownSpecs()
 
     def ordered_ids(self, count: int) -> list[str]:
         """Return ids for a batch. The queue orders jobs of the same millisecond by their ids."""

@@ -21,7 +21,6 @@ import msgspec
 
 from actors import limits
 from actors.core.spec.job import parse_job, with_other_input
-from actors.core.store.view import View
 from actors.errors import InvalidInput, NotFound
 from actors.model.spec import JobSpec
 from actors.model.spec_warning import SpecWarning
@@ -57,8 +56,7 @@ class _Base(NamedTuple):
 class KnownSpecs:
     """The bases that were used most recently."""
 
-    def __init__(self, view: View) -> None:
-        self._view = view
+    def __init__(self) -> None:
         self._bases: OrderedDict[tuple[str, str], _Base] = OrderedDict()
 
     async def read(self, token_id: str, body: bytes, now_ms: int) -> ReadSpec:

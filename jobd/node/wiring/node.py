@@ -282,8 +282,7 @@ class Node(NodeParts):
         )
 
     def _seal_keys(self) -> SealKeys:
-        node = self.directory.node_id
-        return SealKeys(self.state, self.vault, node=node, make_ready=self.ready_key)
+        return SealKeys(self.state, self.vault, make_ready=self.ready_key)
 
     def _certificates(self) -> Certificates:
         node = self.directory.node_id

@@ -8,7 +8,6 @@ from contextlib import asynccontextmanager
 import pytest
 
 from actors.core.cluster.peers import Peers
-from actors.core.consensus.chain import alone
 from actors.core.store.state import State
 from actors.model.epoch import Epoch, Member
 from actors.runtime import LoopHost
@@ -20,6 +19,7 @@ from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.identities import Identities
 from jobd.node.wiring.links import NodeLinks
 from tests.integration.runtime.mesh_node import MeshNode
+from tests.support.lone_group import alone
 from tests.support.waiting import eventually
 
 SILENCE_S = 0.3

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from actors.core.consensus.chain import Chain, alone
+from actors.core.consensus.chain import Chain
 from actors.core.consensus.command import encode_batch, encode_reconfiguration
 from actors.core.consensus.group import (
     Input,
@@ -28,6 +28,7 @@ from actors.errors import ConfigError, Conflict, InvalidInput, ReadOnly
 from actors.model.epoch import Epoch, Member
 from tests.sim.consensus.replicas import Replicas
 from tests.sim.consensus.scenarios import SCENARIOS
+from tests.support.lone_group import alone
 
 THREE = (Member("n1"), Member("n2"), Member("n3"))
 

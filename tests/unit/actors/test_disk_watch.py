@@ -13,7 +13,6 @@ from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.segment_log import SegmentLog
 from actors.backends.replica.state_memory import MemoryStateStore
 from actors.core.cluster import session
-from actors.core.consensus.chain import alone
 from actors.core.disk.disk_users import Disks
 from actors.core.disk.ports import DiskUsage
 from actors.core.store.state import State
@@ -25,6 +24,7 @@ from actors.store.image_backlog import ImageBacklog
 from actors.store.image_writer import ImageWriter
 from actors.store.log_writer import LogWriter
 from actors.store.replica import ConsensusReplica, SubmitTxn
+from tests.support.lone_group import alone
 
 TOTAL = 1_000_000
 

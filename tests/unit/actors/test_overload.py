@@ -12,7 +12,6 @@ from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.segment_log import SegmentLog
 from actors.backends.replica.state_memory import MemoryStateStore
 from actors.core.cluster import session
-from actors.core.consensus.chain import alone
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
 from actors.errors import MailboxFull
@@ -21,6 +20,7 @@ from actors.store.image_backlog import ImageBacklog
 from actors.store.image_writer import ImageWriter, ReadEvents
 from actors.store.log_writer import LogWriter
 from actors.store.replica import ConsensusReplica, Settle, SubmitTxn
+from tests.support.lone_group import alone
 from tests.unit.limits.reaching import refused
 
 SMALL = 64

@@ -7,12 +7,13 @@ from typing import Any
 import pytest
 
 from actors import addresses
-from actors.core.consensus.chain import Chain, alone
+from actors.core.consensus.chain import Chain
 from actors.core.consensus.group import Input, Tick
 from actors.core.store.state import State
 from actors.runtime import SimHost
 from actors.store.image_backlog import ImageBacklog
 from actors.store.replica import ConsensusReplica, Settle
+from tests.support.lone_group import alone
 
 
 def test_the_log_has_what_the_image_has(monkeypatch: pytest.MonkeyPatch) -> None:

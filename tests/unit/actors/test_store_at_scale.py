@@ -13,7 +13,6 @@ from actors.backends.replica.state_memory import MemoryStateStore
 from actors.controllers.jobs import JobHome
 from actors.core.cluster import session
 from actors.core.cluster.peers import Peers
-from actors.core.consensus.chain import alone
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -24,6 +23,7 @@ from actors.store.image_backlog import ImageBacklog
 from actors.store.image_writer import ImageWriter
 from actors.store.log_writer import LogWriter
 from actors.store.replica import ConsensusReplica, SubmitTxn
+from tests.support.lone_group import alone
 from tests.unit.jobs.given import Given
 
 RECORDS = 1000

@@ -15,7 +15,6 @@ import pytest
 
 from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.state_memory import MemoryStateStore
-from actors.core.consensus.chain import alone
 from actors.core.consensus.command import encode_batch
 from actors.core.consensus.group import Submit, Synced
 from actors.core.consensus.messages import CommandId
@@ -27,6 +26,7 @@ from actors.core.store.txn import Txn
 from actors.errors import Corrupt
 from actors.model.epoch import Epoch, Member
 from jobd.node.data.storage import Recovered, recover
+from tests.support.lone_group import alone
 
 EPOCH = Epoch(1, "c", (Member("a"), Member("b"), Member("c")), 2)
 

@@ -1,12 +1,12 @@
 """What is applied twice, or again after a restart, changes nothing the second time."""
 
-from actors.core.consensus.chain import alone
 from actors.core.consensus.group import Apply
 from actors.core.store.state import State
 from actors.core.store.txn import SessionRef, Txn
 from actors.model.codec import encode
 from actors.store.image_backlog import ImageBacklog
 from actors.store.replica import ConsensusReplica
+from tests.support.lone_group import alone
 from tests.unit.consensus.group import Cluster, epoch_of, put
 
 

@@ -172,9 +172,10 @@ def test_an_archive_made_by_tar_gives_the_same_set_as_its_folder(folder, flags):
 
 def test_tar_unpacks_the_archive_of_a_set(folder, tmp_path):
     packed = pack(walk(folder))
-    data = b"".join(tar_pieces(packed.entries, packed.read, prefix="out/"))
-    assert len(data) == tar_size(packed.entries, prefix="out/")
-    subprocess.run(["tar", "-x", "-C", tmp_path], input=data, check=True)
+    data = b"".join(tar_pieces(packed.entries, packed.read))
+    assert len(data) == tar_size(packed.entries)
+    (tmp_path / "out").mkdir()
+    subprocess.run(["tar", "-x", "-C", tmp_path / "out"], input=data, check=True)
     assert pack(walk(tmp_path / "out")).summary == packed.summary
 
 

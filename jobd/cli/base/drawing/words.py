@@ -34,9 +34,9 @@ def mark(state: str, text: str = "", *, err: bool = False) -> str:
     return coloured(f"{legible(symbol)} {text}".rstrip(), colour, err=err)
 
 
-def state_label(state: str | None, *, err: bool = False) -> str:
+def state_label(state: str | None) -> str:
     """Return a state with its symbol, such as `✓ succeeded`."""
-    return mark(state, words(state), err=err) if state else ""
+    return mark(state, words(state)) if state else ""
 
 
 def dim(text: str, *, err: bool = False) -> str:
@@ -44,9 +44,9 @@ def dim(text: str, *, err: bool = False) -> str:
     return coloured(text, "dim", err=err)
 
 
-def bold(text: str, *, err: bool = False) -> str:
+def bold(text: str) -> str:
     """Return text in bold."""
-    return coloured(text, "bold", err=err)
+    return coloured(text, "bold")
 
 
 def words(code: str) -> str:
