@@ -109,7 +109,7 @@ class Detector(StoreActor):
             self._node,
             interval_ms=self._interval_ms,
             timeout_ms=self._timeout_ms,
-            now_ms=self._now_ms(),
+            now_ms=self.monotonic_ms(),
         )
         self._peers.in_contact = False
         yield from super().on_start()
@@ -123,7 +123,7 @@ class Detector(StoreActor):
         for key, _ in self.view.scan(keys.SESSIONS):
             self._take(key)
         self._follow()
-        self._believe(self._now_ms())
+        self._believe(self.monotonic_ms())
         return None
 
     def changed(self, change: Change) -> Effects:
@@ -147,7 +147,7 @@ class Detector(StoreActor):
 
     def _follow(self) -> None:
         voters = self._voters()
-        self._core.follow(voters, self._sessions, self._now_ms())
+        self._core.follow(voters, self._sessions, self.monotonic_ms())
         self._time.follow(voters, self._stamped_ms)
 
     # -- heartbeats
@@ -159,7 +159,7 @@ class Detector(StoreActor):
 
     def _pass_time(self) -> Iterator[Effect]:
         """Update `Peers`, send heartbeats if they are due, and decide."""
-        now_ms = self._now_ms()
+        now_ms = self.monotonic_ms()
         self._follow()
         beats = self._core.tick(now_ms)
         self._believe(now_ms)
@@ -208,7 +208,7 @@ class Detector(StoreActor):
     @handles(Heartbeat)
     def heartbeat(self, message: Heartbeat, context: Context) -> Iterator[Effect]:
         """A node was heard, if it is its own word and not that of an ended life."""
-        now_ms = self._now_ms()
+        now_ms = self.monotonic_ms()
         is_own = context.sender is not None and node_of(context.sender) == message.node
         if not is_own or self._has_ended(message):
             return
@@ -270,7 +270,7 @@ class Detector(StoreActor):
 
     def decide(self) -> Iterator[Effect]:
         """Update the agent and the replica, and propose the changes that a majority has seen."""
-        now_ms = self._now_ms()
+        now_ms = self.monotonic_ms()
         if self._is_alone:
             return
         yield from self._tell_agent()
@@ -300,6 +300,3 @@ class Detector(StoreActor):
         if alive != self._told or now_ms - self._told_ms >= _ALIVE_EVERY_MS:
             self._told, self._told_ms = alive, now_ms
             yield Tell(addresses.REPLICA, alive)
-
-    def _now_ms(self) -> int:
-        return int(self.clock.monotonic_s() * 1000)

@@ -267,7 +267,7 @@ class EventReader(Home):
             asked = ReadPeerEvents(tag.search.after, _PAGE, tag.types)
             yield Ask(at_node(node, addresses.PEER_DOOR), asked, tag, timeout_s=_PEER_S)
             return
-        now_ms, floor = int(self.clock.monotonic_s() * 1000), tag.search.floor
+        now_ms, floor = self.monotonic_ms(), tag.search.floor
         for key, place in tag.lacking.items():
             if place < floor and key in self._watching and self._turns.is_first(key):
                 since_ms = self._lacking_ms.setdefault(key, now_ms)

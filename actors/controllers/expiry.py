@@ -68,7 +68,7 @@ class ExpiryHome(Home):
         yield from super().decide()
 
     def _count_hours(self) -> Iterator[Effect]:
-        node, awake_ms = self._peers.node, int(self.clock.monotonic_s() * 1000)
+        node, awake_ms = self._peers.node, self.monotonic_ms()
         has_results = self.view.count("job") or self.view.count("result")
         if self._hour_ms is None or not has_results or not self._peers.in_contact:
             self._hour_ms = awake_ms

@@ -219,7 +219,7 @@ class Hooks(EventReader):
             failed = Sent(0, "the request could not be built; the node's log has the cause", 0)
             yield from self._record(key, failed, now_ms)
             return
-        self._sending[key] = self._monotonic_ms()
+        self._sending[key] = self.monotonic_ms()
         self._post(key, request)
 
     def _send_alert(
@@ -240,7 +240,7 @@ class Hooks(EventReader):
         except JobdError as error:
             yield from self._record(key, Sent(0, error.message, 0), now_ms)
             return
-        self._sending[key], self._together[key] = self._monotonic_ms(), list(parts)
+        self._sending[key], self._together[key] = self.monotonic_ms(), list(parts)
         messages = messages_by_recipients(list(parts.values()))
         reached = frozenset(each for part in parts.values() for each in part.reached)
         self._claiming[key] = OutgoingAlert(url, messages, reached, alert.log_lines)
@@ -251,13 +251,10 @@ class Hooks(EventReader):
         if (alert := self._claiming.pop(key, None)) is None:
             return
         assert self._alert is not None, "a node with alerts can send them"
-        if is_granted and self._monotonic_ms() - self._sending[key] < CLAIM_MS // 4:
+        if is_granted and self.monotonic_ms() - self._sending[key] < CLAIM_MS // 4:
             self._alert(key, alert)
         else:
             del self._sending[key], self._together[key]
-
-    def _monotonic_ms(self) -> int:
-        return int(self.clock.monotonic_s() * 1000)
 
     @handles(Answer)
     def answer(self, message: Answer, context: Context) -> Iterator[Effect]:
@@ -265,7 +262,7 @@ class Hooks(EventReader):
         began_ms = self._sending.pop(message.key, None)
         if began_ms is None or not keys.is_under(message.key, keys.DELIVERIES):
             return
-        took_ms = self._monotonic_ms() - began_ms
+        took_ms = self.monotonic_ms() - began_ms
         status, detail, retry_after, reached, is_unconfirmed = message.received
         result = Sent(status, detail, took_ms, retry_after, reached, is_unconfirmed)
         now_ms = self.clock.now_ms()

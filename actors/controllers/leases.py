@@ -73,7 +73,7 @@ class Leases(StoreActor):
         key, id_ = message.key, message.member
         lease = self._leases.get(key, {}).get(id_)
         if lease is not None:
-            self._ends.set(f"{key}/{id_}", self._now_ms() + lease.length_ms)
+            self._ends.set(f"{key}/{id_}", self.monotonic_ms() + lease.length_ms)
         if context.reply is not None:
             waiting = self._waiting.setdefault(key, {})
             if id_ in waiting:
@@ -115,7 +115,7 @@ class Leases(StoreActor):
             if lease is not None:
                 self._leases.setdefault(key, {})[member.id] = lease
                 if before.pop(member.id, None) != lease:
-                    self._ends.set(f"{key}/{member.id}", self._now_ms() + lease.length_ms)
+                    self._ends.set(f"{key}/{member.id}", self.monotonic_ms() + lease.length_ms)
         for id_ in before:
             self._ends.set(f"{key}/{id_}", None)
 
@@ -132,7 +132,7 @@ class Leases(StoreActor):
 
     def decide(self) -> Iterator[Effect]:
         """Remove the members whose leases have ended, and set the timer for the next."""
-        now_ms = self._now_ms()
+        now_ms = self.monotonic_ms()
         ended: dict[str, list[str]] = defaultdict(list)
         for place in self._ends.pop(now_ms, _PER_TURN):
             self._ends.set(place, now_ms + _AGAIN_MS)
@@ -157,6 +157,3 @@ class Leases(StoreActor):
     def tick(self, message: _Tick, context: Context) -> Effects:
         """End the leases that are over."""
         return self.decide()
-
-    def _now_ms(self) -> int:
-        return int(self.clock.monotonic_s() * 1000)

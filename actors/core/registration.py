@@ -28,7 +28,7 @@ from actors.core.records.content import Change, hold, release
 from actors.core.spec.job_types.js import JS
 from actors.core.spec.registration import RegistrationSpec
 from actors.core.spec.stream import BATCH_RETRY
-from actors.core.store.txn import Check, Txn, absent, at, merged
+from actors.core.store.txn import Check, Txn, as_read, merged
 from actors.core.store.view import View
 from actors.core.trigger import released
 from actors.errors import Conflict, NotFound, TooLarge
@@ -141,7 +141,7 @@ def _owned(view: View, name: str) -> Registration | None:
 
 def _as_seen(view: View, name: str) -> list[Check]:
     own = (keys.registration(name), keys.schedule(name), keys.trigger(name), keys.template(name))
-    return [at(key, entry.revision) if (entry := view.get(key)) else absent(key) for key in own]
+    return [as_read(view, key) for key in own]
 
 
 def _fires(view: View, key: Key[Schedule | TriggerRecord]) -> int:

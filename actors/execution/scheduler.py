@@ -54,12 +54,12 @@ from typing import Final
 import msgspec
 
 from actors import addresses
+from actors.core.cluster.availability import cordoned
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.peers import Peers
 from actors.core.disk.disk_users import Disks
 from actors.core.job.outages.local_stops import LocalStops
 from actors.core.placement import NodeCapacity, NodeRoom, Offer
-from actors.core.scheduling.room import cordoned
 from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.tenancy import ServerUse
 from actors.core.scheduling.waiting import WaitingWork
@@ -196,7 +196,7 @@ class Scheduler(StoreActor):
         self._room_maker = RoomMaker(self, table, waiting, rooms, claimer, now_ms)
         self._lender = Lender(state, table, waiting, rooms, claimer)
         self._placer = placer = Placer(
-            state, table, waiting, rooms, calls, claimer, self._monotonic_ms, _decide_in
+            state, table, waiting, rooms, calls, claimer, self.monotonic_ms, _decide_in
         )
         self._dispatcher = Dispatcher(
             state, own.node, readiness, table, waiting, rooms.remote, placer.turns, placer.vacancies
@@ -454,7 +454,7 @@ class Scheduler(StoreActor):
     @handles(Report)
     def report(self, message: Report, context: Context) -> Effects:
         """Say who holds the slots, and why nothing more is being claimed."""
-        skipped = self._placer.turns.silent(self._monotonic_ms())
+        skipped = self._placer.turns.silent(self.monotonic_ms())
         return [Reply(context.reply, self.explainer.report(skipped, message.limit))]
 
     @handles(ReportAttempt)
@@ -511,6 +511,3 @@ class Scheduler(StoreActor):
 
     def _now_ms(self) -> int:
         return self.clock.now_ms()
-
-    def _monotonic_ms(self) -> int:
-        return int(self.clock.monotonic_s() * 1000)

@@ -92,7 +92,7 @@ class Servers(StoreActor):
     @property
     def uses(self) -> dict[str, ServerUse]:
         """The activity of each server, by its attempt."""
-        return {key: each.use(self._monotonic_ms()) for key, each in self._served.items()}
+        return {key: each.use(self.monotonic_ms()) for key, each in self._served.items()}
 
     @property
     def busy(self) -> dict[str, str]:
@@ -136,9 +136,7 @@ class Servers(StoreActor):
         spec = self.view.get(keys.spec(keys.attempt_parts(attempt)[0]))
         if spec is not None and spec.record.server is not None and self.view.get(attempt):
             if attempt not in self._served:
-                self._served[attempt] = Served(
-                    self.view, attempt, spec.record, self._monotonic_ms()
-                )
+                self._served[attempt] = Served(self.view, attempt, spec.record, self.monotonic_ms())
             yield After(_PROBE_S[0], _Probe(attempt), key=attempt)
 
     # -- readiness
@@ -156,7 +154,7 @@ class Servers(StoreActor):
         """Record that a server is ready, or ask it again soon."""
         if (served := self._served.get(message.attempt)) is None:
             return None
-        now_ms = self._monotonic_ms()
+        now_ms = self.monotonic_ms()
         served.probed(message.problem, now_ms, is_preparing=message.is_preparing)
         if not message.problem:
             return self.decide()
@@ -171,7 +169,7 @@ class Servers(StoreActor):
         return self._look()
 
     def _look(self) -> Iterator[Effect]:
-        now_ms = self._monotonic_ms()
+        now_ms = self.monotonic_ms()
         for attempt, served in list(self._served.items()):
             if self.view.get(served.attempt) is None:
                 del self._served[attempt]
@@ -189,7 +187,7 @@ class Servers(StoreActor):
     @handles(MakeRoom)
     def make_room(self, message: MakeRoom, context: Context) -> Iterator[Effect]:
         """Carry out a plan. An idle server refuses if a request has arrived in the meantime."""
-        now_ms = self._monotonic_ms()
+        now_ms = self.monotonic_ms()
         for attempt, served in self._served.items():
             if attempt in message.drain or (attempt in message.idle and served.may_yield(now_ms)):
                 served.make_room(now_ms)
@@ -203,6 +201,3 @@ class Servers(StoreActor):
         for attempt, served in self._served.items():
             if not self.undecided(attempt):
                 yield from self.submit(attempt, served.decision(self.clock.now_ms()))
-
-    def _monotonic_ms(self) -> int:
-        return int(self.clock.monotonic_s() * 1000)

@@ -172,7 +172,7 @@ class ConsensusReplica(LoopActor):
 
     def group_status(self) -> GroupStatus:
         """Return the state of consensus."""
-        return self._group.status(self._now_ms())
+        return self._group.status(self.monotonic_ms())
 
     def on_start(self) -> Iterator[Effect]:
         """Save the changes from the log's replay, and announce this replica to the others."""
@@ -183,13 +183,10 @@ class ConsensusReplica(LoopActor):
                     yield from self._step(Sending(node, 0))
         yield from self._step(Tick())
 
-    def _now_ms(self) -> int:
-        return int(self.clock.monotonic_s() * 1000)
-
     @handles(Report)
     def report(self, message: Report, context: Context) -> Effects:
         """Say which commands are pending, and how far the other replicas have got."""
-        status, pending = self.group_status(), self._group.pending(self._now_ms())
+        status, pending = self.group_status(), self._group.pending(self.monotonic_ms())
         others = sorted({*status.epoch.nodes, *status.peers} - {self._node})
         peers = [ReplicaPeer(n, self._is_linked(n), status.peers.get(n)) for n in others]
         ignored = sorted(self._still_ignored)
@@ -356,7 +353,7 @@ class ConsensusReplica(LoopActor):
         return self._step(message)
 
     def _step(self, event: Input) -> Iterator[Effect]:
-        effects = self._group.step(event, self._now_ms())
+        effects = self._group.step(event, self.monotonic_ms())
         if effects.append:
             yield Tell(addresses.LOG, Append(effects.append))
         for to, packet in effects.send:

@@ -6,7 +6,9 @@ from functools import partial
 from typing import Final
 
 from actors.core.schedule import fire_now
+from actors.core.schedule.define import entry_of
 from actors.core.spec.problems import shown
+from actors.core.text.amounts import first_few
 from actors.core.trigger import by_hand
 from actors.core.trigger.definition import find_trigger
 from actors.errors import Forbidden
@@ -24,7 +26,6 @@ from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import named
 from jobd.api.routing.query import ChangeQuery
 from jobd.api.routing.submitter import submitter_of
-from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.triggers.triggers import name_of
 from jobd.api.view_builders.used_values import used_values
 from jobd.api.views.schedule_views import Fired
@@ -120,8 +121,7 @@ def _warnings(call: _Starting, target: Target | None) -> list[Place]:
         return []
     text = "this input replaces the saved input, so the job lacks some saved keys"
     if call.principal.may("read"):
-        text += f": {', '.join(map(shown, dropped[:_NAMED_KEYS]))}"
-        text += f" and {len(dropped) - _NAMED_KEYS} more" if len(dropped) > _NAMED_KEYS else ""
+        text += f": {first_few([*map(shown, dropped)], _NAMED_KEYS)}"
     remedy = "to keep them, set `merge_input`, or use `--input KEY=VALUE` in jobctl"
     warning = SpecWarning("$", Notice("dropped_input", text, remedy))
     return places_of([warning], template.record.ignore)

@@ -5,7 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
-from actors.core.text.left_records import left_text, records_text, takeover_advice
+from actors.core.text.amounts import count
+from actors.core.text.left_records import left_text, takeover_advice
 from actors.errors import JobdError
 from actors.model.notice import Notice
 from jobd.client.endpoints import Endpoint, Ops
@@ -39,8 +40,8 @@ def deleting_topic(topic: str, deletion: Operation[None]) -> Flow[None]:
     for group in groups:
         if group["trigger"] and (waiting := group["lag_records"]):
             text = (
-                f"deleting the topic {topic} has dropped {records_text(waiting)} that the trigger "
-                f"{group['trigger']} hadn't processed"
+                f"deleting the topic {topic} has dropped {count(waiting, 'record')} that the "
+                f"trigger {group['trigger']} hadn't processed"
             )
             report(Notice("left_records", text, "produce that data again if you still need it"))
 

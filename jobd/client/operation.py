@@ -15,7 +15,7 @@ from typing import Any, Generic, Literal, NamedTuple, Protocol, TypeAlias, TypeV
 from actors.errors import InvalidInput
 from actors.model.ids import make_id
 from jobd.api.base.exchange import ApiReply
-from jobd.api.base.failure import error_of
+from jobd.api.base.failure import accepted
 
 T = TypeVar("T")
 T_co = TypeVar("T_co", covariant=True)
@@ -144,10 +144,7 @@ def body_of(reply: ApiReply) -> bytes:
 
 
 def _accepted(answer: Any) -> ApiReply:
-    reply = ApiReply.of(answer)
-    if reply.status >= 400:
-        raise error_of(reply.status, reply.body)
-    return reply
+    return accepted(ApiReply.of(answer))
 
 
 def query_pairs(query: Mapping[str, Any]) -> tuple[tuple[str, str], ...]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from actors.core.text.amounts import first_few
 from actors.errors import JobdError
 from actors.model.notice import Notice
 from jobd.client.endpoints import Ops
@@ -20,7 +21,6 @@ def still_needed(key: str) -> Flow[Notice | None]:
         return None
     if not (named := found["definitions"][:_NAMED]):
         return None
-    more = found["total"] - len(named)
-    listed = ", ".join(named) + (f" and {more} more" if more else "")
+    listed = first_few(named, _NAMED, found["total"])
     remedy = "create it again, or change those definitions"
     return Notice("still_needed", f"{key} is still needed by {listed}", remedy)

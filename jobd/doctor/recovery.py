@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from actors.core.retention.recoverability import Recoverability
+from actors.core.text.amounts import first_few
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import Subject, ok, warning
 
@@ -58,5 +59,4 @@ def _exceptions(facts: Recoverability) -> str:
 
 
 def _listed(names: Sequence[str]) -> str:
-    more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
-    return ", ".join(names[:_NAMED]) + more
+    return first_few(names, _NAMED)

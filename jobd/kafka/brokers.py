@@ -10,6 +10,7 @@ import hashlib
 import zlib
 from collections.abc import Collection
 
+from actors.core.cluster.availability import is_up
 from actors.core.store.view import View
 from actors.model import keys
 from jobd.discovery import is_loopback
@@ -39,12 +40,6 @@ def brokers_of(view: View, own: str, url: str) -> dict[str, Broker]:
         if is_reachable and is_up(view, node):
             found[node] = _broker(node, record.kafka)
     return found
-
-
-def is_up(view: View, node: str) -> bool:
-    """Return whether a node's session is open."""
-    session = view.get(keys.session(node))
-    return session is not None and session.record.state == "up"
 
 
 def chosen(name: str, nodes: Collection[str]) -> str:

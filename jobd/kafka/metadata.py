@@ -7,13 +7,14 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final
 
+from actors.core.cluster.availability import is_up
 from actors.core.store.view import View
 from actors.core.topic.topics import check_room, is_awaited
 from actors.errors import Busy, Forbidden, JobdError, NoQuorum, NotFound, PreconditionFailed
 from actors.model import keys
 from actors.model.ids import TOPIC_RE
 from actors.model.topic import Topic
-from jobd.kafka.brokers import broker_id, chosen, is_up
+from jobd.kafka.brokers import broker_id, chosen
 from jobd.kafka.session import Session, code_of, explained
 from jobd.kafka.topic_admin import create_topic
 from jobd.kafka.wire.cluster import (

@@ -9,9 +9,8 @@ from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from actors.core.python.conversion import Conversion, mismatch
+from actors.core.python.conversion import Conversion, received
 from actors.core.python.failures import failure_message, reason_for
-from actors.core.python.plain_json import NotJson
 from actors.values.tagging import to_tagged_json
 from jobd.functions.failure import JobFailed
 from jobd.functions.results import read_result
@@ -21,13 +20,6 @@ def carried(conversion: Conversion, value: Any, name: str, reader: Conversion | 
     """Return a value as the other side gets it, which may have its own `reader`. Raises NotJson."""
     text = to_tagged_json(conversion.encode(value, name, "marked"), name)
     return received(reader or conversion, read_result(text.encode(), name), name)
-
-
-def received(conversion: Conversion, plain: Any, name: str) -> Any:
-    """Decode a value, and check it as a node would. Raises NotJson."""
-    if conversion.is_plain and (why := mismatch(plain, conversion.schema_type)):
-        raise NotJson(f"{name} doesn't fit its annotation: {why}")
-    return conversion.decode(plain, name)
 
 
 def completed(result: Any) -> Any:

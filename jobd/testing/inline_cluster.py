@@ -8,7 +8,7 @@ from collections.abc import Generator, Iterable
 from typing import Any, Final
 
 from actors.core.python.app_name import APP
-from actors.core.python.conversion import Annotations
+from actors.core.python.conversion import Annotations, received
 from actors.core.python.durable import refuse
 from actors.core.python.inlined import inlined
 from actors.core.python.signatures import signature_of
@@ -20,7 +20,6 @@ from jobd.functions.failure import JobFailed
 from jobd.functions.function import JobFunction
 from jobd.functions.local_spec import keyed_spec, local_spec
 from jobd.testing.call_by_id import CallById
-from jobd.testing.crossing import received
 from jobd.testing.inline_call import InlineCall
 from jobd.testing.inline_record import InlineRecord, current_record
 from jobd.testing.inline_server import InlineServer

@@ -7,12 +7,12 @@ from concurrent.futures import Future
 from functools import cached_property
 from typing import Any
 
-from actors.core.python.conversion import Annotations
+from actors.core.python.conversion import Annotations, received
 from actors.core.python.public_methods import public_methods
 from actors.errors import NotFound
 from actors.values.tagging import to_tagged_json
 from jobd.functions.results import read_result
-from jobd.testing.crossing import as_failure, completed, received
+from jobd.testing.crossing import as_failure, completed
 
 
 class InlineServer:

@@ -15,7 +15,11 @@ import msgspec
 from actors import limits
 from actors.backends.python.tracebacks import ArgumentError, ResultError, masked_failure, tell_hook
 from actors.core.python.call_lines import CallProblem
-from actors.core.python.conversion import Annotations, Conversion, form_of_results, mismatch
+from actors.core.python.conversion import (
+    Annotations,
+    form_of_results,
+    received,
+)
 from actors.core.python.failures import failure_message
 from actors.core.python.marked_json import with_hidden_marks
 from actors.core.python.plain_json import NotJson
@@ -72,7 +76,7 @@ class Instance:
             given: Any = _ARGUMENTS.decode(text)
             if TAG.encode() in text:
                 given = untagged(list(given), "an argument", files)
-            args, kwargs = annotated.converted(_received, *given)
+            args, kwargs = annotated.converted(received, *given)
         except (TypeError, ValueError, RecursionError) as error:
             raise ArgumentError(error) from None
         result = method(*args, **kwargs)
@@ -85,7 +89,7 @@ class Instance:
                 sent = msgspec.json.decode(encoded)
                 if TAG.encode() in encoded:
                     sent = untagged(sent, "the result", files)
-                _received(annotated.result, sent, "the result")
+                received(annotated.result, sent, "the result")
         except NotJson as error:
             raise ResultError(error) from None
         if self._masker.finds(encoded):
@@ -99,10 +103,3 @@ class Instance:
         while True:
             with suppress(SystemExit, KeyboardInterrupt):  # they fail only their call
                 self._loop.run_forever()
-
-
-def _received(conversion: Conversion, value: Any, name: str) -> Any:
-    """Decode a value. Plain JSON is checked too, because no node has checked it with a schema."""
-    if conversion.is_plain and (why := mismatch(value, conversion.schema_type)):
-        raise NotJson(f"{name} doesn't fit its annotation: {why}")
-    return conversion.decode(value, name)

@@ -9,6 +9,7 @@ from actors.core.dag.definition import current_plan
 from actors.core.job.apps.deployed import code_of, stored_spec
 from actors.core.python.app_name import APP
 from actors.core.store.view import View
+from actors.core.text.amounts import first_few
 from actors.model import keys
 from actors.model.app import App
 
@@ -47,8 +48,8 @@ def _of_app(view: View, app: App) -> tuple[str, ...]:
 def earlier_defaults_item(added: dict[str, tuple[str, ...]]) -> Item:
     """Return the one item for the definitions and apps that have these added codes."""
     codes = ", ".join(sorted({code for some in added.values() for code in some}))
-    named, others = sorted(added)[:_NAMED], len(added) - _NAMED
-    listed = ", ".join(named) + (f" and {others:,} more" if others > 0 else "")
+    named = sorted(added)[:_NAMED]
+    listed = first_few(named, _NAMED, len(added))
     definitions = [subject for subject in named if keys.kind(subject) != "app"]
     remedies = [f"run `jobctl new-defaults {' '.join(definitions)}`"] if definitions else []
     if len(definitions) < len(named):

@@ -13,6 +13,7 @@ from actors.core.job.usual_node.part import Part
 from actors.core.places.where import Place, pinnable_nodes, places_of
 from actors.core.store.view import View
 from actors.core.supervisor.volume import is_name, volumes_of
+from actors.core.text.amounts import first_few
 from actors.core.text.placement_advice import placement_advice
 from actors.model import keys
 from actors.model.pipeline import StepSpec
@@ -109,8 +110,7 @@ def _named_volume(part: Part) -> str:
 
 
 def _names(parts: Sequence[Part]) -> str:
-    names = ", ".join(part.name for part in parts[:_PARTS_NAMED])
-    more = f" and {len(parts) - _PARTS_NAMED} more" if parts[_PARTS_NAMED:] else ""
+    names = first_few([part.name for part in parts], _PARTS_NAMED)
     if not parts[0].is_step:
-        return f"{names}{more}"
-    return f"step{'s' if parts[1:] else ''} {names}{more}"
+        return names
+    return f"step{'s' if parts[1:] else ''} {names}"

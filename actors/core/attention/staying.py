@@ -11,7 +11,7 @@ from actors.core.cluster.node_names import name_of
 from actors.core.places.lone_node import record_of_app
 from actors.core.places.where import places_of
 from actors.core.store.view import View
-from actors.core.text.amounts import span
+from actors.core.text.amounts import first_few, span
 from actors.core.text.placement_advice import KEEPS_ITS_WORK, spread_advice
 from actors.model import keys
 from actors.model.usual_node import UsualNode
@@ -39,8 +39,7 @@ def reminder(view: View, node: str, subjects: list[str], joined_ms: int) -> Item
 def staying_text(view: View, node: str, subjects: list[str]) -> str:
     """Say which work stays on a node, how long it waits for that node, and how to spread it."""
     name, names = name_of(view, node), sorted(_named(view, subject) for subject in subjects)
-    more = f" and {len(names) - _NAMED:,} more" if names[_NAMED:] else ""
-    listed = f"{', '.join(names[:_NAMED])}{more}"
+    listed = first_few(names, _NAMED)
     has_apps = any(subject.startswith(keys.APPS) for subject in subjects)
     wait = wait_sentence(name, "calls and jobs" if has_apps else "jobs")
     advice = spread_advice((keys.kind(key), syntax_of(view, key)) for key in subjects)

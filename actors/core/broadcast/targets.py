@@ -6,11 +6,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from actors import limits
+from actors.core.cluster.availability import cordoned
 from actors.core.cluster.peers import Peers
 from actors.core.cluster.restore import is_former
 from actors.core.ownership.homes import ranked
 from actors.core.placement import NodeRoom, feasible
-from actors.core.scheduling.room import cordoned
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.problems import shown
 from actors.core.store.view import View

@@ -5,16 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from actors.core.cluster.adoption import awaited_worker
+from actors.core.cluster.availability import is_up
 from actors.core.store.view import View
 from actors.model import keys
 
 
 def is_member(view: View, node: str) -> bool:
     """Return whether a node belongs to the cluster, even if it is away or awaits its adoption."""
-    if view.get(keys.node(node)) is not None or awaited_worker(view, node):
-        return True
-    session = view.get(keys.session(node))
-    return session is not None and session.record.state == "up"
+    return bool(view.get(keys.node(node)) or awaited_worker(view, node)) or is_up(view, node)
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,9 +14,10 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from actors.core.cluster.availability import cordoned, is_up
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.node_names import name_of
-from actors.core.store.txn import Check, Txn, absent, at
+from actors.core.store.txn import Check, Txn, absent, as_read, at
 from actors.core.store.view import Entry, View
 from actors.model import keys
 from actors.model.codec import encode
@@ -83,14 +84,14 @@ def attempts_in(view: View, pool: str) -> dict[Key[Attempt], Entry[Attempt]]:
 
 def standbys(view: View, pool: str) -> dict[str, str]:
     """Return the nodes that are up and have a pool in their configuration, each with its place."""
-    return {node: place for node, place in _places(view, pool).items() if _is_up(view, node)}
+    return {node: place for node, place in _places(view, pool).items() if is_up(view, node)}
 
 
 def heir(view: View, pool: str) -> str | None:
     """Return the node to which the holder would pass a pool: never a cordoned node."""
     lease = view.get(keys.pool(pool))
     line = _line(view, pool, lease.record) if lease is not None else []
-    return line[0] if line and not _is_cordoned(view, line[0]) else None
+    return line[0] if line and not cordoned(view, line[0]) else None
 
 
 def will_be_taken(view: View, pool: str, lease: PoolLease) -> bool:
@@ -105,7 +106,7 @@ def _line(view: View, pool: str, lease: PoolLease) -> list[str]:
     """
     same = (node for node, place in standbys(view, pool).items() if place == lease.place)
     others = (node for node in same if node != lease.node)
-    return sorted(others, key=lambda node: (_is_cordoned(view, node), node < lease.node, node))
+    return sorted(others, key=lambda node: (cordoned(view, node), node < lease.node, node))
 
 
 def _places(view: View, pool: str) -> dict[str, str]:
@@ -113,27 +114,17 @@ def _places(view: View, pool: str) -> dict[str, str]:
     return {node: each.pools[pool] for node, each in profiles if each and pool in each.pools}
 
 
-def _is_up(view: View, node: str) -> bool:
-    session = view.get(keys.session(node))
-    return session is not None and session.record.state == "up"
-
-
-def _is_cordoned(view: View, node: str) -> bool:
-    entry = view.get(keys.node(node))
-    return entry is not None and entry.record.cordoned
-
-
 # -- deciding
 
 
 def next_move(view: View, pool: str, me: Standing, now_ms: int) -> Move | None:
     """Return what a node is to do about a pool's lease, or None."""
-    if not _is_up(view, me.node) or is_on_hold(view):
+    if not is_up(view, me.node) or is_on_hold(view):
         return None
     lease = view.get(keys.pool(pool))
     if lease is not None and lease.record.node == me.node:
         return _pass_on(view, pool, lease, me, now_ms)
-    if lease is not None and _is_up(view, lease.record.node):
+    if lease is not None and is_up(view, lease.record.node):
         return None
     if me.place is not None:
         return _take(view, pool, lease, me.node, me.place, now_ms)
@@ -175,7 +166,7 @@ def _pass_on(
         reason, after_ms = "reconfigured", 0
     elif successor is None:
         return None
-    elif _is_cordoned(view, me.node):
+    elif cordoned(view, me.node):
         reason, after_ms = "cordoned", HAND_OVER_MS if me.is_handing_over else SETTLE_MS
     elif me.has_problem and all(is_adopted(view, e) for e in attempts_in(view, pool).values()):
         # If the pool itself is gone, only the node that started an attempt still has its log.
@@ -206,7 +197,4 @@ def _as_read(view: View, pool: str, lease: Entry[PoolLease] | None) -> tuple[Che
     """Return the checks that neither a lease nor its holder's session has changed."""
     if lease is None:
         return (absent(keys.pool(pool)),)
-    key = keys.session(lease.record.node)
-    session = view.get(key)
-    as_read = absent(key) if session is None else at(key, session.revision)
-    return (at(keys.pool(pool), lease.revision), as_read)
+    return (at(keys.pool(pool), lease.revision), as_read(view, keys.session(lease.record.node)))

@@ -18,7 +18,7 @@ from typing import Literal
 import msgspec
 
 from actors.core.cluster.node_state import describe
-from actors.core.store.txn import Check, Txn, absent, at
+from actors.core.store.txn import Txn, as_read, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
@@ -45,16 +45,11 @@ def open_session(
     session = Session("up", incarnation, now_ms, name)
     described = describe(view, node, record, now_ms=now_ms) if record is not None else None
     return Txn(
-        checks=(_as_known(view, key), *(described.checks if described else ())),
+        checks=(as_read(view, key), *(described.checks if described else ())),
         ops=((key, encode(session)), *(described.ops if described else ())),
         events=(EventDraft("jobd:node:joined", key, {"node": node, "name": name}),),
         now_ms=now_ms,
     )
-
-
-def _as_known(view: View, key: str) -> Check:
-    known = view.get(key)
-    return absent(key) if known is None else at(key, known.revision)
 
 
 def session_revision(view: View, node: str, incarnation: int) -> int | None:

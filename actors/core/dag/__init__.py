@@ -16,12 +16,12 @@ from actors.core.dag.graph import Graph, Node, graph_of
 from actors.core.dag.limit import line_of
 from actors.core.dag.lineage import way_back
 from actors.core.dag.rerun import rerun
-from actors.core.dag.spans import run_span
 from actors.core.dag.standing import Standing, standing_of
 from actors.core.dag.states import RUN, STEP
 from actors.core.dag.stop import stop
 from actors.core.dag.summary import summary_of
 from actors.core.dag.trigger import NotBegun, inputs_of, takes_input, trigger
+from actors.core.job.spans import run_span
 
 __all__ = [
     "RUN",

@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from actors import limits
 from actors.core.dag.definition import PipelinePlan
-from actors.core.dag.spans import run_span
 from actors.core.dag.standing import Census, Standing
 from actors.core.dag.values import Values
+from actors.core.job.spans import run_span
 from actors.core.spec.effort import Effort
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import View

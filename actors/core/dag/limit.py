@@ -18,10 +18,10 @@ import msgspec
 
 from actors.core.dag.carried import whole
 from actors.core.dag.draft import Draft
-from actors.core.dag.lineage import enclosing_runs
 from actors.core.dag.states import move_run
 from actors.core.dag.stop import stop
 from actors.core.dag.template import Ref, as_text, fill
+from actors.core.job.origin.starter import runs_around
 from actors.core.job.waiting.permits import key_hash
 from actors.core.store.view import View
 from actors.model import keys
@@ -92,7 +92,8 @@ def _of_inputs(view: View, limit: RunLimit, run: Run) -> str:
 
 def _shared_scope(view: View, run: Run, key: str) -> str:
     """Return the scope of a shared key: the nearest enclosing run that holds it, if any."""
-    for outer in enclosing_runs(view, run):
+    _, *enclosing = runs_around(view, run)
+    for outer in enclosing:
         slot = view.get(outer.slot) if outer.slot else None
         if slot is not None and isinstance(slot.record, RunSlot):
             scope, _, held = slot.record.key.partition(" ")

@@ -7,10 +7,11 @@ Rules of this file:
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 
 from actors.core.dag.definition import plan_of
 from actors.core.dag.graph import cycle
+from actors.core.job.origin.starter import runs_around
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.run import Run
@@ -18,14 +19,7 @@ from actors.model.run import Run
 
 def is_within(view: View, run: Run, pipeline: str) -> bool:
     """Return whether a run is one of a pipeline, or within one."""
-    return any(each.pipeline == pipeline for each in (run, *enclosing_runs(view, run)))
-
-
-def enclosing_runs(view: View, run: Run) -> Iterator[Run]:
-    """Yield the runs of which a run is a part, the nearest first."""
-    while run.of_run and (entry := view.get(keys.run(run.of_run))) is not None:
-        run = entry.record
-        yield run
+    return any(each.pipeline == pipeline for each in runs_around(view, run))
 
 
 def way_back(view: View, name: str, children: Iterable[str]) -> list[str]:

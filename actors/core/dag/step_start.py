@@ -29,7 +29,6 @@ from actors.core.dag.missing_values import bounded, gaps_in_text, unwritten_outp
 from actors.core.dag.resumed_steps import job_to_resume, run_to_resume
 from actors.core.dag.reused_steps import earlier_item, earlier_sub_run, place_of_items
 from actors.core.dag.run_datasets import with_datasets
-from actors.core.dag.spans import run_span
 from actors.core.dag.states import first_step, move_step
 from actors.core.dag.step_artifacts import with_jobs
 from actors.core.dag.step_changes import Changes
@@ -45,6 +44,7 @@ from actors.core.job.accept import accept
 from actors.core.job.caching.cache import refreshing
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
 from actors.core.job.resume import with_updates
+from actors.core.job.spans import run_span
 from actors.core.job.work import brief
 from actors.core.python.own_keys import NO_GROUP, is_group_input
 from actors.core.records.content import value_of

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from actors.core.consumer.consumer import Consumer, consumers_of
 from actors.core.health.results import with_log
 from actors.core.store.view import View
-from actors.core.text.left_records import records_text
+from actors.core.text.amounts import count
 from actors.core.topic.unprocessed import first_skipped, unprocessed_of
 from actors.model import keys
 from actors.model.health import UNPROCESSED, HealthFinding
@@ -86,11 +86,11 @@ def record_problems(view: View, subject: str, known: Unprocessed) -> Iterator[Re
             them += " and all later records again"
         steps = _listed(allow + commands + (resume if trigger.record.paused else []))
         detail = f"{_reasons(known)}to process {them}, run {steps}{until}"
-        return RecordProblem(records_text(records, noun), detail, known.noted_ms, known.job)
+        return RecordProblem(count(records, noun), detail, known.noted_ms, known.job)
 
     if paused := [each.cursor.paused for each in consumers if each.cursor.paused]:
         detail = f"{paused[0]}; to try again, run {_listed(allow + resume)}"
-        problem = f"{records_text(len(paused), 'partition')} paused"
+        problem = f"{count(len(paused), 'partition')} paused"
         yield RecordProblem(problem, detail, known.noted_ms, known.job)
     if known.letters:
         until = _until(view, source.dead_letters, known.letters_ms)
@@ -126,7 +126,7 @@ def _losses(known: Unprocessed, *, is_compacted: bool) -> Iterator[RecordProblem
         if lost := [each for each in known.lost if each.kind == kind]:
             records = sum([each.records for each in lost])
             about = "up to " if is_compacted and kind == "unread" else ""  # offsets were counted
-            problem = f"{about}{records_text(records, noun)} expired"
+            problem = f"{about}{count(records, noun)} expired"
             them = "it" if records == 1 else "them"
             detail = f"retention removed {them} {when}, so nothing can recover {them}"
             yield RecordProblem(problem, detail, lost[-1].at_ms)

@@ -1,4 +1,4 @@
-"""Derive the trace spans of a job and its attempts from the state alone.
+"""Derive the trace spans of runs, jobs and attempts from the state alone.
 
 Rules:
 - A job's span is a child of the submitting request, whose trace context is kept in the job's
@@ -21,10 +21,19 @@ _RECENT: Final = 1_024
 @lru_cache(_RECENT)  # each event of a job names it
 def job_span(job_id: str, trace: str) -> SpanContext:
     """Return the span of a job; `trace` is the context in its record, "" for none."""
-    parent = SpanContext.parse(trace)
+    return _span("job", job_id, trace)
+
+
+def run_span(run_id: str, trace: str) -> SpanContext:
+    """Return the span of a run, like that of a job."""
+    return _span("run", run_id, trace)
+
+
+def _span(kind: str, work_id: str, trace: str) -> SpanContext:
+    parent, span_id = SpanContext.parse(trace), _hash(f"{kind} {work_id}", 8)
     if parent is None:
-        return SpanContext(_hash(f"trace {job_id}", 16), _hash(f"job {job_id}", 8))
-    return SpanContext(parent.trace_id, _hash(f"job {job_id}", 8), parent.flags)
+        return SpanContext(_hash(f"trace {work_id}", 16), span_id)
+    return SpanContext(parent.trace_id, span_id, parent.flags)
 
 
 def attempt_span(job: SpanContext, attempt_key: str) -> SpanContext:

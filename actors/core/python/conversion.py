@@ -356,3 +356,10 @@ def _is_plain(part: types.Type) -> bool:
     if isinstance(part, types.DictType):
         return isinstance(part.key_type, _KEYS)
     return isinstance(part, _SCALARS + _CONTAINERS)
+
+
+def received(conversion: Conversion, value: Any, name: str) -> Any:
+    """Decode a value. Plain JSON is checked too, because no node has checked it with a schema."""
+    if conversion.is_plain and (why := mismatch(value, conversion.schema_type)):
+        raise NotJson(f"{name} doesn't fit its annotation: {why}")
+    return conversion.decode(value, name)

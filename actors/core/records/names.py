@@ -7,11 +7,12 @@ from itertools import islice
 from typing import Final, Literal
 
 from actors.core.store.txn import Check, exists
-from actors.core.store.view import View
+from actors.core.store.view import Entry, View
 from actors.core.text.spelling import suggestion
-from actors.errors import InvalidSpec, Problem
+from actors.errors import InvalidSpec, NotFound, Problem
 from actors.model import keys
 from actors.model.notice import Notice
+from actors.model.pipeline import Pipeline
 
 _Kind = Literal["pipeline", "secret"]
 
@@ -57,3 +58,13 @@ def check_known(
         remedy = f"create it first: `jobctl secret put {missing[0][0]}`"
         raise InvalidSpec(bare, remedy=remedy, for_admins=told)
     return tuple([exists(f"{kind}/{name}") for name in dict.fromkeys(name for name, _ in named)])
+
+
+def find_pipeline(view: View, name: str) -> Entry[Pipeline]:
+    """Return the entry of a pipeline. Raises NotFound."""
+    entry = view.get(keys.pipeline(name))
+    if entry is None:
+        raise NotFound(
+            unknown(view, "pipeline", name), remedy="`jobctl definitions` lists the pipelines."
+        )
+    return entry

@@ -19,6 +19,7 @@ from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
 from actors.model.event import EventDraft
+from actors.model.ids import NAME_RE
 from actors.model.recurrence import Recurrence
 from actors.model.schedule import Backfill, Schedule
 from actors.model.target import Target
@@ -89,14 +90,14 @@ def define_schedule(
 
 def delete_schedule(view: View, name: str) -> Parts:
     """Return the parts that delete a schedule. Its jobs keep running. Raises NotFound."""
-    entry = _entry(view, name)
+    entry = entry_of(view, name)
     key = keys.schedule(name)
     return (at(key, entry.revision),), ((key, None),), ()
 
 
 def pause(view: View, name: str, now_ms: int) -> Txn | None:
     """Return the transaction that pauses a schedule, or None if a person has. Raises NotFound."""
-    entry = _entry(view, name)
+    entry = entry_of(view, name)
     if entry.record.paused and not entry.record.is_paused_by_file:
         return None
     turn = Turn(view, name, entry, now_ms)
@@ -110,7 +111,7 @@ def resume(view: View, name: str, now_ms: int) -> Txn | None:
     The runs that were due during the pause are recorded as missed. A schedule whose cursor is in
     the future counts as paused, because only its user knows which clock was right. Raises NotFound.
     """
-    entry = _entry(view, name)
+    entry = entry_of(view, name)
     schedule = entry.record
     if not (schedule.paused or schedule.is_ahead(now_ms)):
         return None
@@ -137,7 +138,7 @@ def fire_now(
 
     `cause` is the job that made the request, or None for a person. Raises NotFound.
     """
-    turn = Turn(view, name, _entry(view, name), now_ms)
+    turn = Turn(view, name, entry_of(view, name), now_ms)
     started = turn.start(
         now_ms,
         due_ms=now_ms,
@@ -172,7 +173,7 @@ def backfill(
     As for a run by hand, the `principal` that gives an input answers for the work. Raises NotFound,
     TooLarge, InvalidInput for an empty range or an unfit input, and Busy at the backfill limit.
     """
-    entry = _entry(view, name)
+    entry = entry_of(view, name)
     schedule = entry.record
     if to_ms < from_ms:
         raise InvalidInput("the range ends before it begins")
@@ -207,15 +208,6 @@ def _check_input(trial: Turn, nominal_ms: int, given: Any) -> None:
     started = trial.start(nominal_ms, due_ms=nominal_ms, reason="backfill", given_input=given)
     if isinstance(started, Refused) and started.reason in ("input", "inputs"):
         raise InvalidInput(started.detail)
-
-
-def _entry(view: View, name: str) -> Entry[Schedule]:
-    entry = view.get(keys.schedule(name))
-    if entry is None:
-        raise NotFound(
-            f"there is no schedule {name}", remedy="`jobctl definitions` lists the schedules"
-        )
-    return entry
 
 
 def _anchored(recurrence: Recurrence, before: Recurrence | None, now_ms: int) -> Recurrence:
@@ -280,3 +272,13 @@ def _when(recurrence: Recurrence) -> tuple[Any, ...]:
     bounds = (asked.not_before_ms, asked.not_after_ms)
     regular = (asked.cron, asked.every_ms, asked.anchor_ms, asked.timezone, asked.dst)
     return asked.at_ms, regular, bounds
+
+
+def entry_of(view: View, name: str) -> Entry[Schedule]:
+    """Return the record of a schedule. Raises NotFound."""
+    entry = view.get(keys.schedule(name)) if NAME_RE.fullmatch(name) else None
+    if entry is None:
+        raise NotFound(
+            f"there is no schedule {name!r}", remedy="`jobctl definitions` lists the schedules"
+        )
+    return entry

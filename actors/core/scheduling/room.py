@@ -18,6 +18,7 @@ from typing import Final
 
 import msgspec
 
+from actors.core.cluster.availability import cordoned
 from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.admission import CardRoom, card_rooms
@@ -33,12 +34,6 @@ from actors.model.spec import JobSpec
 
 CLAIM_RANK_MS: Final = 200
 SILENT_MS: Final = 5_000
-
-
-def cordoned(view: View, node: str) -> bool:
-    """Return whether a node takes no new work, by its record."""
-    entry = view.get(keys.node(node))
-    return entry is not None and entry.record.cordoned
 
 
 class Taken(msgspec.Struct, frozen=True):

@@ -6,11 +6,11 @@ from collections.abc import Container, Iterable
 
 from msgspec.structs import replace
 
+from actors.core.cluster.availability import cordoned
 from actors.core.gpu.cards import is_only_checked
 from actors.core.job.work import Work, load
 from actors.core.python.worker_settings import differing_settings
 from actors.core.scheduling.precedence import is_call
-from actors.core.scheduling.room import cordoned
 from actors.core.scheduling.tenancy import ServerUse, Tenant
 from actors.core.scheduling.waiting import work_of
 from actors.core.store.view import View

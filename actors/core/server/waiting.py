@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final, NamedTuple
 
+from actors.core.cluster.availability import is_up
 from actors.core.cluster.gpu_pause import paused_until_ms
 from actors.core.cluster.node_names import name_of
 from actors.core.job.stopping.failure_text import failure_text
@@ -12,7 +13,6 @@ from actors.core.server.status import Server, node_of, state_of
 from actors.core.spec.job_types.python import is_warm_class
 from actors.core.spec.quantity import duration_text
 from actors.core.store.view import View
-from actors.model import keys
 from actors.model.job import Job
 
 _NEEDS_A_PERSON: Final = frozenset(("executor", "no_node", "files"))
@@ -72,9 +72,7 @@ def hopeless(view: View, server: Server, why: Explanation, now_ms: int) -> Refus
     if is_new and any(_lacks_only_the_executor(view, node) for node in why.get("nodes", ())):
         return None
     for reason in why["reasons"]:
-        is_away = reason["code"] == "node_away" and not any(
-            _is_up(view, n) for n in reason["nodes"]
-        )
+        is_away = reason["code"] == "node_away" and not any(is_up(view, n) for n in reason["nodes"])
         if is_away or reason["code"] in _NEEDS_A_PERSON:
             return Refusal(f"{cannot}: {reason['message']}", _of_nodes(why), _ask(server))
     able = [n for n in why.get("nodes", ()) if not any(r["permanent"] for r in n["reasons"])]
@@ -86,7 +84,7 @@ def _occupied(
 ) -> Refusal | None:
     cause = next((each["message"] for each in why["reasons"] if each["code"] == NO_CHANCE), "")
     unheard = [n for n in able if any(each["code"] == "unheard" for each in n["reasons"])]
-    if not cause or any(_is_up(view, node["node"]) for node in unheard):
+    if not cause or any(is_up(view, node["node"]) for node in unheard):
         return None
     remedy = (
         "Try again later. A server with `preempt: true` interrupts jobs of a lower priority that "
@@ -99,7 +97,7 @@ def _paused(view: View, server: Server, able: list[Explanation], now_ms: int) ->
     paused = [node for node in able if paused_until_ms(view, node["node"], now_ms)]
     if server.template.gpu is None or not paused:
         return None
-    if any(_is_up(view, node["node"]) for node in able if node not in paused):
+    if any(is_up(view, node["node"]) for node in able if node not in paused):
         return None
     names = " and ".join(node["name"] or node["node"] for node in paused)
     remedy = "Resume them with `jobctl gpu resume`."
@@ -135,12 +133,7 @@ def too_late(view: View, server: Server, why: Explanation, problem: str) -> Refu
 
 def _lacks_only_the_executor(view: View, node: Explanation) -> bool:
     lasting = {reason["code"] for reason in node["reasons"] if reason["permanent"]}
-    return lasting == {"executor"} and _is_up(view, node["node"])
-
-
-def _is_up(view: View, node: str) -> bool:
-    session = view.get(keys.session(node))
-    return session is not None and session.record.state == "up"
+    return lasting == {"executor"} and is_up(view, node["node"])
 
 
 def _node_name(view: View, server: Server) -> str:

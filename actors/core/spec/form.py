@@ -166,7 +166,8 @@ class SecretName(NamedTuple):
     name: str
 
 
-def _secret_name() -> Kind:
+def secret_name() -> Kind:
+    """`{secret: NAME}`."""
     kind = record(_SECRET, SecretName, ("secret",))
     return kind._replace(schema={"title": "{secret: NAME}", **kind.schema})
 
@@ -221,7 +222,7 @@ COMMON: Final[dict[str, Field]] = {
             _ENV_NAME,
             either(
                 "text or {secret: NAME}",
-                {**PLAINS, dict: _secret_name()},
+                {**PLAINS, dict: secret_name()},
             ),
         ),
         "environment variables: text, a number or boolean (converted to text), or a secret by name",

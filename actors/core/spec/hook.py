@@ -14,7 +14,7 @@ from actors.core.security.url_policy import parse_url
 from actors.core.spec.cache import never_cached
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import event_warnings
-from actors.core.spec.form import AS_WRITTEN, COMMON, SecretName
+from actors.core.spec.form import AS_WRITTEN, COMMON, SecretName, secret_name
 from actors.core.spec.hidden_failures import hidden_failures
 from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
 from actors.core.spec.job import job_from_mapping, job_warnings, read_job
@@ -83,22 +83,14 @@ def _read_url(value: Any, path: Path, problems: Problems) -> str | None:
         return None
 
 
-_SECRET_FIELDS: Final = {"secret": Field("name", NAME, "the name of a secret")}
-
-
-def _secret() -> Kind:
-    kind = record(_SECRET_FIELDS, SecretName, ("secret",))
-    return kind._replace(schema={"title": "{secret: NAME}", **kind.schema})
-
-
 _URL: Final = Kind({"type": "string", "format": "uri"}, _read_url)
 _HEADERS: Final = map_of(
-    _HEADER, either("text or {secret: NAME}", {str: _HEADER_VALUE, dict: _secret()})
+    _HEADER, either("text or {secret: NAME}", {str: _HEADER_VALUE, dict: secret_name()})
 )
 _WEBHOOK_FIELDS: Final = {
     "url": Field(
         "url",
-        either("a URL or {secret: NAME}", {str: _URL, dict: _secret()}),
+        either("a URL or {secret: NAME}", {str: _URL, dict: secret_name()}),
         "the target URL; use {secret: NAME} if the URL itself is secret, as Slack's is",
     ),
     "format": Field(
@@ -123,7 +115,7 @@ _ALERT_FIELDS: Final = {
         "to",
         either(
             "{secret: NAME} or a list of them",
-            {dict: _secret(), list: list_of(_secret(), 1, ALERT_DESTINATIONS)},
+            {dict: secret_name(), list: list_of(secret_name(), 1, ALERT_DESTINATIONS)},
         ),
         "the secrets that hold Apprise URLs",
     ),

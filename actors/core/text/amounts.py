@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 
 def count(number: int, noun: str) -> str:
     """Return `1 job` or `1,200 jobs`."""
     return f"1 {noun}" if number == 1 else f"{number:,} {noun}s"
+
+
+def first_few(names: Sequence[str], most: int, total: int = 0) -> str:
+    """Return `a, b and 3 more`. Give a `total` if there are more than these names."""
+    shown = names[:most]
+    others = (total or len(names)) - len(shown)
+    return ", ".join(shown) + (f" and {others:,} more" if others > 0 else "")
 
 
 def span(seconds: float) -> str:

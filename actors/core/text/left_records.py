@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-
-def records_text(number: int, noun: str = "record") -> str:
-    """Return a number with its noun, as in `1,200 records`."""
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"
+from actors.core.text.amounts import count
 
 
 def backlog_text(waiting: int, letters: int) -> str:
     """Return the numbers of waiting records and dead letters, or "" if there are none."""
     numbers = ((waiting, "waiting record"), (letters, "dead letter"))
-    return " and ".join(records_text(number, noun) for number, noun in numbers if number)
+    return " and ".join(count(number, noun) for number, noun in numbers if number)
 
 
 def left_text(trigger: str, topic: str, group: str, waiting: int, letters: int) -> str:
@@ -22,7 +19,9 @@ def left_text(trigger: str, topic: str, group: str, waiting: int, letters: int) 
 
 def skipped_text(topic: str, group: str, skipped: int) -> str:
     """Say how many records a new group starts after."""
-    return f"the new group {group} skips {records_text(skipped)} that the topic {topic} already has"
+    return (
+        f"the new group {group} skips {count(skipped, 'record')} that the topic {topic} already has"
+    )
 
 
 def rewind_advice(topic: str, group: str) -> str:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
+from actors.core.text.amounts import first_few
+
 NAMED_PATHS: Final = 5
 _PATH_CHARS: Final = 120
 
@@ -18,6 +20,5 @@ def shown_path(path: str) -> str:
 
 def named_paths(paths: Collection[str], count: int = 0) -> str:
     """Name the first paths, and count the others."""
-    others = (count or len(paths)) - NAMED_PATHS
-    named = ", ".join(map(shown_path, sorted(paths)[:NAMED_PATHS]))
-    return f"{named} and {others:,} more" if others > 0 else named
+    named = [*map(shown_path, sorted(paths)[:NAMED_PATHS])]
+    return first_few(named, NAMED_PATHS, count or len(paths))

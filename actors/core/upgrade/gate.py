@@ -15,7 +15,6 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from actors.core.cluster.adoption import former_of
 from actors.core.store.level import level_of, older_members
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
@@ -54,8 +53,8 @@ def remedies(view: View) -> dict[str, str]:
 def _remedy(view: View, names: list[str]) -> str:
     name = names[0] if len(names) == 1 else "NODE"
     steps = f"{skipping.steps(names)}; `jobctl cluster remove {name}` gives up a node that is gone"
-    formers = (former_of(view, member) for member in _too_old(view))
-    if any(former and not former.is_adopted for former in formers):
+    sessions = (view.get(keys.session(member)) for member in _too_old(view))
+    if any(each and each.record.former and not each.record.former.is_adopted for each in sessions):
         return f"bring each worker back with `jobctl cluster adopt {name}`; then {steps}"
     return steps
 

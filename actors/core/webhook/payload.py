@@ -155,7 +155,7 @@ def _read_json(text: str) -> Any:
     try:
         value = msgspec.json.decode(text)
         msgspec.msgpack.encode(value)  # as it will be stored
-        if not _is_deep(value):
+        if not is_too_deep(value):
             return value
     except (msgspec.DecodeError, OverflowError):
         return _NONE
@@ -184,7 +184,8 @@ def _parts(body: bytes, boundary: str) -> Iterator[tuple[str, str]]:
             yield named[1].decode(errors="replace"), value.decode(errors="replace")
 
 
-def _is_deep(value: Any) -> bool:
+def is_too_deep(value: Any) -> bool:
+    """Return whether some reader of an event, such as a recovery, might lack the stack for it."""
     level = [value]
     for _ in range(limits.EVENT_DEPTH):
         level = [

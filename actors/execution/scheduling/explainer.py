@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from actors.core.cluster.availability import cordoned
 from actors.core.cluster.hold import is_on_hold
 from actors.core.job.work import Work, load_job
 from actors.core.placement import feasible
@@ -13,7 +14,6 @@ from actors.core.scheduling.listing import QueueListing, list_queue
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.plan_reasons import Prospect, plan_reasons
 from actors.core.scheduling.precedence import lends_on
-from actors.core.scheduling.room import cordoned
 from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.tenancy import return_order
 from actors.core.scheduling.waiting import WaitingWork, work_of

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 
+from actors.core.cluster.availability import cordoned
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.disk.disk_users import Disks
 from actors.core.gpu.admission import beside
 from actors.core.placement import NodeCapacity, NodeRoom
 from actors.core.scheduling.lending import with_loans
-from actors.core.scheduling.room import cordoned, room_beside
+from actors.core.scheduling.room import room_beside
 from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.worker_calls import calls_of
 from actors.core.scheduling.worker_tenants import WorkerTenants

@@ -158,6 +158,10 @@ class Behaviour:
         """Generate an id that sorts by time."""
         return make_id(self.clock.now_ms(), self.rng.getrandbits(80))
 
+    def monotonic_ms(self) -> int:
+        """Return milliseconds that never decrease. Only differences are meaningful."""
+        return int(self.clock.monotonic_s() * 1000)
+
     def report_failure(self, subject: str, error: Exception) -> None:
         """Log an unexpected failure that affects one subject, and show it in the actor's row."""
         _log.error("%s failed to handle %s", self.address, subject, exc_info=error)

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from actors import errors
 from actors.errors import JobdError
+from jobd.api.base.exchange import ApiReply
 
 NO_ROUTE: Final = "no such route"  # the response of a release that lacks a feature
 PROXY_FAILURES: Final = (502, 503, 504)
@@ -29,6 +30,13 @@ def error_of(status: int, body: bytes) -> JobdError:
         error = _foreign_error(status)
     error.status = status
     return error
+
+
+def accepted(reply: ApiReply) -> ApiReply:
+    """Return a response that is a success, and otherwise raise its error."""
+    if reply.status >= 400:
+        raise error_of(reply.status, reply.body)
+    return reply
 
 
 def may_be_done(error: JobdError) -> bool:

@@ -11,6 +11,7 @@ from actors.core.define.define import Defined
 from actors.core.define.marks import mark_of
 from actors.core.define.request import DefineRequest
 from actors.core.define.stored import is_defined, is_paused, starters_of
+from actors.core.records.names import find_pipeline
 from actors.core.store.extension import ViewAfter
 from actors.core.store.view import View
 from actors.model import keys
@@ -21,7 +22,7 @@ from actors.model.spec import JobSpec, Trigger
 from actors.model.trigger import TriggerRecord
 from jobd.api.triggers.triggers import trigger_spec
 from jobd.api.view_builders.jobs import normal_form
-from jobd.api.view_builders.runs import find_pipeline, pipeline_detail
+from jobd.api.view_builders.runs import pipeline_detail
 from jobd.api.views.define_views import AppliedFrom, DefineResult, DefinitionPut
 
 

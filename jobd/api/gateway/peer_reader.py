@@ -47,7 +47,7 @@ from actors.model import keys
 from actors.model.event import Place
 from actors.runtime import LoopHost
 from actors.runtime.messages.address import at_node
-from jobd.api.base.failure import error_of
+from jobd.api.base.failure import accepted
 from jobd.api.base.message import ApiReply, ApiRequest
 
 READ_S: Final = 5.0
@@ -160,7 +160,7 @@ class PeerReader:
             value = await self._host.ask(address, request, timeout_s=READ_S + takes_s)
         except AWAY as error:
             raise _unreachable(node, "what you asked for", error) from error
-        return _accepted(ApiReply.of(value))
+        return accepted(ApiReply.of(value))
 
     async def download(
         self, node: str, operation: str, params: dict[str, str], query: tuple[tuple[str, str], ...]
@@ -184,7 +184,7 @@ class PeerReader:
                     raise _unreachable(node, "the file", error) from error
                 again = True
                 await asyncio.sleep(_RELINK_S)
-        _accepted(ApiReply.of(pieces.value))
+        accepted(ApiReply.of(pieces.value))
 
     # -- the growth of logs
 
@@ -226,9 +226,3 @@ class PeerReader:
 def _unreachable(node: str, what: str, error: Exception) -> NodeUnreachable:
     """Name only an overload as the cause. The other errors describe actors and their links."""
     return NodeUnreachable.at(node, what, "it is busy" if isinstance(error, Busy) else "")
-
-
-def _accepted(reply: ApiReply) -> ApiReply:
-    if reply.status >= 400:
-        raise error_of(reply.status, reply.body)
-    return reply

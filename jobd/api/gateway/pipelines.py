@@ -10,14 +10,13 @@ from actors.core import dag
 from actors.core.dag.evict import in_use
 from actors.core.dag.narrow import trigger_for
 from actors.core.define.removal import remove_definition
-from actors.core.records.names import unknown
+from actors.core.records.names import find_pipeline
 from actors.core.store.txn import Txn
 from actors.core.store.view import Entry
 from actors.core.trigger.start import Refused
 from actors.errors import Conflict, Forbidden, NotFound
 from actors.model import keys
 from actors.model.cause import Cause
-from actors.model.pipeline import Pipeline
 from actors.model.run import RUN_TERMINAL, Run
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import RequestKey, Written
@@ -56,20 +55,11 @@ class Pipelines:
         key = keys.pipeline(name)
 
         def decide() -> Txn:
-            entry = self._pipeline(name)
+            entry = find_pipeline(self._state, name)
             check_match(entry.revision, if_match)
             return remove_definition(self._state, key, self._clock.now_ms())
 
         return await self._writer.write(decide, frees=True)
-
-    def _pipeline(self, name: str) -> Entry[Pipeline]:
-        entry = self._state.get(keys.pipeline(name))
-        if entry is None:
-            raise NotFound(
-                unknown(self._state, "pipeline", name),
-                remedy="`jobctl definitions` lists the pipelines",
-            )
-        return entry
 
     def _run(self, run_id: str) -> Entry[Run]:
         entry = self._state.get(keys.run(run_id))
@@ -98,7 +88,7 @@ class Pipelines:
 
         def decide() -> Txn:
             if not is_narrow:
-                self._pipeline(name)  # its error suggests the names of other pipelines
+                find_pipeline(self._state, name)  # its error suggests the names of other pipelines
             start = (
                 partial(trigger_for, caller=principal)
                 if is_narrow

@@ -9,9 +9,9 @@ import msgspec
 
 from actors.core.consumer.consumer import trigger_of
 from actors.core.consumer.definition import stream_warnings
+from actors.core.text.amounts import count
 from actors.core.text.left_records import (
     left_text,
-    records_text,
     rewind_advice,
     skipped_text,
     takeover_advice,
@@ -68,7 +68,7 @@ async def _skipped_by_new_group(gateway: Gateway, source: StreamSource) -> Notic
         other = keys.last(key)
         is_unused = entry.record.kind == "jobs" and not trigger_of(gateway.view, topic, other)
         if is_unused and (lag := await _lag(gateway, StreamSource(topic, other))):
-            text += f", and the unused group {other} has {records_text(lag)} left"
+            text += f", and the unused group {other} has {count(lag, 'record')} left"
             remedy = f"to continue where that group has stopped, set `group: {other}`"
             break
     return Notice("skipped_records", text, remedy)

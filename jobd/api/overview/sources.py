@@ -15,6 +15,8 @@ from actors.core.job.apps.deployed import as_named
 from actors.core.job.origin.copy import printed_labels
 from actors.core.job.origin.shared_code import with_shared_code
 from actors.core.job.resume import resumed_spec
+from actors.core.records.names import find_pipeline
+from actors.core.schedule.define import entry_of
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.spec import JobSpec, Trigger
@@ -25,9 +27,8 @@ from jobd.api.jobs.written_job import written_job
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
-from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.triggers.triggers import name_of
-from jobd.api.view_builders.runs import find_pipeline, pipeline_detail
+from jobd.api.view_builders.runs import pipeline_detail
 from jobd.api.views.job_views import Source
 
 _NO_VALUES: Final = (

@@ -20,7 +20,7 @@ from actors.core.health.references import references_of_filter, references_of_st
 from actors.core.job.origin.run_date import date_of
 from actors.core.pipeline_spec import ReadPipeline, parse_pipeline, pipeline_schema, written_form
 from actors.core.pipeline_spec.ignoring import marked_in_pipeline
-from actors.core.records.names import check_known
+from actors.core.records.names import check_known, find_pipeline
 from actors.core.spec.job import readable_part
 from actors.core.spec.problems import TooManyProblemsError, format_path
 from actors.core.store.view import View
@@ -47,7 +47,7 @@ from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
 from jobd.api.routing.submitter import origin_in, saver_of, submitter_of
 from jobd.api.view_builders.fires import cron_preview
-from jobd.api.view_builders.runs import find_pipeline, pipeline_detail, pipeline_view
+from jobd.api.view_builders.runs import pipeline_detail, pipeline_view
 from jobd.api.view_builders.used_values import used_values
 from jobd.api.views.run_views import (
     GraphStep,

@@ -7,6 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.dag.layers import layers_of
+from actors.core.records.names import find_pipeline
 from actors.model import keys
 from actors.model.run import RUN_TERMINAL, RunState, RunSummary
 from jobd.api.history.callers import own_run
@@ -21,7 +22,7 @@ from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.waiter import lending
 from jobd.api.triggers.events import JobEventQuery, events_about
-from jobd.api.view_builders.runs import find_pipeline, run_detail
+from jobd.api.view_builders.runs import run_detail
 from jobd.api.views.event_views import EventPageView
 from jobd.api.views.run_views import RunDetail, RunPage
 

@@ -10,12 +10,12 @@ import msgspec
 from actors import limits
 from actors.core.recurrence.times import nominal_times
 from actors.core.recurrence.zone import day_span_ms
+from actors.core.schedule.define import entry_of
 from actors.core.spec.quantity import moment_ms
 from actors.errors import InvalidInput
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.views.schedule_views import (
     Backfilled,
     BackfillWork,

@@ -12,13 +12,11 @@ from msgspec import Meta
 
 from actors.core.recurrence.times import due_ms
 from actors.core.schedule.calendar import Fires, fires_ahead
+from actors.core.schedule.define import entry_of
 from actors.core.schedule.preview import ahead, around_changes
 from actors.core.schedule.turn import fires_left
 from actors.core.spec.quantity import duration_ms
-from actors.core.store.view import Entry, View
-from actors.errors import NotFound
 from actors.model import keys
-from actors.model.ids import NAME_RE
 from actors.model.schedule import Schedule
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
@@ -116,13 +114,3 @@ async def preview_schedule(call: Call[PreviewQuery, None]) -> Reply:
         left = max(0, min(query.count, fires_left(schedule)))
         found = ahead(schedule.recurrence, name, after_ms, left)
     return Reply(Preview(await previewed(found)))
-
-
-def entry_of(view: View, name: str) -> Entry[Schedule]:
-    """Return the record of a schedule. Raises NotFound."""
-    entry = view.get(keys.schedule(name)) if NAME_RE.fullmatch(name) else None
-    if entry is None:
-        raise NotFound(
-            f"there is no schedule {name!r}", remedy="`jobctl definitions` lists the schedules"
-        )
-    return entry

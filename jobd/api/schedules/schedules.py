@@ -11,6 +11,7 @@ import msgspec
 from actors.core.attention.runs_on import runs_on
 from actors.core.define.request import DefineRequest
 from actors.core.records.source_text import with_source
+from actors.core.schedule.define import entry_of
 from actors.core.spec import job_schema
 from actors.errors import InvalidSpec, Problem
 from actors.model import keys
@@ -28,7 +29,6 @@ from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
 from jobd.api.routing.submitter import saver_of, with_origin
-from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.schedules.schedule_views import detail_of, view_of
 from jobd.api.views.schedule_views import ScheduleDetail, SchedulePage
 

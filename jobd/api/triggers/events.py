@@ -13,6 +13,7 @@ from msgspec import Meta
 
 from actors import limits
 from actors.core.disk.ports import EventPage
+from actors.core.webhook.payload import is_too_deep
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.event import Event, Where, event_id, is_where, parse_event_id
@@ -248,7 +249,8 @@ async def emit_event(call: Call[ChangeQuery, EventBody]) -> Reply:
         raise InvalidInput(f"event types that begin with {RESERVED} are reserved for JobD")
     if not _TYPE.fullmatch(body.type):
         raise InvalidInput("an event type must be 1 to 128 visible ASCII characters")
-    _check_depth(body.data)
+    if is_too_deep(body.data):
+        raise InvalidInput(f"the data is nested deeper than {limits.EVENT_DEPTH} (EVENT_DEPTH)")
     made = await call.gateway.emit_event(
         body.type,
         body.subject,
@@ -274,21 +276,6 @@ async def list_job_events(call: Call[JobEventQuery, None]) -> Reply:
     job_id = call.path("id")
     await view_of(call.gateway, job_id)
     return await events_about(call, keys.job(job_id))
-
-
-def _check_depth(data: dict[str, Any]) -> None:
-    """Refuse what some reader might have no stack for, the node's own recovery among them."""
-    level: list[Any] = [data]
-    for _ in range(limits.EVENT_DEPTH):
-        level = [
-            item
-            for value in level
-            if isinstance(value, dict | list)
-            for item in (value.values() if isinstance(value, dict) else value)
-        ]
-        if not level:
-            return
-    raise InvalidInput(f"the data is nested deeper than {limits.EVENT_DEPTH} (EVENT_DEPTH)")
 
 
 def _after(text: str | None) -> tuple[int, int]:

@@ -16,11 +16,9 @@ from actors.core.dag.wait import awaited
 from actors.core.job.display.sentence import sentence_of
 from actors.core.job.work import load_job
 from actors.core.pipeline_spec import written_form
-from actors.core.records.names import unknown
 from actors.core.store.view import Entry, View
 from actors.core.text.stored_notices import message_of
 from actors.core.trigger.step_webhooks import receives
-from actors.errors import NotFound
 from actors.model import keys
 from actors.model.job import TERMINAL
 from actors.model.pipeline import Pipeline
@@ -42,16 +40,6 @@ from jobd.api.views.run_views import (
 _LISTED_GATES: Final = 3
 _VALUE_CHARS: Final = 48
 _TEXT_CHARS: Final = 240
-
-
-def find_pipeline(view: View, name: str) -> Entry[Pipeline]:
-    """Return the entry of a pipeline. Raises NotFound."""
-    entry = view.get(keys.pipeline(name))
-    if entry is None:
-        raise NotFound(
-            unknown(view, "pipeline", name), remedy="`jobctl definitions` lists the pipelines."
-        )
-    return entry
 
 
 def pipeline_view(view: View, name: str, entry: Entry[Pipeline]) -> PipelineView:

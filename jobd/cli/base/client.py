@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 from actors.errors import AskTimeout, JobdError, NoQuorum, NotFound, Unavailable
 from actors.model.notice import Notice
 from jobd.api.base.exchange import ApiReply, ClientRequest
-from jobd.api.base.failure import error_of
+from jobd.api.base.failure import accepted
 from jobd.cli.base.output import note, warn
 from jobd.client.failover import Nodes
 from jobd.client.job_context import headers_of
@@ -93,7 +93,7 @@ class Client(Runner):
         request = ClientRequest.raw(method, target)._replace(body=body, headers=headers)
         is_safe = method == "GET" or "Idempotency-Key" in headers
         takes_s = PATIENCE_S if "wait=" in target else 0.0
-        return self.call(Operation(request, _unless_error, "safe" if is_safe else "once", takes_s))
+        return self.call(Operation(request, accepted, "safe" if is_safe else "once", takes_s))
 
     def stream(
         self,
@@ -148,12 +148,6 @@ def _remembered(submission: Operation[T]) -> Operation[T]:
 
 def _is_short(asked: Operation[Any]) -> bool:
     return not (asked.key or asked.takes_s or asked.awaits_end or asked.is_step)
-
-
-def _unless_error(reply: ApiReply) -> ApiReply:
-    if reply.status >= 400:
-        raise error_of(reply.status, reply.body)
-    return reply
 
 
 class _PrintedTroubles(Troubles):

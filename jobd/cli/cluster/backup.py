@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from actors.core.text.amounts import first_few
 from actors.core.text.sizes import size_text
 from actors.errors import (
     ConfigError,
@@ -182,8 +183,7 @@ def _damage_in(backup: Path) -> str:
 
     with _progress("checking files", _size(backup / FILES)) as progress:
         sets = check_file_sets(backup, progress)
-    more = f" and {len(sets) - _NAMED_SETS} more" if len(sets) > _NAMED_SETS else ""
-    named = ", ".join(sets[:_NAMED_SETS]) + more
+    named = first_few(sets, _NAMED_SETS)
     return named and f"these file sets were damaged on the node's disk: {named}"
 
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from actors.core.text.amounts import count
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.output import note, note_problems
@@ -68,7 +69,7 @@ def import_(format_: str, file: str, system: bool, timezone: str | None, saved: 
     for line in made.left_out:
         note(f"left out: {line}")
     left_out = made.left_out_count + len(made.specs) - len(good)
-    note(f"{_count(len(good), 'spec')}, {_count(len(made.notes), 'note')}, {left_out} left out")
+    note(f"{count(len(good), 'spec')}, {count(len(made.notes), 'note')}, {left_out} left out")
     if left_out or not good:
         said = "not everything was imported" if left_out else "found nothing to import"
         raise Failure(said, exit_code=INVALID_SPEC)
@@ -87,10 +88,6 @@ def _check_timezone(format_: str, timezone: str) -> None:
         raise Failure(f"--timezone: {e}", exit_code=USAGE) from None
     if format_ not in _IN_LOCAL_TIME:
         note(f"--timezone has no effect, because {format_} doesn't use a machine's local time")
-
-
-def _count(number: int, noun: str) -> str:
-    return f"1 {noun}" if number == 1 else f"{number} {noun}s"
 
 
 def _reader(

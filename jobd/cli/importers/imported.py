@@ -9,6 +9,7 @@ import unicodedata
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
+from actors.core.text.amounts import first_few
 from jobd.cli.importers.keys import Keys, noted
 
 # `cwd: ~` would be a directory of the machine that applies the spec, which may have no node.
@@ -46,7 +47,7 @@ class Imported:
     @property
     def notes(self) -> list[str]:
         """The differences in behavior, and the steps that remain for the user."""
-        return [f"{_named(about)}: {text}" for text, about in self._notes.items()]
+        return [f"{first_few(about, _NAMED)}: {text}" for text, about in self._notes.items()]
 
     @property
     def left_out(self) -> list[str]:
@@ -155,13 +156,6 @@ def _spelled(name: str) -> str:
 def _with_digest(name: str, text: str) -> str:
     digest = hashlib.sha256(text.encode()).hexdigest()[:_DIGEST_CHARS]
     return f"{name[: _NAME_CHARS - _DIGEST_CHARS - 4]}-{digest}"
-
-
-def _named(about: list[str]) -> str:
-    """List the subjects of a note, or only the first few if there are many."""
-    if len(about) <= _NAMED:
-        return ", ".join(about)
-    return f"{', '.join(about[:_NAMED])} and {len(about) - _NAMED} more"
 
 
 def without_empty(spec: Mapping[str, Any]) -> dict[str, Any]:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
+from actors.core.text.amounts import first_few
 from actors.core.text.sizes import size_text
 from actors.core.text.tensorboard_names import EVENT_FILES, is_event_file
 from actors.errors import JobdError
@@ -84,10 +85,8 @@ def _description(left: dict[str, Any]) -> str:
 
 
 def _paths(left: dict[str, Any]) -> str:
-    paths = ", ".join(path if path.isprintable() else repr(path) for path in left["paths"])
-    if (others := left["files"] - len(left["paths"])) > 0:
-        paths += f" and {others:,} more"
-    return paths
+    paths = [path if path.isprintable() else repr(path) for path in left["paths"]]
+    return first_few(paths, len(paths), left["files"])
 
 
 def _time(stamp: str) -> str:

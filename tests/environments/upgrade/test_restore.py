@@ -41,7 +41,7 @@ def test_the_worker_follows_with_its_work_and_is_upgraded_from_the_laptop(tmp_pa
         assert "`jobctl cluster adopt pc`" in said
         assert step_for("pc") in said and step_for("pc") in adopted
         assert "restored from a backup" in pc.job(undone)["detail"]  # the old release reads it
-        (recovered,) = pc.call("GET", "/datasets")["items"]
+        recovered, *_ = pc.call("GET", "/datasets")["items"]  # the job's model, then any logs
 
         site.upgrade("pc", archive_of(PREVIOUS), jobctl=laptop)
         until(cloud.is_ready)

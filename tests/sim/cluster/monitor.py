@@ -29,9 +29,9 @@ from collections import Counter
 from actors import addresses
 from actors.controllers.jobs import JobHome
 from actors.core import job as jobs
+from actors.core.cluster.availability import cordoned
 from actors.core.job.waiting.permits import hash_of
 from actors.core.job.work import is_queued, load
-from actors.core.scheduling.room import cordoned
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.execution.scheduler import Scheduler

@@ -12,10 +12,10 @@ import msgspec
 
 from actors.core import job as jobs
 from actors.core.cluster import node_state, session
+from actors.core.cluster.availability import cordoned
 from actors.core.job import task_set
 from actors.core.job.stopping.stop_reasons import DRAINED, EVICTED
 from actors.core.job.work import is_queued, load, load_job
-from actors.core.scheduling.room import cordoned
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Committed, Result, SessionRef, Txn, at
 from actors.model import keys

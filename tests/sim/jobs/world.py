@@ -11,7 +11,7 @@ import random
 from collections import Counter
 from typing import Any
 
-from actors.core.scheduling.room import cordoned
+from actors.core.cluster.availability import cordoned
 from actors.core.store.txn import Committed, Result, Stale
 from actors.core.store.view import Entry
 from actors.model import keys

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from actors.core import job as jobs
 from actors.core.cluster import node_state, pool_lease
+from actors.core.cluster.availability import cordoned
 from actors.core.job.stopping.stop_reasons import DRAINED
-from actors.core.scheduling.room import cordoned
 from actors.core.store.txn import Txn
 from actors.core.supervisor.launch import InPool, Launch
 from actors.core.supervisor.pools.settings import PoolSettings

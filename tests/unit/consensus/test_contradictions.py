@@ -76,7 +76,7 @@ def test_late_repeated_and_new_messages_contradict_nothing(message, node):
 
 def test_the_replica_ignores_the_process_that_contradicted_it(node, caplog):
     replica = ConsensusReplica(node.chain, node.state, node="a", backlog=ImageBacklog({}, []))
-    replica._now_ms = lambda: 1_000
+    replica.monotonic_ms = lambda: 1_000
     context = SimpleNamespace(sender=at_node("b", addresses.REPLICA), reply=None)
 
     def is_heard(id_, incarnation):

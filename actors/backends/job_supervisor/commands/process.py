@@ -48,6 +48,7 @@ from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
 from actors.core.supervisor.stop_plan import StopRequest
 from actors.core.supervisor.supervisor_protocol import CTRL_C, ExitReason
+from actors.core.text.amounts import first_few
 from actors.core.text.sizes import size_text
 from actors.limits import LEFT_RUNNING_S
 
@@ -349,4 +350,4 @@ def _names(pids: Sequence[int]) -> str:
 def _named(names: Sequence[str]) -> str:
     """Name the first few; what a job chose as a name may hold anything."""
     shown = [name if name.isprintable() else ascii(name) for name in names[:_NAMED]]
-    return ", ".join(shown) + (f" and {len(names) - _NAMED} more" if names[_NAMED:] else "")
+    return first_few(shown, _NAMED, len(names))

@@ -11,6 +11,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.job.origin.starter import runs_around
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import Entry, View
 from actors.errors import NotFound, TooLarge
@@ -57,9 +58,8 @@ def pin_commit(view: View, job_id: str, source: FileSource, commit: str, now_ms:
 
 def commits_of_run(view: View, run: Run) -> dict[str, str]:
     """Return the commits that a run's steps get."""
-    while run.of_run and (parent := view.get(keys.run(run.of_run))):
-        run = parent.record
-    return run.commits
+    *_, outermost = runs_around(view, run)
+    return outermost.commits
 
 
 def ref_name(source: FileSource) -> str:

@@ -21,6 +21,7 @@ from actors.core.cluster.hold import rewritten
 from actors.core.job.display.display_name import display_name
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
+from actors.core.text.amounts import first_few
 from actors.model import keys
 from actors.model.job import TERMINAL, Job
 
@@ -143,9 +144,7 @@ def _hooks_of(deliveries: set[str]) -> list[str]:
 
 
 def _listed(names: Sequence[str]) -> str:
-    shown = list(dict.fromkeys(names))[:_NAMED]
-    rest = len(names) - len(shown)
-    return ", ".join(shown) + (f" and {rest} more" if rest else "")
+    return first_few(list(dict.fromkeys(names)), _NAMED, len(names))
 
 
 def choose(view: View, node: str, now_ms: int, *, insists: bool | None) -> Txn | None:
