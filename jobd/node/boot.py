@@ -13,7 +13,6 @@ import logging
 import os
 import signal
 import socket
-import ssl
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
@@ -24,9 +23,7 @@ from weakref import WeakSet
 import msgspec
 
 from actors.core.cluster.node_state import running_on
-from actors.core.cluster.pool_lease import heir, node_of
 from actors.core.security.invite_text import NodeInvite
-from actors.core.security.url_policy import parse_networks
 from actors.core.store.state import State
 from actors.core.text.starting_over import CLEAR_DATA
 from actors.core.upgrade import gate
@@ -35,51 +32,47 @@ from actors.errors import (
     Conflict,
     DataDirectory,
     JobdError,
-    Unavailable,
 )
 from actors.garbage import collect_daily, collect_frozen, return_free_pages, share_arenas
-from actors.model import keys
-from actors.model.keys import attempt_parts
 from actors.runtime.hosts.clock import SystemClock
-from actors.runtime.link.link import Link
 from jobd.config import Config
 from jobd.config_sections.cluster import from_this_machine
 from jobd.discovery import is_alive, noted_places
-from jobd.http.app import build_app, build_metrics_app, serve, serve_tls
-from jobd.http.refusals import RefusalMetrics
 from jobd.node.admin_token import adopt_token, ensure_token
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.data.invite_note import Contacts, take_contacts
-from jobd.node.machine_shutdown import stop_jobs_at_shutdown
+from jobd.node.listeners import (
+    at_ports,
+    host_and_port,
+    serve_cluster,
+    serve_http,
+    serve_metrics,
+    serve_remote_clients,
+)
 from jobd.node.open_files import allow_more
-from jobd.node.serving.another_address import with_remedy
-from jobd.node.serving.cluster_port import FLAG, endpoint, open_cluster_port
+from jobd.node.serving.cluster_port import FLAG, endpoint
 from jobd.node.telemetry.own_log import keeping_own_log
 from jobd.node.welcome import welcome
+from jobd.node.winding_down import wind_down
 from jobd.node.wiring.entrance import Entrance, is_empty
 from jobd.node.wiring.invited import make_keys
-from jobd.node.wiring.links import NODE_TYPES
-from jobd.node.wiring.local_port import LocalPort
 from jobd.node.wiring.node import Node
 from jobd.node.wiring.port_keys import open_keys
 from jobd.node.wiring.snapshots import install_arrived
 from jobd.node.wiring.upgrades import FORMATS, check_next_start
 from jobd.system.atomic_file import write_atomically
 from jobd.system.socket_activation import take_activated_socket
-from jobd.tls import FIXED_NAME
 from jobd.upgrade.launch import Launch
 from jobd.upgrade.machine import LocalMachine
 from jobd.upgrade.takeover import check_formats, check_previous
 
 _log: Final = logging.getLogger(__name__)
-_LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 # What the other threads do is short: let them have the interpreter soon (an fsync that is done
 # waits for it otherwise up to 5 ms).
 _SWITCH_INTERVAL_S: Final = 0.0005
 # What a batch of requests makes is gone before the collector looks; by default it looks at 700.
 _YOUNG_OBJECTS: Final = 10_000
 _YOUNG_ROUNDS: Final = 3  # then it looks at their survivors: fewer rounds, a shorter pause
-_STOP_JOBS_S: Final = 30.0
 _UNWIND_S: Final = 0.01  # for the cancelled tasks and closed sockets of a stopped node
 _RELEASED_S: Final = 150.0  # until then, the deadlines of its requests may refer to a stopped node
 _states: Final[WeakSet[State]] = WeakSet()  # of this process's nodes, until they are freed
@@ -257,7 +250,7 @@ async def _form_or_join(
     if invite is not None:
         make_keys(directory.path, invite)
     keys = open_keys(directory.path, config.cluster, SystemClock())
-    address = _address("cluster.bind", FLAG, config.cluster.bind)
+    address = host_and_port("cluster.bind", FLAG, config.cluster.bind)
     where = endpoint(address, has_keys=keys is not None)
     entrance = Entrance(config, directory, where, keys)
     try:
@@ -298,21 +291,21 @@ async def _serve(
     try:
         node.start()
         _settle_memory(node)
-        link = _serve_cluster(config, node, directory)
+        link = serve_cluster(config, node, directory)
         node.open_links(link, contacts)
-        runner, http = await _serve_http(config, node)
+        runner, http = await serve_http(config, node)
         runners.append(runner)
-        await _serve_remote_clients(config, node, directory, runners, options.port_80)
+        await serve_remote_clients(config, node, directory, runners, options.port_80)
         metrics = None
         if config.telemetry.metrics:
-            runner, metrics = await _serve_metrics(config, node)
+            runner, metrics = await serve_metrics(config, node)
             runners.append(runner)
         machine.start()
         if await _before(stopping, _announce(config, directory, node, http, metrics)):
             await stopping.wait()
         if node.gate.opened.is_set() and not (node.fatal.done() or node.arrived.done()):
             stopping.clear()  # the next signal, or the disk's end, is not waited behind a job
-            await _before(stopping, _wind_down(node, machine, options))
+            await _before(stopping, wind_down(node, machine, stops_jobs=options.stop_jobs))
         if not (node.fatal.done() or node.arrived.done()):
             await node.leave()
     except JobdError:
@@ -333,7 +326,7 @@ async def _serve(
     if node.arrived.done():
         node.switch.commit()
         node.host.release()
-    return _at_ports(config, node.addresses)
+    return at_ports(config, node.addresses)
 
 
 def _settle_memory(node: Node) -> None:
@@ -354,27 +347,6 @@ def _free_stopped_nodes() -> None:
         asyncio.get_running_loop().call_later(_RELEASED_S, collect_frozen)
 
 
-def _at_ports(config: Config, bound: dict[str, str]) -> Config:
-    """Return the configuration with the ports that were bound: a restart in place keeps them."""
-    replace = msgspec.structs.replace
-    config = replace(
-        config,
-        http=replace(
-            config.http,
-            bind=bound.get("http", config.http.bind),
-            public=bound.get("public", config.http.public),
-            local=bound.get("local", config.http.local),
-        ),
-        cluster=replace(config.cluster, bind=bound.get("cluster", config.cluster.bind)),
-        streams=replace(
-            config.streams, kafka=replace(config.streams.kafka, bind=bound.get("kafka", ""))
-        ),
-    )
-    if "metrics" not in bound:
-        return config
-    return replace(config, telemetry=replace(config.telemetry, metrics=bound["metrics"]))
-
-
 async def _before(stopping: asyncio.Event, work: Awaitable[object]) -> bool:
     """Run `work` until it is done or `stopping` is set, and return whether it was done."""
     task, told = asyncio.ensure_future(work), asyncio.ensure_future(stopping.wait())
@@ -385,135 +357,6 @@ async def _before(stopping: asyncio.Event, work: Awaitable[object]) -> bool:
         return False
     task.result()
     return True
-
-
-def _serve_cluster(config: Config, node: Node, directory: NodeDirectory) -> Link:
-    link, node.addresses["cluster"] = open_cluster_port(
-        node.host,
-        node.gateway,
-        _address("cluster.bind", FLAG, config.cluster.bind),
-        node=directory.node_id,
-        incarnation=directory.incarnation,
-        auth_enabled=config.auth.enabled,
-        node_types=NODE_TYPES if config.cluster.enabled else (),
-        keys=node.keys,
-    )
-    return link
-
-
-async def _serve_http(config: Config, node: Node) -> tuple[Any, str]:
-    host, port = _address("http.bind", "--http", config.http.bind)
-    if not config.auth.enabled and host not in _LOOPBACK:
-        raise ConfigError(
-            f"http.bind {config.http.bind} is not loopback and authentication is off",
-            remedy="leave out --insecure-no-auth, or bind to 127.0.0.1",
-        )
-    own = from_this_machine(_joined(host, port))
-    app = _api(config, node, auth_enabled=config.auth.enabled, more_hosts=(own,))
-    node.metrics.registry.register(RefusalMetrics())
-    runner, actual = await _bind(app, host, port, "--http")
-    bound = node.addresses["http"] = _joined(host, actual)
-    return runner, bound
-
-
-async def _serve_remote_clients(
-    config: Config,
-    node: Node,
-    directory: NodeDirectory,
-    runners: list[Any],
-    port_80: socket.socket | None,
-) -> None:
-    """Add the public, local and Kafka listeners to the runners, and ask for a certificate."""
-    public: tuple[str, ...] = ()
-    others: tuple[str, ...] = ()
-    if config.http.public:
-        current = node.tls.contexts.current
-        if config.http.tls.acme:
-            from jobd.node.serving.acme_port import AcmePort
-
-            order = config.http.acme_order(config.cluster.advertise)
-            acme = AcmePort(directory.path, order, node.conditions)
-            await acme.open(port_80)
-            runners.append(acme)
-            current = node.tls.contexts.preferring(acme.files, acme.valid_names)
-        runner, public = await _serve_public(config, node, current)
-        runners.append(runner)
-    if config.http.local:
-        local = LocalPort(node, directory.path)
-        app = _api(config, node, auth_enabled=True, more_hosts=(FIXED_NAME,))
-        await local.open(app, *_address("http.local", "http.local:", config.http.local))
-        runners.append(local)
-    if config.streams.kafka.bind:
-        from jobd.node.serving.kafka_port import open_kafka_port
-
-        context = node.tls.contexts.current if config.streams.kafka.needs_tls else None
-        port = await open_kafka_port(
-            config, node.gateway, node.host.clock.now_ms, directory.cluster_id, context
-        )
-        runners.append(port.listener)
-        node.addresses["kafka"] = port.bound
-        others = (port.advertised,) if context else ()
-    if node.tls.serves_tls:
-        await node.tls.ask_for_certificate(public, others)
-
-
-async def _serve_public(
-    config: Config, node: Node, context: Callable[[], ssl.SSLContext | None]
-) -> tuple[Any, tuple[str, ...]]:
-    """Serve the API with TLS, always with tokens. Return the runner and where clients reach it."""
-    http = config.http
-    host, port = _address("http.public", "http.public:", http.public)
-    unbound = http.advertised(http.public, config.cluster.advertise)
-    app = _api(config, node, auth_enabled=True, more_hosts=(FIXED_NAME, *unbound))
-    try:
-        runner, actual = await serve_tls(app, host, port, context)
-    except (ConfigError, Unavailable) as error:
-        error.remedy = "choose another address for http.public"
-        raise
-    bound = node.addresses["public"] = f"{http.public.rpartition(':')[0]}:{actual}"
-    advertised = http.advertised(bound, config.cluster.advertise)
-    _log.info("serving TLS on %s, for %s", bound, ", ".join(advertised) or "no advertised address")
-    return runner, advertised
-
-
-def _api(config: Config, node: Node, *, auth_enabled: bool, more_hosts: Sequence[str] = ()) -> Any:
-    return build_app(
-        node.gateway,
-        clock=node.host.clock.now_ms,
-        auth_enabled=auth_enabled,
-        allowed_hosts=(*config.http.allowed_hosts, *more_hosts),
-        trusted_proxies=parse_networks(config.http.trusted_proxies),
-        record=node.spans.recorder,
-    )
-
-
-async def _serve_metrics(config: Config, node: Node) -> tuple[Any, str]:
-    host, port = _address("telemetry.metrics", "--metrics", config.telemetry.metrics)
-    own = from_this_machine(_joined(host, port))
-    app = build_metrics_app(node.metrics.registry, allowed_hosts=(*config.http.allowed_hosts, own))
-    runner, actual = await _bind(app, host, port, "--metrics")
-    bound = node.addresses["metrics"] = _joined(host, actual)
-    return runner, bound
-
-
-async def _bind(app: Any, host: str, port: int, flag: str) -> tuple[Any, int]:
-    try:
-        return await serve(app, host, port)
-    except (ConfigError, Unavailable) as error:
-        raise with_remedy(error, flag) from None
-
-
-def _address(key: str, flag: str, text: str) -> tuple[str, int]:
-    host, _, port = text.rpartition(":")
-    if not host or not port.isdigit() or int(port) > 65_535:
-        raise ConfigError(
-            f"{key} {text!r} is not HOST:PORT", remedy=f"for example {flag} 127.0.0.1:8080"
-        )
-    return host.strip("[]"), int(port)
-
-
-def _joined(host: str, port: int) -> str:
-    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 async def _announce(
@@ -560,47 +403,3 @@ def _point_to(data: Path) -> None:
             runtime,
             error,
         )
-
-
-async def _wind_down(node: Node, machine: LocalMachine, options: Options) -> None:
-    """Finish deliveries and jobs side by side, because systemd leaves time for only one wait."""
-    jobs = () if machine.is_restarting else (_part_with_jobs(node, cancels=options.stop_jobs),)
-    await asyncio.gather(node.finish_deliveries(), *jobs)
-
-
-async def _part_with_jobs(node: Node, *, cancels: bool) -> None:
-    await stop_jobs_at_shutdown(node)
-    if cancels:
-        await _stop_jobs(node)
-
-
-async def _stop_jobs(node: Node) -> None:
-    """Cancel the running jobs, and wait up to _STOP_JOBS_S for them. Waiting jobs are kept."""
-    node.claim_no_more()
-    try:
-        async with asyncio.timeout(_STOP_JOBS_S):
-            while running := _running(node):
-                await asyncio.gather(*(_stop_job(node, job_id) for job_id in running))
-    except TimeoutError:
-        _log.warning(
-            "%d jobs are still running after the grace period of %g s", len(running), _STOP_JOBS_S
-        )
-
-
-def _running(node: Node) -> set[str]:
-    """Return the jobs that have an attempt here, unless another node will adopt the attempt."""
-    view, here = node.state, node.peers.node
-    return {
-        attempt_parts(key)[0]
-        for key, entry in view.scan(keys.ATTEMPTS)
-        if node_of(view, entry.record) == here
-        and not (entry.record.pool and heir(view, entry.record.pool))
-    }
-
-
-async def _stop_job(node: Node, job_id: str) -> None:
-    try:
-        await node.gateway.jobs.cancel(job_id, "the node was stopped with --stop-jobs", None)
-    except JobdError as error:
-        _log.warning("job %s was not cancelled: %s", job_id, error)
-    await node.gateway.wait_job(job_id, "terminal", _STOP_JOBS_S)
