@@ -6,7 +6,6 @@ import hashlib
 import io
 import json
 import re
-import zipfile
 from pathlib import Path
 from typing import Any
 
@@ -26,14 +25,13 @@ from actors.model.session import Session
 from jobd.api.base.message import ApiReply
 from jobd.cli.cluster import node_changes
 from jobd.release.installed import Release
-from jobd.release.installer.manifest import MANIFEST, Manifest
 from jobd.upgrade.overlay import REMOTE_KEYS
 from tests.docs.pages import table
 from tests.integration.node_process import until
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
-from tests.unit.http.members import populate
-from tests.unit.memory.machine import MemoryMachine
+from tests.unit.http.members import heartbeat, populate
+from tests.unit.memory.machine import MemoryMachine, release
 
 
 @pytest.fixture
@@ -44,12 +42,6 @@ def machine(served: Facade, monkeypatch: pytest.MonkeyPatch) -> MemoryMachine:
     served.do(node.commit, describe(node.state, "n1", NodeRecord("n1", level=SCHEMA), now_ms=1))
     served.do(node.commit, Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
     return node.machine
-
-
-def release(folder: Path) -> Path:
-    with zipfile.ZipFile(folder / "jobd-9.zip", "w") as archive:
-        archive.writestr(MANIFEST, Manifest("9", SCHEMA, ("s3",)).encode())
-    return folder / "jobd-9.zip"
 
 
 def ended(served: Facade) -> list[dict[str, str]]:
@@ -113,6 +105,21 @@ def test_only_a_named_file_downgrades_a_node(
         assert "To downgrade it, name an archive" in jobctl("node", "upgrade", "n2").err
         named = {"release": {"set": "a" * 64, "digest": "b" * 64}}
         assert served.api("POST", "/nodes/n2/upgrade", named).status == 200
+
+
+def test_an_upgrade_waits_for_a_node_that_lags(
+    served: Facade, jobctl: InProcess, machine: MemoryMachine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def catch_up(self: object, step: str) -> None:
+        steps.append(step)
+        served.do(served.node.peers.hear, heartbeat("n2", 97), served.node.clock.monotonic_ms)
+
+    steps: list[str] = []
+    served.do(populate, served.node)
+    served.do(served.node.peers.hear, heartbeat("n2", 80), served.node.clock.monotonic_ms)
+    monkeypatch.setattr(node_changes._Node, "_say", catch_up)
+    jobctl("node", "upgrade", "n2")
+    assert steps == ["waiting for the node to catch up"]
 
 
 @pytest.mark.limits(RELEASE_BYTES=10)

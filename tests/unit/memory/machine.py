@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import zipfile
 from pathlib import Path
 
 from msgspec.structs import replace
 
 from actors.errors import JobdError
+from actors.model.codec import SCHEMA
+from jobd.release.installer.manifest import MANIFEST, Manifest
 from jobd.upgrade.changes import Change, Fetch, MachineStatus, Progress
 
 
@@ -40,3 +43,10 @@ class MemoryMachine:
 
     def end(self, state: str, reason: str = "") -> None:
         self.now = replace(self.now, last=replace(self.now.last, state=state, reason=reason))
+
+
+def release(folder: Path) -> Path:
+    """Write the archive of a release with this version's schema."""
+    with zipfile.ZipFile(folder / "jobd-9.zip", "w") as archive:
+        archive.writestr(MANIFEST, Manifest("9", SCHEMA, ("s3",)).encode())
+    return folder / "jobd-9.zip"

@@ -234,6 +234,7 @@ class MemoryNode:
         self._data = Path(tempfile.mkdtemp(prefix="jobd-memory-node-"))
         weakref.finalize(self, shutil.rmtree, self._data, ignore_errors=True)
         self.files = NodeFiles(self.host, self.state, self.peers, DiskChunks(self._data / "files"))
+        self.version = "0"
         self.machine = MemoryMachine(self._data / "release.zip")
         self._start()
         self.gateway = self._make_gateway()
@@ -345,7 +346,7 @@ class MemoryNode:
         return NodeStatus(
             node=self.name,
             name=self.name,
-            version="0",
+            version=self.version,
             uptime_s=1.5,
             revision=self.state.revision,
             slots_total=2,

@@ -19,7 +19,7 @@ from types import SimpleNamespace
 import pytest
 import uvloop
 
-from actors.errors import Conflict, DataDirectory, Forbidden
+from actors.errors import Conflict, Forbidden
 from actors.model.codec import SCHEMA
 from jobd import config as configuration
 from jobd.node.wiring.upgrades import check_next_start
@@ -29,7 +29,6 @@ from jobd.upgrade.launch import Launch
 from jobd.upgrade.machine import LocalMachine
 from jobd.upgrade.state import Installation, Setup, State, before_start, begun, on_trial
 from jobd.upgrade.state_file import read_state, releases_folder, write_state
-from jobd.upgrade.takeover import check_formats
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.slow
@@ -213,9 +212,3 @@ async def test_changes_need_the_permission_the_launcher_and_an_ordinary_user(pc,
     with pytest.raises(Forbidden, match="root never runs"):
         pc.upgrade()
     assert not pc.folder.exists()
-
-
-def test_a_release_with_another_file_format_gets_no_trial():
-    check_formats({"the log": 1}, {"the log": 1, "something new": 1})
-    with pytest.raises(DataDirectory, match="the history in format 4 instead of 3"):
-        check_formats({"the history": 3}, {"the history": 4})

@@ -11,7 +11,7 @@ from actors.core.store.level import raise_level
 from actors.core.store.state import State as Store
 from actors.core.upgrade import gate
 from actors.core.upgrade.skipping import PREVIOUS, is_before_previous, refusal
-from actors.errors import Conflict
+from actors.errors import Conflict, DataDirectory
 from actors.model.codec import SCHEMA
 from actors.model.level import FLOOR
 from jobd.api.base.exchange import CLIENT_VERSION, VERSION_HEADER, ApiReply
@@ -19,7 +19,7 @@ from jobd.client.endpoints import Ops
 from jobd.client.old_node import OldNodes
 from jobd.client.troubles import Troubles
 from jobd.upgrade.state import Setup, State, begun, confirmed, on_trial
-from jobd.upgrade.takeover import check_previous
+from jobd.upgrade.takeover import check_formats, check_previous
 from tests.docs.pages import ROOT
 from tests.environments.upgrade.releases import COMMITS
 from tests.unit.cluster.joining import NOW, come, commit
@@ -84,6 +84,20 @@ def test_a_client_asks_once_and_only_a_node_that_states_no_version():
     old = OldNodes(Troubles())
     assert not must_ask("a:1", OF_A_NODE | {VERSION_HEADER: CLIENT_VERSION})
     assert [must_ask("b:1", headers) for headers in ({}, OF_A_NODE, OF_A_NODE)] == [0, 1, 0]
+
+
+def test_a_client_neither_asks_nor_warns_after_an_actors_message_or_an_excuse(caplog):
+    old = OldNodes(Troubles())
+    assert not old.must_ask("a message", "its answer", "a:1")
+    old.excuse("b:1")
+    assert not old.must_ask(Ops.list_nodes().request, listing("0.8.0"), "b:1")
+    assert caplog.records == []
+
+
+def test_a_trial_needs_the_same_formats_of_the_files_that_both_releases_have():
+    check_formats({"the log": 1}, {"the log": 1, "something new": 1})
+    with pytest.raises(DataDirectory, match="the history in format 4 instead of 3"):
+        check_formats({"the history": 3}, {"the history": 4})
 
 
 def test_the_steps_and_the_manual_name_the_commit_of_the_previous_release():
