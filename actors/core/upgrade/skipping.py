@@ -29,8 +29,9 @@ def steps(names: Sequence[str] = ()) -> str:
     name = names[0] if len(names) == 1 else "NODE"
     return (
         f"upgrade each older node to {PREVIOUS} with `jobctl node upgrade {name} "
-        f"jobd-{PREVIOUS}.zip` (`scripts/release` builds it after `git checkout {PREVIOUS_COMMIT}`), "
-        "and then to the new release; or stop all nodes, and upgrade each one on its machine"
+        f"jobd-{PREVIOUS}.zip` (`scripts/release` builds it after "
+        f"`git checkout {PREVIOUS_COMMIT}`), and then to the new release; or stop all nodes, and "
+        "upgrade each one on its machine"
     )
 
 
