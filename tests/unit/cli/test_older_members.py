@@ -13,6 +13,7 @@ from actors.model.codec import SCHEMA, encode
 from actors.model.level import FLOOR
 from actors.model.node import NodeRecord
 from actors.runtime.hosts.sim_host import SimHost
+from jobd.api.cluster.health import HEALTH_ROUTES
 from jobd.api.routing.before_gate import BEFORE_GATE
 from jobd.api.table import ROUTES
 from jobd.cli.base.client import Client
@@ -41,7 +42,7 @@ def test_a_closed_gate_shows_the_nodes_and_takes_no_work(served):
     assert refused.status == 503 and STEP in refused.json["remedy"]
     (condition,) = served.api("GET", "/nodes/pc").json["conditions"]
     assert STEP in condition["message"]
-    assert BEFORE_GATE.issubset(route.operation for route in ROUTES)
+    assert BEFORE_GATE.issubset(route.operation for route in (*ROUTES, *HEALTH_ROUTES))
 
 
 def test_an_upgrade_that_skips_a_release_is_refused_before_the_upload(served, jobctl, tmp_path):
