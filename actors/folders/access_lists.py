@@ -60,11 +60,13 @@ def with_user(entries: AccessList, uid: int, bits: int) -> AccessList:
     return kept | {(_USER, uid): bits, _MASK: mask | bits}
 
 
-def keep_deletable(path: str) -> None:
+def keep_deletable(path: str, *, is_shared: bool = False) -> None:
     """Let this user delete what others create below a directory, such as root in a container.
 
     It is `setfacl --default --modify user:UID:rwx`. A directory that its creator restricts by an
-    explicit mode stays restricted. The group gets all rights, because `chmod` can't add them later.
+    explicit mode stays restricted. If the directory `is_shared` by several users, the group may
+    write too, because no `chmod` could allow that later.
     """
     with suppress(OSError):  # a file system without ACLs: the node logs what it can't delete
-        write_list(path, with_user(of_mode(0o775), os.geteuid(), 0o7), is_default=True)
+        entries = with_user(of_mode(0o775 if is_shared else 0o755), os.geteuid(), 0o7)
+        write_list(path, entries, is_default=True)

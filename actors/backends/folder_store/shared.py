@@ -128,7 +128,8 @@ class JobDirectories:
             write_secret_files(directory, secrets)
         if user is not None:
             directory.chmod(PASSABLE)
-            hand_over(directory / FILES, user, check)
+            for part in filter(Path.is_dir, (directory / FILES, self.checkpoint(folder))):
+                hand_over(part, user, check)
 
     @refusing(_WHAT)
     def carry(self, folder: str, write: Callable[[Path], None], check: Check) -> None:
@@ -195,7 +196,7 @@ def _share(directory: Path, arriving: Path) -> None:
     directory.chmod(0o700)
     if (top := directory / FILES).stat().st_uid == os.geteuid():  # else a container has taken it
         top.chmod(0o777)
-        keep_deletable(str(top))
+        keep_deletable(str(top), is_shared=True)
     for found in walk(arriving):
         if not stat.S_ISLNK(found.stat.st_mode):
             Path(found.source).chmod(0o777 if found.stat.st_mode & stat.S_IXUSR else 0o666)

@@ -96,7 +96,7 @@ class ArrivingFolder:
         if stat.S_ISDIR(row.mode):
             path.mkdir(0o700)
             if self._recipient.is_container and path.parent == self._top:
-                keep_deletable(str(path))
+                keep_deletable(str(path), is_shared=True)
         elif stat.S_ISLNK(row.mode):
             base = bytes(self._work.running_path(self._folder).absolute()) + b"/"
             path.symlink_to(base + row.target if row.is_rebased else row.target)

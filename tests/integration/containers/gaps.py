@@ -33,6 +33,7 @@ GAPS = {
         "test_like_docker.py": "can neither build nor read an image",
         "test_shells.py": "has no shells",
         "test_private_files_are_downloaded_and_resumed": "can't read files for the node",
+        "test_the_files_of_another_user_move_and_stay_writable[False]": "can't read for the node",
         "test_private_files_move_and_stay_writable": "can't copy a directory of the image",
         "test_disk_contents.py": "has no build cache, and its containers aren't measured",
         "test_an_output_that_is_not_a_file_fails_the_job[loop]": "mounts /jobd, which so stays",

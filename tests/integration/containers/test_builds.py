@@ -369,7 +369,8 @@ def test_an_artifact_that_is_only_the_link_to_the_directory_gets_a_warning(node,
 
 def test_a_resume_as_another_user_gets_a_warning_whose_remedy_works(node, tmp_path) -> None:
     jobctl, dockerfile = Laptop(node, tmp_path), tmp_path / "Dockerfile"
-    dockerfile.write_text(f"FROM {IMAGE}\nWORKDIR /app\nCMD echo 1 >>saved && exit 3\n")
+    line = "echo 1 >>saved && chmod 644 saved && exit 3"
+    dockerfile.write_text(f"FROM {IMAGE}\nWORKDIR /app\nCMD {line}\n")
     jobctl("run", "--name", "users", "--resumable", "--build", ".", code=3)
 
     dockerfile.write_text(dockerfile.read_text() + "USER 1234")

@@ -100,6 +100,11 @@ def test_a_directory_that_cannot_be_the_workspace_is_refused(project, flags):
     assert "leave out cwd" in refused.err.lower()
 
 
+@pytest.mark.skipif(ENGINE != "containerd", reason="other engines can read an image")
+def test_containerd_refuses_a_directory_that_it_cannot_fill(project):
+    assert "`cwd: /jobd/work`" in project.start(*PLAIN, "-w", "/app", "true", code=1).err
+
+
 @builds
 def test_a_build_of_the_same_folder_brings_back_no_stale_file(project):
     generate = "RUN cat code >made; echo start >state"
@@ -147,6 +152,25 @@ def test_a_download_causes_no_build(project):
     project.write({"Dockerfile": COPY, "inbox": "a\n"})
     assert "building" in project.start(*BUILD, "--get", "index/", EMBED).err
     assert "building" not in project.start(*BUILD, "--get", "index/", EMBED).err
+
+
+@builds
+def test_a_build_may_have_a_folder_of_its_own(project):
+    project.write({"image/Dockerfile": f"{COPY}USER 1234", "image/tool": "1\n", "code": "a\n"})
+    line = "cat tool code >>log; cat log"
+    assert project.run("--build", "image", line) == ["1", "a"]
+    project.write({"image/tool": "2\n", "code": "b\n"})
+    assert project.run("--build", "image", line) == ["1", "a", "2", "b"]
+
+
+def test_an_interrupted_container_continues_among_its_files(project):
+    project.start("-d", *PLAIN, "echo $JOBD_ATTEMPT >>log; test $JOBD_ATTEMPT = 2 || sleep 600")
+    until(lambda: (project.on_node / "files/log").exists())
+    job_id = project.job["id"]
+    project.jobctl("job", "hold", job_id, code=0)
+    until(lambda: project.node.job(job_id)["state"] != "running")
+    project.jobctl("job", "release", job_id, code=0)
+    assert project.run("cat log") == ["1", "2"]
 
 
 @builds
@@ -262,7 +286,7 @@ def test_datasets_secrets_volumes_and_artifacts_come_and_go(project, app_image, 
 @builds
 def test_a_resume_gets_your_edits_and_a_retry_its_own_files(project):
     project.write({"Dockerfile": COPY, "code": "1\n"})
-    project.run(*BUILD, "cat code >>log; cat log")
+    project.run(*BUILD, "-e", "A=1", "cat code >>log; cat log")
     first = project.job["id"]
     ways = [BUILD, (*BUILD, "--workspace", "."), ("--workspace", "."), ("--send", ".")]
     for n, flags in enumerate(ways, 2):

@@ -92,4 +92,4 @@ def _provide_checkpoint(path: str) -> None:
         raise CannotStartError(
             f"the checkpoint directory can't be created: {error.strerror}"
         ) from None
-    keep_deletable(path)
+    keep_deletable(path, is_shared=True)

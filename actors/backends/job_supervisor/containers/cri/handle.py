@@ -91,8 +91,9 @@ class CriHandle:
     def image_folder(self, image: Image, source: str, directory: Path) -> NoReturn:
         """Refuse, because CRI can't read an image."""
         raise CannotStartError(
-            f"this node's containerd can't keep the image's directory {source} for a resumable "
-            "job; set `cwd: /jobd/work`, or run the job on a node with Docker or Podman"
+            f"this node's containerd can't keep the image's directory {source} for a workspace "
+            "or a resumable job; set `cwd: /jobd/work`, or run the job on a node with Docker or "
+            "Podman"
         )
 
     def create(
