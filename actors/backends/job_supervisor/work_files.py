@@ -13,6 +13,8 @@ import msgspec
 from actors import limits
 from actors.backends.chunk_store import ChunkReader
 from actors.backends.disks.disk import check_room
+from actors.backends.job_files.sent_files import read_sent
+from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.work_port import ENTRIES, Check
 from actors.core.supervisor.launch import Work
@@ -26,6 +28,22 @@ _TICK_NS: Final = 10_000_000  # the clock for the times of files lags by up to t
 def entries_of(work: Work) -> list[FileEntry]:
     """Return the files that an attempt starts with. Raises OSError."""
     return msgspec.msgpack.decode(Path(work.directory, ENTRIES).read_bytes(), type=list[FileEntry])
+
+
+def listed_in(file: Path) -> list[FileEntry]:
+    """Return the entries in a list of the node. Without that list, all files count as written."""
+    try:
+        return msgspec.msgpack.decode(file.read_bytes(), type=list[FileEntry])
+    except (OSError, msgspec.DecodeError):
+        return []
+
+
+def folder_stamps(job_folder: str) -> dict[str, tuple[int, int]]:
+    """Return the sizes and times of a resumable job's sent files, by their paths in a container."""
+    return {
+        f"/{CONTAINER_WORK}/{path}": (stamp.size_bytes, stamp.modified_ns // 10**9)
+        for path, stamp in read_sent(Path(job_folder).parent).files.items()
+    }
 
 
 def write_files(

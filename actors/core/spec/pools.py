@@ -17,6 +17,7 @@ from actors.core.spec.problems import Path, Problems
 from actors.core.supervisor.container_rules import PUSH_INSTEAD
 from actors.core.supervisor.pools.kubernetes import uncollected_start, unkept_start
 from actors.core.supervisor.pools.settings import KINDS
+from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.model.notice import Notice
 
 _CHOOSES_GPUS: Final = "the pool chooses whole GPUs, so give only their number"
@@ -61,7 +62,6 @@ _REFUSED: Final = {
         "network": "a Pod uses the network of its cluster",
         "ports": "a Pod publishes no ports on the node",
         "ulimits": "a Pod can't set them",
-        "volumes": "use files, or add the volume to the pool's pod_template",
     },
 }
 
@@ -83,9 +83,23 @@ def pool_warnings(written: Values) -> Iterator[tuple[Path, Notice]]:
         has_work = is_sent or bool(written.get("artifacts"))
         if warning := unkept_start(written.get("cwd"), has_work=has_work):
             yield ("checkpoint", "folder"), warning
-    has_pod_artifacts = all(_at(written, key) for key in ("placement.pool", "image", "artifacts"))
-    if has_pod_artifacts and (warning := uncollected_start(written.get("cwd"))):
+    is_pod = all(_at(written, key) for key in ("placement.pool", "image"))
+    if (
+        is_pod
+        and _needs_work_folder(written)
+        and (warning := uncollected_start(written.get("cwd")))
+    ):
         yield ("artifacts",), warning
+
+
+def _needs_work_folder(written: Values) -> bool:
+    """Return whether a job names artifacts that don't come home with the changes to its `cwd`."""
+    artifacts = written.get("artifacts")
+    if type(artifacts) is not dict:
+        return bool(artifacts)
+    changes = artifacts["changes"] if type(artifacts.get("changes")) is list else ()
+    start = {"path": str(written.get("cwd")).rstrip("/"), "to": "."}
+    return bool(artifacts.get("paths")) and start not in changes
 
 
 def take_pool(written: Values, values: Values, type_: str, problems: Problems) -> None:
@@ -127,6 +141,9 @@ def _refused_in_pods(written: Values) -> Iterator[tuple[str, str]]:
         yield "init", "`init: false`: the Pod's own init process is always process 1"
     if not re.fullmatch(r"[0-9]+(:[0-9]+)?", str(written.get("user") or 0)):
         yield "user", 'a user or group by name: give their numbers, such as "1000:1000"'
+    if not all(is_relative(str(each.get("source"))) for each in volumes_of(written)):
+        remedy = "use a relative path for a copy, or add the volume to the pool's pod_template"
+        yield "volumes", f"volumes of a node: {remedy}"
     files = written.get("files")
     if type(files) is list and any(_at(each, "dataset") for each in files):
         yield "files", "datasets: add a volume with the data to the pool's pod_template"

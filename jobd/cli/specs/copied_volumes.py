@@ -42,20 +42,17 @@ def with_volumes_as_files(
     writable = [each for each in copied if not each.get("read_only") and each.get("target")]
     if not writable:
         return spec
-    if obstacle := _obstacle(spec, level):
+    if level and level < CHANGES_SCHEMA:
         sources = ", ".join(each["source"] for each in writable)
-        note(f"jobctl: changes to {sources} won't come back {obstacle}; name results with --get")
+        note(
+            f"jobctl: changes to {sources} won't come back until all nodes are upgraded; "
+            "name results with --get"
+        )
         return spec
     homes: dict[str, str] = {}
     for volume in writable:
         homes |= homes_of(start / volume["source"], _WORK / _target(volume), Path.cwd())
     return spec | {"artifacts": _with_changes(spec.get("artifacts"), homes)}
-
-
-def _obstacle(spec: dict[str, Any], level: int | None) -> str:
-    if (spec.get("placement") or {}).get("pool"):
-        return "from a pool"
-    return "until all nodes are upgraded" if level and level < CHANGES_SCHEMA else ""
 
 
 def homes_of(source: Path, target: PurePosixPath, here: Path) -> dict[str, str]:

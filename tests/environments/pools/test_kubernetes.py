@@ -5,7 +5,8 @@ import pytest
 from tests.environments.pools import scenarios
 from tests.environments.pools.engine import started
 from tests.environments.pools.kubernetes_engine import Kubernetes
-from tests.environments.pools.pool_node import pool_node
+from tests.environments.pools.pool_node import POOL, pool_node
+from tests.integration.containers.volume_scenarios import VolumeScenarios
 from tests.integration.node_process import until
 
 pytestmark = pytest.mark.timeout(600)
@@ -20,6 +21,10 @@ def node(tmp_path_factory):
 
 class TestJobs(scenarios.Jobs):
     pass
+
+
+class TestRelativeVolumes(VolumeScenarios):
+    placement = "--pool", POOL
 
 
 class TestFaults(scenarios.Faults):

@@ -13,11 +13,12 @@ from jobd.cli.base.failure import INVALID_SPEC
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE
 from tests.integration.containers.variants import variant
+from tests.integration.containers.volume_scenarios import VolumeScenarios, contents_of, files_in
 from tests.integration.job_files.conftest import work_directories
 from tests.integration.node_process import until
 from tests.support.jobctl import Laptop
 
-pytestmark = pytest.mark.skipif(ENGINE == "containerd", reason="CRI can't read a container")
+needs_docker = pytest.mark.skipif(ENGINE == "containerd", reason="CRI can't read an image")
 TRAIN = "mkdir -p model; echo step >> model/w"
 
 
@@ -35,19 +36,15 @@ def advised(ran):
     return shlex.split(re.findall(r"`(-[^`]+)`", ran.err)[0])
 
 
-def files_in(folder):
-    paths = (path.relative_to(folder).as_posix() for path in folder.rglob("*") if path.is_file())
-    return sorted(path for path in paths if not path.startswith(".jobd-replaced/"))
-
-
-def contents_of(folder):
-    return {path: (folder / path).read_text() for path in files_in(folder)}
+class TestAnyEngine(VolumeScenarios):
+    pass
 
 
 WRITES = f"""set -e; {TRAIN}; echo 1 >>/out/log; echo new >/out/$(wc -l </out/log); echo 1 >>/db
 echo 1 >/app/inner/deep; echo old >old; touch -t 202001010000 old; echo 1 >named/a; cat /data/a"""
 
 
+@needs_docker
 @pytest.mark.parametrize("app", ["/app", variant("/jobd/work")])
 def test_your_folder_ends_as_under_docker(node, engine, tmp_path, app):
     folders = tmp_path / "docker", tmp_path / "laptop"
@@ -128,13 +125,7 @@ def test_an_edit_that_you_made_meanwhile_stays(node, run, tmp_path, shared):
     assert contents_of(tmp_path) == expected
 
 
-def test_a_resumable_job_brings_the_changes_of_all_its_attempts(run, tmp_path):
-    script = "test -e first && touch second && exit; touch first; sleep 1; false"
-    flags = "--resumable", "--retries", "1"
-    run(*flags, "-v", ".:/jobd/work", "-w", "/jobd/work", script=script)
-    assert files_in(tmp_path) == ["first", "second", "train.sh"]
-
-
+@needs_docker
 @pytest.mark.parametrize("refuser", ["jobctl", "the node"])
 def test_a_resumable_job_continues_where_its_refusal_sends_it(run, tmp_path, refuser):
     (tmp_path / "model").mkdir()

@@ -1,10 +1,16 @@
 """Where the changes to the copies of relative volumes arrive, and which copies are refused."""
 
+import json
 from pathlib import Path
 
 import pytest
 
 from actors.core.files.listing import FileEntry
+from actors.core.job.files.file_sets import keep_files
+from actors.core.spec import job_from_mapping
+from actors.core.store.state import State
+from actors.errors import InvalidSpec
+from actors.model import keys
 from actors.model.codec import SCHEMA
 from jobd.cli.base.failure import Failure
 from jobd.cli.jobs.fetching import get_artifacts, with_volumes
@@ -63,7 +69,6 @@ def test_the_changes_join_other_artifacts(given, joined):
 @cases(
     {
         "a read-only volume": ({"volumes": ["./a:/a:ro"], "placement": {"pool": "p"}}, ""),
-        "a pool": ({"volumes": ["./a:/a"], "placement": {"pool": "p"}}, "from a pool"),
         "an upgrade": ({"volumes": ["./a:/a"], "level": 12}, "until all nodes are upgraded"),
     }
 )
@@ -136,3 +141,17 @@ def test_a_run_names_the_volumes_whose_changes_have_arrived(home, words, tmp_pat
     job = {"id": "a", "state": "succeeded", "started_at": "now"}
     arrival = get_artifacts(None, job, before)
     assert (arrival.fact, arrival.unmatched) == (f"Downloaded the changes to {words} (2 B).", [])
+
+
+def test_a_pod_gets_a_relative_volume_only_as_a_copy(served, jobctl, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("out").mkdir()
+    spec = {"name": "a", "type": "container", "image": "a", "placement": {"pool": "k8s"}}
+    Path("a.yaml").write_text(json.dumps(spec | {"volumes": ["./out:/app"], "cwd": "/app"}))
+    assert "uncollected_artifacts" not in jobctl("run", "-d", "-f", "a.yaml", code=0).err
+    assert changes_of(spec_of(served, newest(served))) == {"/app": "out"}
+    with pytest.raises(InvalidSpec, match="volumes of a node"):
+        job_from_mapping(spec | {"volumes": ["./out:/out", "cache:/cache"]}, now_ms=0)
+    unsent = job_from_mapping(spec | {"volumes": ["./out:/out"]}, now_ms=0)
+    with pytest.raises(InvalidSpec, match="submit the spec with jobctl"):
+        keep_files(State(), keys.spec("a"), unsent)

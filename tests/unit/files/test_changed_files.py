@@ -7,17 +7,19 @@ import posixpath
 import tarfile
 from types import SimpleNamespace
 
+import msgspec
 import pytest
 from msgspec.structs import replace
 
 from actors.backends.job_files.sent_files import Stamp
 from actors.backends.job_supervisor.containers.artifacts import ContainerFiles
-from actors.backends.job_supervisor.containers.changed_files import append_changes
 from actors.backends.job_supervisor.containers.docker.search import Matches
 from actors.backends.job_supervisor.containers.engine import Search, Written
 from actors.backends.job_supervisor.containers.places import Places, artifact_notices, save_places
+from actors.backends.job_supervisor.volume_copies import VolumeCopies
+from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import ARCHIVE
+from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.job.finish import Ending
 from actors.core.job.kept_files.artifacts import own_files
 from actors.core.job.kept_files.folder_fate import folder_fate
@@ -48,30 +50,46 @@ def tar_of(*paths, link=()):
     return io.BytesIO(file.getvalue())
 
 
-def appended(found, base, changes, sent):
-    paths = append_changes(found, base, changes, sent, archive := io.BytesIO())
-    with tarfile.open(fileobj=io.BytesIO(archive.getvalue() + TAR_END)) as tar:
-        return paths, {each.name: tar.extractfile(each).read() for each in tar}
+@pytest.fixture
+def appended(tmp_path):
+    def appended(found, base, changes, sent, mounts=()):
+        (tmp_path / ENTRIES).write_bytes(msgspec.msgpack.encode(sent))
+        work = Work(directory=str(tmp_path), chunks="", has_volume=True, first_folder="")
+        volumes = VolumeCopies(replace(work, changes=((changes.path, changes.to),)), "", mounts)
+        paths = volumes.append(changes, found, base, archive := io.BytesIO())
+        with tarfile.open(fileobj=io.BytesIO(archive.getvalue() + TAR_END)) as tar:
+            return paths, {each.name: tar.extractfile(each).read() for each in tar}
+
+    return appended
 
 
-def test_only_results_arrive_and_they_have_their_names_at_home():
+def sent_file(path, modified_s=7):
+    return FileEntry(path, "file", 2, modified_ns=modified_s * 10**9)
+
+
+def test_only_results_arrive_and_they_have_their_names_at_home(appended):
     results = ["new", "edited", LONG, "models/tuned"]
     others = ["sent", "empty/", ".venv/a", "a.pyc", "jobd-container/a", ".uv/CACHEDIR.TAG", ".uv/a"]
     others += ["models/CACHEDIR.TAG", "models/models--a/refs/main"]
-    sent = {"/jobd/work/sent": (2, 7), "/jobd/work/edited": (2, 6)}
+    sent = [sent_file("jobd/work/sent"), sent_file("jobd/work/edited", modified_s=6)]
     found = tar_of(*results, *others, link=("best", ".venv/a"))
     paths, files = appended(found, "/jobd/work", Changes("/jobd/work", "out"), sent)
     assert files == {f"out/{path}": b"42" for path in (*results, "best")}
     assert paths == {f"/jobd/work/{path}" for path in (*results, "best")}
 
 
-def test_a_volume_may_be_one_file():
-    assert appended(tar_of("db"), "/", Changes("/db", "a.db"), {}) == ({"/db"}, {"a.db": b"42"})
+def test_the_mounts_in_a_volume_do_not_come_home(appended):
+    found, mounts = tar_of("o/key", "o/keys", "o/data/a"), ("/o/key", "/o/data")
+    assert appended(found, "/", Changes("/o", "."), [], mounts)[0] == {"/o/keys"}
 
 
-def test_a_hidden_target_makes_no_cache_of_its_folders():
+def test_a_volume_may_be_one_file(appended):
+    assert appended(tar_of("db"), "/", Changes("/db", "a.db"), []) == ({"/db"}, {"a.db": b"42"})
+
+
+def test_a_hidden_target_makes_no_cache_of_its_folders(appended):
     found = tar_of(".out/m/CACHEDIR.TAG", ".out/m/tuned")
-    assert appended(found, "/", Changes("/.out", "."), {})[1] == {"m/tuned": b"42"}
+    assert appended(found, "/", Changes("/.out", "."), [])[1] == {"m/tuned": b"42"}
 
 
 @pytest.mark.parametrize(
@@ -84,18 +102,15 @@ def test_a_job_keeps_no_folder_for_changes_that_have_been_saved(path, is_saved, 
     assert own_files(spec, is_saved=is_saved)(path) is is_own
 
 
-def test_changes_need_a_container_on_a_node():
+def test_changes_need_no_other_artifacts_even_in_a_pool():
     changes = {"paths": [], "changes": [{"path": "/out", "to": "out"}]}
     spec = {"name": "a", "type": "container", "image": "a", "artifacts": changes}
     artifacts = job_from_mapping(spec, now_ms=0).artifacts
     assert artifacts == Artifacts((), changes=(Changes("/out", "out"),))
     assert artifacts.cache_part() != Artifacts(()).cache_part() == ((), ())
-    for keys, words in (
-        ({"placement": {"pool": "k8s"}}, "a pool can collect only"),
-        ({"artifacts": {"paths": []}}, "expected 1 to"),
-    ):
-        with pytest.raises(InvalidSpec, match=words):
-            job_from_mapping(spec | keys, now_ms=0)
+    assert job_from_mapping(spec | {"placement": {"pool": "k8s"}}, now_ms=0).artifacts == artifacts
+    with pytest.raises(InvalidSpec, match="expected 1 to"):
+        job_from_mapping(spec | {"artifacts": {"paths": []}}, now_ms=0)
 
 
 @pytest.mark.parametrize(("paths", "stays"), [((), False), (("out",), True)])
@@ -167,16 +182,18 @@ def test_a_result_that_came_with_the_built_code_is_marked_as_unwritten(built, tm
 
 @table(
     {
-        "Docker reads any path": ("/out", True, False),
-        "containerd doesn't": ("/out", False, True),
-        "but it reads the job's folder": ("/jobd/work/out", False, False),
+        "Docker reads any path": ("/elsewhere/a", True, False),
+        "containerd doesn't": ("/elsewhere/a", False, True),
+        "but it reads the copy of a volume": ("/out/a", False, False),
+        "and the job's folder": ("/jobd/work/out", False, False),
     }
 )
-def test_a_job_is_warned_if_its_changes_cannot_come_home(path, reads_any_path, is_warned):
-    work = Work(directory="", chunks="", has_volume=True, first_folder="", changes=((path, "o"),))
+def test_a_job_is_warned_if_an_artifact_cannot_be_read(path, reads_any_path, is_warned):
+    work = Work(directory="", chunks="", has_volume=True, first_folder="", artifacts=(path,))
+    work = replace(work, changes=(("/out", "o"),))
     launch = Launch(argv=(), container=Container(image="a"), work=work)
     notices = artifact_notices(launch, Places(), reads_any_path=reads_any_path)
-    assert [f"the changes to {path}" in notice.text for notice in notices] == [True] * is_warned
+    assert [f"can't collect {path}" in notice.text for notice in notices] == [True] * is_warned
 
 
 @table(

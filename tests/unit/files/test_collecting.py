@@ -156,7 +156,7 @@ def archive_of_containerd(top, file):
 
 @pytest.mark.parametrize("write_to", [archive_of_ray, archive_of_containerd])
 def test_unreadable_entries_in_a_container_or_on_ray_are_named(top, write_to):
-    work = cri_files.work_directory(top, top)
+    work = cri_files.files_root(top, top) / "jobd/work"
     kept, skipped = unreadable_entries(work)
     with without_root():
         write_to(work, archive := io.BytesIO())

@@ -30,7 +30,7 @@ def fetch(api, directory):
     work = Work(
         directory=str(directory), chunks="", has_volume=True, first_folder="", artifacts=("out",)
     )
-    return asyncio.run(Transfers(Sidecars(api)).fetch_artifacts(POD, work))
+    return asyncio.run(Transfers(Sidecars(api)).fetch_artifacts(POD, Launch(argv=(), work=work)))
 
 
 def test_a_fetched_artifact_matches_its_pattern(tmp_path):

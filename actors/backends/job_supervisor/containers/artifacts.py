@@ -11,14 +11,13 @@ from __future__ import annotations
 import glob
 import posixpath
 import tarfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import filterfalse
 from pathlib import Path
-from typing import BinaryIO, Final
+from typing import BinaryIO
 
 from actors.backends.job_files.sent_files import Stamp, note_unwritten, read_sent, stamp_of
-from actors.backends.job_supervisor.containers.changed_files import append_changes
 from actors.backends.job_supervisor.containers.engine import (
     COPY_ERRORS,
     CopyError,
@@ -29,12 +28,12 @@ from actors.backends.job_supervisor.containers.engine import (
 from actors.backends.job_supervisor.containers.keeping import keep_container
 from actors.backends.job_supervisor.containers.places import (
     code_directory,
-    folder_stamps,
     read_places,
     sent_stamps,
 )
 from actors.backends.job_supervisor.containers.work import WORK, is_within, moved_to, normal_path
-from actors.backends.job_supervisor.incoming import incoming, incoming_artifacts
+from actors.backends.job_supervisor.incoming import incoming_artifacts
+from actors.backends.job_supervisor.volume_copies import VolumeCopies
 from actors.core.files.container_files import SYSTEM_FOLDERS, is_from_container
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import REPLACEABLE
@@ -44,8 +43,6 @@ from actors.folders.archives import TAR_END
 from actors.folders.collecting import matching_files
 from actors.folders.packing import is_folder
 from actors.model.job_files import Changes
-
-_CHANGES: Final = "changes.tar"  # in the attempt's directory, until it has been sorted
 
 
 class ContainerFiles:
@@ -62,9 +59,12 @@ class ContainerFiles:
         self._places = read_places(self.directory)
         self._works_in_folder = bool(folder) and self._places.work == WORK
         self._sent = sent_stamps(self.directory, self._places)
-        self._volume_copies = [
-            Changes(moved_to(self._places.work, normal_path(path)), to) for path, to in work.changes
-        ]
+        self._volumes = VolumeCopies(
+            work,
+            folder,
+            (*self._places.hidden, *self._places.chosen_volumes),
+            lambda path: moved_to(self._places.work, normal_path(path)),
+        )
         self.changed: frozenset[str] | None = None  # until a search needs them
         self.collected: set[str] = set()  # the paths of the artifacts in the container
         self._unwritten: dict[str, Stamp] = {}  # among the artifacts from the image's directories
@@ -98,31 +98,25 @@ class ContainerFiles:
 
     def _copy_changes(self, archive: BinaryIO) -> None:
         """Append what the job has written in the copies of relative volumes."""
-        copies, sent = self._volume_copies, self._sent
-        if copies and self._works_in_folder:
-            sent = sent | folder_stamps(self._folder)
-        mounts = (*self._places.chosen_volumes, *(copy.path for copy in copies))
-        for copy in copies:
-            inner = (e for e in mounts if e != copy.path and is_within(e, [copy.path]))
-            search = self._search_for(copy.path, (*self._places.hidden, *inner), sent)
+        volumes = self._volumes
+        for copy in volumes.copies:
+            search = self._search_for(copy)
             # Only the whole list of the written files tells which of them are caches.
-            with incoming(self.directory / _CHANGES, keeps_reserve=True) as found:
+            with volumes.scratch_file() as found:
                 self._handle.copy_artifacts(search, found)
-                found.seek(0)
-                self.collected |= append_changes(found, search.base, copy, sent, archive)
-            (self.directory / _CHANGES).unlink()
+                self.collected |= volumes.append(copy, found, search.base, archive)
 
-    def _search_for(
-        self, path: str, hidden: tuple[str, ...], sent: Mapping[str, tuple[int, int]]
-    ) -> Search:
-        """Return the search for the written files at a path, which may be a file itself."""
-        base, name = (WORK, ".") if path == WORK else posixpath.split(path)
-        if is_within(path, [WORK]):
+    def _search_for(self, copy: Changes) -> Search:
+        """Return the search for the written files in a copy, which may be a file itself."""
+        base, name = (WORK, ".") if copy.path == WORK else posixpath.split(copy.path)
+        sent = self._volumes.sent
+        if is_within(copy.path, [WORK]):
             written = Written(sent, (WORK,), Patterns(REPLACEABLE), began_empty=True)
         else:
             self._needs_container = True
-            written = self._written(REPLACEABLE)
-        return Search(base, Patterns([glob.escape(name)]), hidden, written)
+            written = self._written(REPLACEABLE)._replace(sent=sent)
+        hidden = {*self._places.hidden, *self._volumes.mounts_in(copy)}
+        return Search(base, Patterns([glob.escape(name)]), tuple(sorted(hidden)), written)
 
     def _copy_relative(self, archive: BinaryIO, patterns: Sequence[str]) -> None:
         places, unwritten = self._places, patterns
@@ -132,7 +126,7 @@ class ContainerFiles:
         for base in places.others:
             unwritten = self._copy(archive, base, unwritten, only_written=True)
         # A result in a relative volume may be up to date, as `make` leaves it.
-        copies = [copy.path for copy in self._volume_copies]
+        copies = [copy.path for copy in self._volumes.copies]
         for base in places.others:
             in_copies = [e for e in unwritten if is_within(normal_path(f"{base}/{e}"), copies)]
             self._copy(archive, base, in_copies, may_be_sent=True)

@@ -12,9 +12,8 @@ from typing import Final
 
 import msgspec
 
-from actors.backends.job_files.sent_files import read_sent
 from actors.backends.job_supervisor.containers.work import WORK, is_within, moved_to, normal_path
-from actors.core.files.listing import FileEntry
+from actors.backends.job_supervisor.work_files import folder_stamps, listed_in
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import BUILD_ENTRIES, ENTRIES
 from actors.core.supervisor.launch import Launch
@@ -61,32 +60,19 @@ def read_places(directory: Path) -> Places:
 def sent_stamps(directory: Path, places: Places) -> dict[str, tuple[int, int]]:
     """Return the size and the time of each file that was copied into a container, by its path."""
     stamps = {
-        f"/{e.path}": (e.size_bytes, time_in_archive(e)) for e in _listed(directory / ENTRIES)
+        f"/{e.path}": (e.size_bytes, time_in_archive(e)) for e in listed_in(directory / ENTRIES)
     }
     if places.job_folder and places.work != WORK:  # the folder can't be mounted at /
         stamps |= folder_stamps(places.job_folder)
     return {moved_to(places.work, path): stamp for path, stamp in stamps.items()}
 
 
-def folder_stamps(job_folder: str) -> dict[str, tuple[int, int]]:
-    """Like `sent_stamps`, for the files that were sent to the folder of a resumable job."""
-    return {
-        f"{WORK}/{path}": (stamp.size_bytes, stamp.modified_ns // 10**9)
-        for path, stamp in read_sent(Path(job_folder).parent).files.items()
-    }
-
-
 def built_paths(directory: Path, places: Places) -> Iterator[str]:
     """Yield the paths that the files of a job's build have if they were copied to its code."""
     if code := code_directory(places):
-        yield from (posixpath.join(code, each.path) for each in _listed(directory / BUILD_ENTRIES))
-
-
-def _listed(file: Path) -> list[FileEntry]:
-    try:
-        return msgspec.msgpack.decode(file.read_bytes(), type=list[FileEntry])
-    except (OSError, msgspec.DecodeError):  # all files then count as written
-        return []
+        yield from (
+            posixpath.join(code, each.path) for each in listed_in(directory / BUILD_ENTRIES)
+        )
 
 
 def artifact_notices(launch: Launch, places: Places, *, reads_any_path: bool) -> Iterator[Notice]:
@@ -96,12 +82,7 @@ def artifact_notices(launch: Launch, places: Places, *, reads_any_path: bool) ->
         return
     in_memory = (*_IN_MEMORY, *map(normal_path, container.tmpfs))
     lasting = [normal_path(volume.target) for volume in container.volumes]
-    for path, _ in work.changes:
-        if not reads_any_path and not is_within(normal_path(path), [WORK]):
-            yield _uncollectable(
-                f"JobD can't bring back the changes to {path} with this node's containerd",
-                f"mount that volume below {WORK}, or add `:ro` to it if the job only reads there",
-            )
+    readable = [WORK, *(normal_path(path) for path, _ in work.changes)]  # on any engine
     for pattern in work.artifacts:
         (root,) = Patterns([posixpath.join(launch.cwd or WORK, pattern)]).roots()
         path = f"/{root}"
@@ -121,7 +102,7 @@ def artifact_notices(launch: Launch, places: Places, *, reads_any_path: bool) ->
                 "container",
                 "name the files by a relative path",
             )
-        elif not reads_any_path and not is_within(path, [WORK]):
+        elif not reads_any_path and not is_within(path, readable):
             yield _uncollectable(
                 f"JobD can't collect {path} with this node's containerd",
                 f"write these files to {WORK}, or run the job on a node with Docker or Podman",

@@ -39,6 +39,7 @@ def keep_files(view: View, owner: str, spec: JobSpec) -> tuple[JobSpec, Change]:
 
     Raises InvalidSpec, and NotFound for an unknown set.
     """
+    _check_pod_volumes(spec)
     if not spec.needs_files:
         return spec, Change()
     _check_context(spec)
@@ -123,6 +124,13 @@ def remove_template(view: View, name: str) -> tuple[Op, ...]:
 def _check_context(spec: JobSpec) -> None:
     if (build := spec.build) is not None and not build.set:
         raise InvalidSpec([Problem("$.build", 0, 0, unsent(build.context))])
+
+
+def _check_pod_volumes(spec: JobSpec) -> None:
+    """The parser allows a Pod only relative volumes, which jobctl turns into `files`."""
+    if spec.placement.pool is not None and spec.backend.get("volumes"):
+        problem = "a node can't read a relative volume; submit the spec with jobctl, or use `files`"
+        raise InvalidSpec([Problem("$.volumes", 0, 0, problem)])
 
 
 def unsent(path: str) -> str:

@@ -4,7 +4,7 @@ A container controls all that is below a mount, so no link there is followed, an
 are opened. They are read after the container's last process has ended.
 
 Files with an absolute `target` are mounted entry by entry, so the target itself keeps the image's
-permissions.
+permissions. The copy of a writable volume is mounted whole, so that its new files can be read.
 """
 
 from __future__ import annotations
@@ -20,11 +20,12 @@ from typing import BinaryIO, Final
 from actors.backends.chunk_store import ChunkReader
 from actors.backends.cri.messages import Mount
 from actors.backends.disks.disk import refusing
+from actors.backends.job_files.sent_files import Stamp, stamp_of
 from actors.backends.job_supervisor.containers.cri.directories import share
 from actors.backends.job_supervisor.containers.engine import CopyError
 from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.job_supervisor.containers.work import WORK, files_of
+from actors.backends.job_supervisor.containers.work import WORK, files_of, normal_path
 from actors.backends.job_supervisor.work_files import write_files
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
@@ -45,10 +46,15 @@ class _GivenUpError(Exception):
     """Ends the writing of files that nobody needs any more."""
 
 
-def work_directory(disk: Path, directory: Path) -> Path:
-    """Return where a container's working directory is, before or after `move_files`."""
+def files_root(disk: Path, directory: Path) -> Path:
+    """Return the folder that stands for a container's root, before or after `move_files`."""
     moved = directory / MOUNTED
-    return (moved if moved.exists() else disk / _FILES) / CONTAINER_WORK
+    return moved if moved.exists() else disk / _FILES
+
+
+def copy_paths(work: Work) -> list[str]:
+    """Return where the copies of a job's writable volumes are in its container."""
+    return [normal_path(path) for path, _ in work.changes]
 
 
 def move_files(disk: Path, directory: Path) -> None:
@@ -73,7 +79,7 @@ def file_mounts(
 ) -> list[Mount]:
     """Write a job's files, for any user. Raises CannotStartError, OSError."""
     entries, top = files_of(work), disk / _FILES
-    paths = mounted_paths(entries, [volume.target for volume in volumes])
+    paths = mounted_paths(entries, [volume.target for volume in volumes], copy_paths(work))
 
     def check() -> None:
         if is_given_up():
@@ -96,7 +102,9 @@ def file_mounts(
     return [Mount(f"/{path}", str(top / path), selinux_relabel=True) for path in paths]
 
 
-def mounted_paths(entries: Sequence[FileEntry], volumes: Sequence[str]) -> list[str]:
+def mounted_paths(
+    entries: Sequence[FileEntry], volumes: Sequence[str], copies: Sequence[str] = ()
+) -> list[str]:
     """Return the paths among a job's files that become mounts. Raises CannotStartError.
 
     A folder with an absolute target may exist in the image, such as `/etc`. A mount would hide the
@@ -104,7 +112,7 @@ def mounted_paths(entries: Sequence[FileEntry], volumes: Sequence[str]) -> list[
     """
     parents = {entry.path: entry.path.rpartition("/")[0] for entry in entries}
     tops = {path for path, parent in parents.items() if parent not in parents}
-    opened = tops & {*parents.values()} - {CONTAINER_WORK}
+    opened = tops & {*parents.values()} - {CONTAINER_WORK, *(path[1:] for path in copies)}
     mounted = [e for e in entries if e.path in tops - opened or parents[e.path] in opened]
     if len(mounted) > CRI_FILE_MOUNTS:
         raise _refusal(f"more than {CRI_FILE_MOUNTS} entries directly in absolute targets")
@@ -141,15 +149,20 @@ def fetch_output(disk: Path, path: Path, most: int) -> None:
         shutil.copyfile(source, path, follow_symlinks=False)
 
 
-def write_artifacts(top: Path, patterns: Patterns, file: BinaryIO) -> None:
-    """Write the matching files to a tar archive. Raises CopyError, OSError."""
+def write_artifacts(
+    top: Path,
+    patterns: Patterns,
+    file: BinaryIO,
+    is_wanted: Callable[[str, Stamp], bool] = lambda _path, _stamp: True,
+) -> None:
+    """Write the wanted matches to a tar archive. Raises CopyError, OSError."""
     skipped: list[Skipped] = []
     try:
         artifacts = artifacts_in(top, patterns, skipped)
     except JobdError as error:
         raise CopyError(error.message) from None
     with tarfile.open(fileobj=file, mode="w") as archive:
-        for found in artifacts:
+        for found in (each for each in artifacts if is_wanted(each.path, stamp_of(each.stat))):
             try:
                 archive.add(found.source, found.path, recursive=False)
             except PermissionError:

@@ -17,8 +17,9 @@ from actors.backends.job_supervisor.containers.cri.creation import SECRETS_LABEL
 from actors.backends.job_supervisor.containers.cri.directories import stray_mark
 from actors.backends.job_supervisor.containers.cri.errors import refusing, responding
 from actors.backends.job_supervisor.containers.cri.files import (
+    copy_paths,
     fetch_output,
-    work_directory,
+    files_root,
     write_artifacts,
 )
 from actors.backends.job_supervisor.containers.cri.log_file import LogFile
@@ -32,7 +33,7 @@ from actors.backends.job_supervisor.containers.problems import (
     CannotStartError,
     cannot,
 )
-from actors.backends.job_supervisor.containers.work import WORK, is_within
+from actors.backends.job_supervisor.containers.work import WORK, is_within, normal_path
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import STDERR
 from actors.folders.archives import TAR_END
@@ -181,14 +182,31 @@ class CriHandle:
         return frozenset()
 
     def copy_artifacts(self, search: Search, archive: BinaryIO) -> dict[str, Stamp]:
-        """Append a tar archive of the matches to a file."""
+        """Append a tar archive of the matches to a file, and return its unwritten files."""
         launch = self._launch
         assert launch.work is not None, "a job with artifacts has a directory"
-        top = Path(launch.folder or work_directory(self._places.disk, Path(launch.work.directory)))
-        base = top.resolve() / search.base.removeprefix(WORK).lstrip("/")
+        root = files_root(self._places.disk, Path(launch.work.directory)).resolve()
+        base = root / search.base.lstrip("/")
+        if launch.folder and is_within(search.base, [WORK]):
+            base = Path(launch.folder).resolve() / search.base.removeprefix(WORK).lstrip("/")
+        mounted_whole = [WORK] if is_within(search.base, [WORK]) else copy_paths(launch.work)
+
+        unwritten: dict[str, Stamp] = {}
+
+        def is_wanted(name: str, stamp: Stamp) -> bool:
+            path = normal_path(f"{search.base}/{name}")
+            if not is_within(path, mounted_whole):
+                return False
+            as_sent = search.written.sent.get(path) if search.written else None
+            if as_sent != (stamp.size_bytes, stamp.modified_ns // 10**9):
+                return True
+            if search.takes_unwritten:
+                unwritten[name] = stamp
+            return search.takes_unwritten
+
         has_links = os.path.realpath(base) != str(base)
-        if is_within(search.base, [WORK]) and not has_links:
-            write_artifacts(base, search.patterns, archive)
-        else:
+        if has_links:
             archive.write(TAR_END)
-        return {}
+        else:
+            write_artifacts(base, search.patterns, archive, is_wanted)
+        return unwritten

@@ -53,7 +53,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState, 
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.pulls import FailedPull, Pulls, copy_notice
 from actors.backends.job_supervisor.pools.kubernetes.quota import Place, QuotaQueue
-from actors.backends.job_supervisor.pools.kubernetes.script import ROOT, TOP, mount_points
+from actors.backends.job_supervisor.pools.kubernetes.script import ROOT, TOP
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
@@ -451,12 +451,12 @@ class PodAttempt:
 
     async def _fetch_artifacts(self, pod: Pod) -> tuple[bool, str]:
         """Return whether a pattern has no match, and why the artifacts can't be fetched."""
-        if (work := self._launch.work) is None or not work.artifacts:
+        if (work := self._launch.work) is None or not (work.artifacts or work.changes):
             return False, ""
         try:
             if not pod.container(SIDECAR).state.running:
                 raise CopyError("its sidecar was killed")
-            all_match = await self._transfers.fetch_artifacts(pod, work, mount_points(self._launch))
+            all_match = await self._transfers.fetch_artifacts(pod, self._launch)
         except (CopyError, OSError) as error:
             return False, _uncopied("artifacts", error)
         return not all_match, ""

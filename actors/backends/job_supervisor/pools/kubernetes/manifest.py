@@ -298,7 +298,7 @@ def _job(
     }
     amounts = {resource: str(amount) for resource, amount in wanted.items() if amount}
     mounts: list[Json] = [
-        _mount(f"/{path}", script.ROOT + path) for path in ("jobd", *_mounted(entries))
+        _mount(f"/{path}", script.ROOT + path) for path in ("jobd", *_mounted(entries, launch))
     ]
     mounts += [{"name": volume, "mountPath": path} for volume, path, _ in _in_memory(container)]
     mounts += [
@@ -358,11 +358,13 @@ def _redirected(job: Json, signpost: str) -> tuple[Json, str]:
     return {field: [*shell, script.REDIRECT, *job[field]]}, text
 
 
-def _mounted(entries: Sequence[FileEntry]) -> list[str]:
+def _mounted(entries: Sequence[FileEntry], launch: Launch) -> list[str]:
     """Return the outermost paths of the files that have absolute targets.
 
-    A mounted folder hides the image's folder, so a folder's only file is mounted by itself.
+    A mounted folder hides the image's folder, so a folder's only file is mounted by itself. The
+    copy of a writable volume is always mounted whole, so that the sidecar sees its new files.
     """
+    copies = {path.strip("/") for path, _ in launch.work.changes} if launch.work else ()
     paths = {entry.path for entry in entries}
     inside: dict[str, list[FileEntry]] = {}
     for entry in entries:
@@ -374,7 +376,7 @@ def _mounted(entries: Sequence[FileEntry]) -> list[str]:
             continue
         contents = inside.get(top.path, [])
         has_one_file = len(contents) == 1 and contents[0].kind == "file"
-        mounted.append(contents[0].path if has_one_file else top.path)
+        mounted.append(contents[0].path if has_one_file and top.path not in copies else top.path)
     return mounted
 
 
@@ -411,7 +413,7 @@ def _helper(settings: KubernetesSettings) -> Json:
 
 def _stays_for_files(launch: Launch) -> str:
     """Return `always`, or the seconds after which the sidecar stays if the job has written."""
-    if launch.checkpoint or (launch.work and launch.work.artifacts):
+    if launch.checkpoint or (launch.work and (launch.work.artifacts or launch.work.changes)):
         return "always"
     terms = launch.pool.folder_terms if launch.pool else None
     return str(terms.costly_after_ms // 1000) if terms else ""

@@ -302,9 +302,16 @@ archive() { # PATH...
     printf '%s\n' "$errors" >&2
 }
 
-pack() { # BYTES: of the names on stdin, one a line
+look_at_copy() { # PATH: of a volume's copy. Two slashes end each name, which may have line breaks.
+    cd $ROOT || exit 3
+    chmod -R u+rX "$1" 2>/dev/null
+    find "$1" ! -type d -exec stat -c '%s %Y %n//' {} + 2>/dev/null
+    echo end
+}
+
+pack() { # BYTES [FOLDER]: the size of the names on stdin, one a line, and where they are
     IFS=$(printf '\n.') && IFS=${IFS%.} && set -f
-    cd $ROOT/jobd/work || exit 3
+    cd "$ROOT${2:-/jobd/work}" || exit 3
     archive $(head -c "$1")
 }
 

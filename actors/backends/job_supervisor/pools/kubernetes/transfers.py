@@ -23,8 +23,10 @@ from actors.backends.job_supervisor.pools.kubernetes.script import (
     INPUT,
     ROOT,
     mount_points,
+    secret_targets,
 )
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars, into
+from actors.backends.job_supervisor.volume_copies import VolumeCopies
 from actors.backends.job_supervisor.work_files import archive_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
@@ -39,8 +41,10 @@ from actors.limits import (
     FILE_SET_ENTRIES,
     OUTPUT_BYTES,
 )
+from actors.model.job_files import Changes
 
 _STAMP: Final = re.compile(r"(?m)^(\d{1,20}) (-?\d{1,20}) (.*)$")
+_COPY_STAMP: Final = re.compile(r"(?s)(\d{1,20}) (-?\d{1,20}) \.(/.*?)//\n")
 _UNREADABLE: Final = re.compile(r"(?m)^tar: (?:can't open ')?(?:\./)?(.+?)'?: Permission denied$")
 _LISTING_BYTES: Final = 64 * 1024 * 1024
 _COMMAND_BYTES: Final = 64 * 1024
@@ -103,12 +107,27 @@ class Transfers:
             output.mkdir()
         return cause.strip()
 
-    async def fetch_artifacts(self, pod: Pod, work: Work, left_out: Sequence[str] = ()) -> bool:
+    async def fetch_artifacts(self, pod: Pod, launch: Launch) -> bool:
         """Copy the artifacts, and return whether all patterns match. Raises CopyError, OSError."""
-        matches = await repeated(partial(self._list, pod, work, left_out))
+        work = launch.work
+        assert work is not None, "a job with artifacts has a directory"
+        volumes = await asyncio.to_thread(VolumeCopies, work, launch.folder, secret_targets(launch))
         with incoming_artifacts(work) as archive:
+            for copy in volumes.copies:
+                await self._fetch_changes(pod, volumes, copy, archive)
+            matches = await repeated(partial(self._list, pod, work, mount_points(launch)))
             await self._pack_all(pod, matches.names, matches.unpackable, archive)
         return not await asyncio.to_thread(has_unmatched, work)
+
+    async def _fetch_changes(
+        self, pod: Pod, volumes: VolumeCopies, copy: Changes, archive: BinaryIO
+    ) -> None:
+        lines = await repeated(partial(self._lines, pod, "look_at_copy", [f".{copy.path}"]))
+        stamps = {path: (int(size), int(time)) for size, time, path in _COPY_STAMP.findall(lines)}
+        paths = await asyncio.to_thread(volumes.candidates, copy, stamps)
+        with volumes.scratch_file() as found:
+            await self._pack_paths(pod, [path[1:] for path in paths], found, "/")
+            await asyncio.to_thread(volumes.append, copy, found, "/", archive)
 
     async def look_at_folder(self, pod: Pod, left_out: Sequence[str]) -> Stamps:
         """Return the size and the time of each file in the working directory. Raises CopyError."""
@@ -122,16 +141,27 @@ class Transfers:
 
     async def fetch_folder(self, pod: Pod, paths: Sequence[str], place: Path) -> None:
         """Copy files of the working directory into an archive. Raises CopyError, OSError."""
-        names = [os.fsencode(f"./{path}") for path in paths if "\n" not in path]
         with incoming(place, keeps_reserve=True) as archive:
-            await self._pack_all(pod, names, [path for path in paths if "\n" in path], archive)
+            await self._pack_paths(pod, paths, archive)
+
+    async def _pack_paths(
+        self, pod: Pod, paths: Sequence[str], archive: BinaryIO, top: str = ""
+    ) -> None:
+        names = [os.fsencode(f"./{path}") for path in paths if "\n" not in path]
+        await self._pack_all(pod, names, [path for path in paths if "\n" in path], archive, top)
 
     async def _pack_all(
-        self, pod: Pod, names: Iterable[bytes], unpackable: Iterable[str], archive: BinaryIO
+        self,
+        pod: Pod,
+        names: Iterable[bytes],
+        unpackable: Iterable[str],
+        archive: BinaryIO,
+        top: str = "",
     ) -> None:
+        """End an archive with files of the job's folder, or else of the folder `top`."""
         missing = list(unpackable)
         for batch in _batches(names):
-            missing += await repeated(partial(self._pack, pod, batch, archive, archive.tell()))
+            missing += await repeated(partial(self._pack, pod, batch, top, archive, archive.tell()))
         for path in missing:
             archive.write(stand_in(path).tobuf())
         archive.write(TAR_END)
@@ -187,10 +217,12 @@ class Transfers:
         await self._run(pod, ("list", *left_out), take=feed, is_long=True)
         return matches
 
-    async def _pack(self, pod: Pod, names: bytes, archive: BinaryIO, start: int) -> list[str]:
+    async def _pack(
+        self, pod: Pod, names: bytes, top: str, archive: BinaryIO, start: int
+    ) -> list[str]:
         archive.truncate(archive.seek(start))
         errors = await self._run(
-            pod, ("pack", len(names)), stdin=[names], take=into(archive), is_long=True
+            pod, ("pack", len(names), top), stdin=[names], take=into(archive), is_long=True
         )
         await asyncio.to_thread(_cut_off_end, archive, start)
         return _UNREADABLE.findall(errors)
