@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import os
 import signal
+import time
 from unittest import mock
 
 import pytest
 
 from actors.backends.job_supervisor.containers.docker.client import Client
 from actors.backends.job_supervisor.containers.docker.contents import DockerContents
+from actors.backends.job_supervisor.containers.engine import ATTEMPT_LABEL
 from actors.backends.job_supervisor.containers.places import Places
 from actors.backends.job_supervisor.containers.writes import Outcome, Writes
 from actors.model import keys as store_keys
@@ -52,8 +54,10 @@ def test_only_written_files_are_kept_and_they_hold_neither_secrets_nor_the_image
     assert kept_files(way.node, job["id"]) == {"src/w": b"job\n", "out/w": b"job\n"}
 
 
-@pytest.mark.parametrize(("line", "paths"), [("true", set()), ("touch /bin/new", {"/bin/new"})])
-def test_a_quick_success_is_compared_with_its_image_only_if_a_file_is_new(
+@pytest.mark.parametrize(
+    ("line", "paths"), [("true", set()), ("touch -t 202001010000 /bin/new", {"/bin/new"})]
+)
+def test_a_quick_success_is_compared_with_its_image_only_if_its_folder_differs(
     engine, tmp_path, line, paths
 ):
     container = engine.docker("create", IMAGE, "sh", "-c", line)
@@ -78,6 +82,30 @@ def test_an_artifact_in_the_checkpoint_counts_as_written(way):
 def test_costly_work_keeps_a_file_with_an_old_time(way):
     way.run(COSTLY, "touch -t 202001010000 old")
     assert kept_files(way.node, way.job["id"]) == {"old": b""}
+
+
+@pytest.mark.parametrize(
+    ("line", "kept"),
+    [
+        ("tar xf /data.tar", {"data": b"job\n"}),
+        ("echo job >same; touch -t 202001010000 same", {"same": b"job\n"}),
+    ],
+)
+def test_a_quick_success_keeps_files_with_old_times(way, line, kept):
+    pack = (
+        "echo job >data; echo older >same; touch -t 202001010000 *; tar cf /data.tar data; rm data"
+    )
+    way.write({"Dockerfile": f"FROM {IMAGE}\nWORKDIR /app\nRUN {pack}"})
+    way.run(line)
+    assert kept_files(way.node, way.job["id"]) == kept
+
+
+def test_a_quick_success_among_its_built_files_needs_no_further_container(way, engine):
+    way.write({"Dockerfile": DOCKERFILE, "code": "new"})
+    since = f"--since={time.time()}"
+    way.run("true")
+    ours = "--filter=event=create", f"--filter=label={ATTEMPT_LABEL}"
+    assert len(engine.docker("events", since, f"--until={time.time()}", *ours).splitlines()) == 1
 
 
 def test_a_download_keeps_your_file_because_the_dockerfile_may_not_have_copied_it(way):

@@ -117,8 +117,8 @@ class Contents(Protocol):
     def changes(self) -> frozenset[str]:
         """Return the paths outside of volumes that differ from the image. This can take seconds."""
 
-    def looks_untouched(self, search: Search) -> bool:
-        """Return whether a small folder has only old matches."""
+    def is_untouched(self, search: Search, given: Mapping[str, tuple[int, int]]) -> bool:
+        """Return whether a folder is small, and each match is as `given` or as in the image."""
 
     def written_in(self, volume: str, hidden: tuple[str, ...]) -> Collection[str]:
         """Return the files in a volume that are newer than the container's start."""

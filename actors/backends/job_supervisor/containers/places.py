@@ -67,12 +67,11 @@ def sent_stamps(directory: Path, places: Places) -> dict[str, tuple[int, int]]:
     return {moved_to(places.work, path): stamp for path, stamp in stamps.items()}
 
 
-def built_paths(directory: Path, places: Places) -> Iterator[str]:
-    """Yield the paths that the files of a job's build have if they were copied to its code."""
-    if code := code_directory(places):
-        yield from (
-            posixpath.join(code, each.path) for each in listed_in(directory / BUILD_ENTRIES)
-        )
+def built_stamps(directory: Path, places: Places) -> dict[str, tuple[int, int]]:
+    """Like `sent_stamps`, for the files of a job's build if they were copied to its code."""
+    code = code_directory(places)
+    entries = listed_in(directory / BUILD_ENTRIES) if code else ()
+    return {posixpath.join(code, e.path): (e.size_bytes, time_in_archive(e)) for e in entries}
 
 
 def artifact_notices(launch: Launch, places: Places, *, reads_any_path: bool) -> Iterator[Notice]:

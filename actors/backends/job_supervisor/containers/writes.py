@@ -23,7 +23,7 @@ from actors.backends.job_supervisor.containers.engine import Contents, Search, W
 from actors.backends.job_supervisor.containers.environment import HOME
 from actors.backends.job_supervisor.containers.places import (
     Places,
-    built_paths,
+    built_stamps,
     code_directory,
     sent_stamps,
 )
@@ -132,19 +132,20 @@ class Writes:
     def _changed(self) -> frozenset[str]:
         changed = self._outcome.changed
         if changed is None:
-            changed = frozenset() if self._looks_untouched() else self._contents.changes()
+            changed = frozenset() if self._is_untouched() else self._contents.changes()
         in_volumes = (
             self._contents.written_in(each, self._node_mounts) for each in self._listed_volumes
         )
         return changed.union(*in_volumes)
 
-    def _looks_untouched(self) -> bool:
+    def _is_untouched(self) -> bool:
         if not (self._code or self._keeps_all or not self._is_collected):
             return True  # no search needs the changes
         if not self._outcome.is_quick_success:
             return False
         glance = self._search(self._code, (".",), frozenset(), REPLACEABLE)
-        return self._contents.looks_untouched(glance)
+        given = built_stamps(self._directory, self._places) | self._sent
+        return self._contents.is_untouched(glance, given)
 
     @cached_property
     def _node_mounts(self) -> tuple[str, ...]:
@@ -196,7 +197,7 @@ class Writes:
             return Caches(())
         bases = {places.work, places.start, *places.others}
         artifacts = (posixpath.join(glob.escape(e), a) for e in bases for a in places.artifacts)
-        own = (*self._own, *built_paths(self._directory, places))
+        own = (*self._own, *built_stamps(self._directory, places))
         return Caches((tag[1:] for tag in tags), own, artifacts)
 
     @cached_property

@@ -1,13 +1,14 @@
 """Look into an exited container of Docker or Podman.
 
 To list the written files, Docker examines the whole image, which takes about a second for 20,000
-files. A cheap success without artifacts skips this if its directory is small and has no new file.
+files. A cheap success without artifacts skips this if its directory is small and unchanged.
 """
 
 from __future__ import annotations
 
+import posixpath
 import time
-from collections.abc import Collection, Generator
+from collections.abc import Collection, Generator, Mapping
 from contextlib import closing, suppress
 from typing import Any, Final
 
@@ -16,14 +17,24 @@ from requests.exceptions import HTTPError
 
 from actors.backends.job_supervisor.containers.docker.files import DIRECTORY_BIT, real_path, stat_of
 from actors.backends.job_supervisor.containers.docker.names import volume_prefix
+from actors.backends.job_supervisor.containers.docker.readers import unstarted
 from actors.backends.job_supervisor.containers.docker.search import Matches, changes_of
 from actors.backends.job_supervisor.containers.docker.user import homes_in
 from actors.backends.job_supervisor.containers.docker.work import is_work_volume
-from actors.backends.job_supervisor.containers.engine import Search, Written
+from actors.backends.job_supervisor.containers.engine import (
+    ATTEMPT_LABEL,
+    OWNER_LABEL,
+    Image,
+    Search,
+    Written,
+)
 from actors.backends.job_supervisor.containers.work import normal_path
 from actors.core.files.patterns import Patterns
 
 _FEW_FILES: Final = 100  # for more, reading their folder is faster than asking for each size
+_KNOWN_FOLDERS: Final = 16
+# By an image's id and a path. The id says what is there, so this is a cache and no state.
+_image_folders: dict[tuple[str, str], dict[str, tuple[int, int]]] = {}
 
 
 class DockerContents:
@@ -32,6 +43,10 @@ class DockerContents:
     def __init__(self, client: APIClient, attempt: str, found: dict[str, Any]) -> None:
         self._client = client
         self._id = found["Id"]
+        self._image: str = found["Image"]
+        labels = found["Config"]["Labels"] or {}
+        # With these, a reader that a crash has left is removed with the container.
+        self._labels = {key: labels[key] for key in labels.keys() & {OWNER_LABEL, ATTEMPT_LABEL}}
         self._variables: list[str] = found["Config"]["Env"] or []
         names = {normal_path(each["Destination"]): each.get("Name", "") for each in found["Mounts"]}
         self.mounts = frozenset(names)
@@ -45,9 +60,30 @@ class DockerContents:
         """Return the paths outside of volumes that differ from the image."""
         return changes_of(self._client, self._id)
 
-    def looks_untouched(self, search: Search) -> bool:
-        """Return whether a small folder has only old matches."""
-        return Matches(self._client, self._id, search).looks_untouched()
+    def is_untouched(self, search: Search, given: Mapping[str, tuple[int, int]]) -> bool:
+        """Return whether a folder is small, and each match is as `given` or as in the image."""
+        if (found := Matches(self._client, self._id, search).stamps()) is None:
+            return False
+        others = {
+            path: stamp
+            for path, stamp in found.items()
+            if given.get(posixpath.join(search.base, path)) != stamp
+        }
+        return not others or others.items() <= self._in_image(search).items()
+
+    def _in_image(self, search: Search) -> dict[str, tuple[int, int]]:
+        key = self._image, search.base
+        if (found := _image_folders.get(key)) is not None:
+            return found
+        with (
+            suppress(HTTPError),
+            unstarted(self._client, Image(self._image), self._labels) as reader,
+        ):
+            found = Matches(self._client, reader, search).stamps()
+        if len(_image_folders) >= _KNOWN_FOLDERS:
+            _image_folders.clear()
+        _image_folders[key] = found = found or {}
+        return found
 
     def written_in(self, volume: str, hidden: tuple[str, ...]) -> list[str]:
         """Return the files in a volume that are newer than the container's start."""

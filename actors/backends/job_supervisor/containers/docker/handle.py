@@ -24,13 +24,13 @@ from actors.backends.job_supervisor.containers.docker.files import fetch_output
 from actors.backends.job_supervisor.containers.docker.image_folder import (
     DockerImageFolder,
     has_any_file,
-    unstarted,
 )
 from actors.backends.job_supervisor.containers.docker.kept_output import KeptOutput, pieces
 from actors.backends.job_supervisor.containers.docker.kept_volumes import (
     temporary_reader,
 )
 from actors.backends.job_supervisor.containers.docker.names import is_set_aside, own_container
+from actors.backends.job_supervisor.containers.docker.readers import unstarted
 from actors.backends.job_supervisor.containers.docker.search import Matches, changes_of
 from actors.backends.job_supervisor.containers.docker.standby import Standby
 from actors.backends.job_supervisor.containers.docker.work import copy_in, lay_over

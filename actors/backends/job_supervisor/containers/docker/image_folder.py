@@ -11,7 +11,7 @@ import io
 import posixpath
 import tarfile
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from itertools import starmap
 from pathlib import Path
 from typing import IO, Final
@@ -21,7 +21,6 @@ from requests.exceptions import HTTPError
 
 from actors.backends.engines.owners import Changes
 from actors.backends.job_files.sent_files import FOLDER, Stamp
-from actors.backends.job_supervisor.containers.docker.daemon import remove_if_possible
 from actors.backends.job_supervisor.containers.docker.files import (
     DIRECTORY_BIT,
     PIECE_BYTES,
@@ -32,9 +31,6 @@ from actors.backends.job_supervisor.containers.docker.files import (
     open_folder,
     stat_of,
 )
-from actors.backends.job_supervisor.containers.docker.kept_volumes import (
-    reader_request,
-)
 from actors.backends.job_supervisor.containers.engine import Image
 from actors.backends.job_supervisor.containers.work import WORK, is_within, normal_path
 from actors.core.files.patterns import names_of
@@ -42,19 +38,6 @@ from actors.core.files.work_port import Check
 from actors.folders.archives import TAR_END
 
 _VERSION_CHARS: Final = 24
-
-
-@contextmanager
-def unstarted(
-    client: APIClient, image: Image, labels: dict[str, str], directory: Path | None = None
-) -> Iterator[str]:
-    """Yield a container of an image, with a directory of the node at `WORK`."""
-    mounts = [{"Type": "bind", "Source": str(directory), "Target": WORK}] if directory else []
-    made = client.create_container_from_config(reader_request(image.id, mounts, labels))["Id"]
-    try:
-        yield made
-    finally:
-        remove_if_possible(client.remove_container, made, v=True, force=True)
 
 
 def has_any_file(client: APIClient, container: str, paths: Sequence[str]) -> bool:

@@ -12,7 +12,7 @@ from __future__ import annotations
 import io
 import tarfile
 import uuid
-from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from functools import partial
 from itertools import chain, starmap
@@ -48,6 +48,7 @@ from actors.backends.job_supervisor.containers.docker.names import (
     volume_prefix,
     volumes_of,
 )
+from actors.backends.job_supervisor.containers.docker.readers import reader_request
 from actors.backends.job_supervisor.containers.docker.search import Matches
 from actors.backends.job_supervisor.containers.docker.work import is_work_volume, lack_of_room
 from actors.backends.job_supervisor.containers.engine import (
@@ -71,16 +72,6 @@ _ATTEMPT_LABEL: Final = "jobd.folder_of"
 _DIRECTORIES_LABEL: Final = "jobd.folders_in"
 _PROCESS_LABEL: Final = "jobd.node_process"
 _THIS_PROCESS: Final = uuid.uuid4().hex
-
-
-def reader_request(image: str, mounts: Sequence[object], labels: dict[str, str]) -> dict[str, Any]:
-    """Return the request for a container that never starts."""
-    return {
-        "Image": image,
-        "Entrypoint": ["/never-started"],
-        "Labels": labels,
-        "HostConfig": {"NetworkMode": "none", "Mounts": mounts},
-    }
 
 
 def _create_empty(

@@ -66,7 +66,7 @@ class Matches:
         self._client = client
         self._container = container
         self._search = search
-        self._created_s = self._started_s = 0
+        self._started_s = 0
         self._base = search.base
         if search.base != WORK or search.hidden:  # the usual search needs no further requests
             self._base = real_path(client, container, search.base)
@@ -84,7 +84,6 @@ class Matches:
             found = client.inspect_container(container)
             self._started_s = time_ms(found["State"]["StartedAt"]) // 1000
             self._mounts = {normal_path(mount["Destination"]) for mount in found["Mounts"]}
-            self._created_s = time_ms(found["Created"]) // 1000
             self._changed = self._changed_matches(search.written)
         if self._only is not None:
             self.roots = self._written_roots(self._only)
@@ -123,19 +122,20 @@ class Matches:
 
     # -- the files that the job wrote
 
-    def looks_untouched(self) -> bool:
-        """Return whether a small folder has only old matches."""
+    def stamps(self) -> dict[str, tuple[int, int]] | None:
+        """Return the size and the time of each match, unless the folder is large or has a mount."""
         if any(is_within(mount, [self._base]) for mount in self._mounts):
-            return False
-        read_bytes = 0
+            return None
+        found, read_bytes = {}, 0
         with suppress(HTTPError), self._members("") as members:
             for member, _ in members:
                 read_bytes += tarfile.BLOCKSIZE + member.size
-                is_new = member.mtime >= self._created_s and not member.isdir()
-                if read_bytes > _GLANCE_BYTES or (is_new and self._is_match(member.name)):
-                    return False
-            return True
-        return False
+                if read_bytes > _GLANCE_BYTES:
+                    return None
+                if not member.isdir() and self._is_match(member.name):
+                    found[member.name] = member.size, int(member.mtime)
+            return found
+        return None
 
     def _changed_matches(self, written: Written) -> set[str]:
         # The engine has created the mounts, and a checkpoint may be large.
