@@ -46,7 +46,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     expires_on_time: bool = False  # even if it is costly
     is_promised: bool = False  # even if it is cheap
     outlasts_date: bool = False  # even if it is cheap, as artifacts do
-    is_newest: bool = False  # the cheap artifacts of a definition's last success, which don't age
+    is_newest: bool = False  # a definition's newest cheap artifacts, which don't age
     size_bytes: int = 0
     is_costly: bool = False
     is_needed: bool = False  # by unfinished work

@@ -13,6 +13,8 @@ UNPROCESSED: Final = "unprocessed"  # the finding and the news of records that a
 STARTED_OVER: Final = "started over"  # the finding and the news of a job that hasn't resumed
 MOVED: Final = "moved"  # the finding and the news of work that has left its usual node
 
+NEWEST_ARTIFACTS_SCHEMA: Final = 13
+
 
 class HealthFinding(msgspec.Struct, frozen=True, array_like=True):
     """The result of a run, or a problem. `work` is the key of the job or run, if there is one.
@@ -104,6 +106,8 @@ class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     records: HealthFinding | None = None  # that a stream trigger has left unprocessed
     told_of_records: dict[str, int] = {}  # the time of those that each destination last heard of
     failed_days: dict[int, int] = {}  # the nominal times, oldest first, each with its end as above
+    # When the work with the newest artifacts ended, unless that is only the last success.
+    artifacts_ms: tuple[int, ...] = ()
 
     def is_separate(self, finding: HealthFinding | None) -> bool:
         """Return whether a finding is the newest separate failure."""

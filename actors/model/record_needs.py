@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from actors.model.added_keys import DEFAULTS_SCHEMA, missing_codes
+from actors.model.health import NEWEST_ARTIFACTS_SCHEMA, HealthRecord
 from actors.model.job_files import CHANGES_SCHEMA
 from actors.model.level import FLOOR
 from actors.model.pipeline import Definition, PipelineSpec
@@ -34,5 +35,6 @@ def schema_of_pipeline(spec: PipelineSpec) -> int:
 # The records of all other types need `FLOOR`.
 NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Definition: lambda head: max(head.schema, FLOOR),
+    HealthRecord: lambda health: NEWEST_ARTIFACTS_SCHEMA if health.artifacts_ms else FLOOR,
     JobSpec: lambda spec: DEFAULTS_SCHEMA if missing_codes(spec) else schema_of_spec(spec),
 }

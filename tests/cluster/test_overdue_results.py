@@ -61,7 +61,9 @@ def test_the_last_good_backup_outlasts_two_weeks_and_a_low_disk(tmp_path):
         home.calendar.jump(16, 12)
         home.await_upkeep()
         assert home.has_models([older, newest], MODEL_BYTES)
-        assert "until a later run succeeds" in home.jobctl("job", "get", newest, code=0).text
+        assert (
+            "until a later success has artifacts" in home.jobctl("job", "get", newest, code=0).text
+        )
 
         home.calendar.jump(17, 12)  # files that were just read would stay
         game = shutil.disk_usage(tmp_path / "cloud").free - 11 * MIB

@@ -35,6 +35,7 @@ from actors import limits
 from actors.core.health.apps import failed_deploy, result_of_call
 from actors.core.health.delays import behind_waiters, delay_of, has_slept, with_obstacle
 from actors.core.health.failed_days import failed_days
+from actors.core.health.newest_artifacts import artifacts_after
 from actors.core.health.origin import REGULAR, Origin, origin_of
 from actors.core.health.results import is_inconclusive, listed, result_of, with_log
 from actors.core.health.setup import setup_problem
@@ -92,7 +93,7 @@ def assess(
         results = sorted(results + others, key=lambda result: result[0].at_ms)
     if is_watched:
         results = [(each, REGULAR) for each, _ in results]
-    health = _counted(health, results, is_scheduled=schedule is not None)
+    health = _counted(view, health, results, is_scheduled=schedule is not None)
     if is_watched or (
         health.failures and _works_again(view, subject, defined.record, health, work)
     ):
@@ -156,7 +157,7 @@ def _assess_app(
     if failure is not None and failure.at_ms > max(health.unstarted_ms, from_ms):
         health = replace(health, unstarted_ms=failure.at_ms)
         results.append((failure, Origin(True, "a deploy")))
-    health = _with_move(view, subject, _counted(health, results, is_scheduled=False))
+    health = _with_move(view, subject, _counted(view, health, results, is_scheduled=False))
     if stuck := behind_waiters(view, rooms, work.open, now_ms):
         return with_problem(health, stuck, now_ms)
     # Without its record, an app that was stuck couldn't announce its recovery.
@@ -231,7 +232,7 @@ def _result(view: View, subject: str, key: str, work: Job | Run) -> _Result | No
 
 
 def _counted(
-    health: HealthRecord, results: Iterable[_Result], *, is_scheduled: bool
+    view: View, health: HealthRecord, results: Iterable[_Result], *, is_scheduled: bool
 ) -> HealthRecord:
     for finding, origin in results:
         result = shortened(finding)
@@ -247,6 +248,7 @@ def _counted(
                 count = health.separate_count + origin.is_news
                 health = replace(health, separate=separate, separate_count=count)
         elif result.state == "succeeded" and not is_aside:
+            health = replace(health, artifacts_ms=artifacts_after(view, health, result))
             health = replace(health, last=result, failures=0, success_ms=result.at_ms)
         elif not health.failures:
             health = replace(health, last=result)

@@ -70,7 +70,7 @@ def result_of(
         expires_on_time=expires_on_time,
         is_promised=is_promised,
         outlasts_date=outlasts_date,
-        is_newest=may_be_newest and _is_last_success(view, keys.task_parts(key)[0]),
+        is_newest=may_be_newest and _has_newest(view, keys.task_parts(key)[0]),
         size_bytes=record.size_bytes,
         is_costly=is_costly,
         is_needed=has_open_parent(view, key) or any(e.state not in RUN_TERMINAL for e in runs),
@@ -78,8 +78,8 @@ def result_of(
     )
 
 
-def _is_last_success(view: View, job_id: str) -> bool:
-    """Return whether a job is the last success of a definition, or is a step of that success."""
+def _has_newest(view: View, job_id: str) -> bool:
+    """Return whether a job is, or is a step of, the work with a definition's newest artifacts."""
     if (job := view.get(keys.job(job_id))) is None:
         return False
     if runs := list(runs_of(view, job_id).values()):
@@ -90,8 +90,11 @@ def _is_last_success(view: View, job_id: str) -> bool:
     else:
         definition, ended_ms = starter_of(view, job.record.cause), job.record.since_ms
         has_succeeded = job.record.state == "succeeded"
-    health = view.get(keys.health(definition))
-    return has_succeeded and health is not None and health.record.success_ms == ended_ms
+    if (health := view.get(keys.health(definition))) is None:
+        return False
+    if ended_ms in health.record.artifacts_ms:  # a success may have reused steps of a failed run
+        return has_succeeded or job.record.state == "succeeded"
+    return has_succeeded and health.record.success_ms == ended_ms
 
 
 def _users(view: View, key: Key[ArtifactRecord], reuses: Reuses) -> list[Run]:

@@ -97,6 +97,6 @@ def _terms(session: Session, part: dict[str, Any], time_text: Callable[[str], st
     if not part["until"]:
         return f"{where}until you delete the job{also}"
     if part.get("is_newest"):
-        return f"{where}until a later run succeeds, and then while there is room{also}"
+        return f"{where}until a later success has artifacts, and then while there is room{also}"
     longer = ", and then while there is room" if part["stays_longer"] else ""
     return f"{where}until {time_text(part['until'])}{longer}{also}"

@@ -63,7 +63,7 @@ BUGS = {
     "a cache counts as evacuated": (evacuations, "to_evacuate", sole_copies.of_set),
     "a longer age expires results": (artifacts, "stays_when_overdue", is_default),
     "outputs expire on time": (kept_outputs, "pending_result", lambda *_: None),
-    "the last backup ages": (artifacts, "_is_last_success", lambda *_: False),
+    "the last backup ages": (artifacts, "_has_newest", lambda *_: False),
     "quick jobs lose their files": (folder_fate, "_may_have_left_files", lambda *_: False),
     "status is silent": (lost_results, "loss_of", lambda *_: None),
     "no alert comes": (screens, "assess_losses", lambda *_: None),

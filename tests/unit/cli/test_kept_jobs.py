@@ -141,7 +141,7 @@ def test_the_row_of_several_jobs_has_no_mark():
 def test_the_newest_artifacts_are_shown_without_a_date():
     part = {"kind": "artifacts", "nodes": [], "until": "2027-01-08T00:00:00Z", "is_newest": True}
     assert (
-        "until a later run succeeds"
+        "until a later success has artifacts"
         in kept_facts(SimpleNamespace(node_name=str), {"kept": [part]})["Kept"]
     )
 

@@ -31,7 +31,7 @@ export function Retention({ job }: { job: JobDetail }) {
       <>
         {nodes.length > 0 && `on ${nodes.map(nodeName).join(", ")}, `}
         {until && part.is_newest ? (
-          "until a later run succeeds, and then while there is room"
+          "until a later success has artifacts, and then while there is room"
         ) : until ? (
           <>
             {stays_longer ? "while there is room; the promise ends" : "to be deleted"}{" "}
