@@ -30,7 +30,7 @@ GROUP_KINDS: Final = {
 }
 # A pipeline is started through its schedule, so that the run gets the schedule's inputs.
 _START_KINDS: Final = ("schedule", "pipeline", "trigger")
-_ACT_ON_SPECS: Final = ("get", "delete")  # the other verbs start or stop work
+_ACT_ON_SPECS: Final = ("get", "delete", "new-defaults")  # the other verbs start or stop work
 _HOW_TO_SAVE: Final = "To save a job, give its spec `trigger: manual`, and use `jobctl apply`."
 _INSTEAD: Final = {
     "job": {
@@ -161,11 +161,11 @@ def _spec_file_remedy(name: str) -> str:
 
 def _error_for_work(client: Client, verb: str, kind: str, text: str) -> Failure:
     reference = text.removeprefix(f"{kind}/")
-    remedy = _INSTEAD[kind][verb].format(shlex.quote(reference))
+    remedy = _INSTEAD[kind].get(verb, "").format(shlex.quote(reference))
     if client.run(definitions_named(reference)):
         remedy += f" For the definition of that name, use `jobctl {verb} {reference}`."
     cause = f"{text} is a {kind}, not a saved job, a schedule or a pipeline"
-    return Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
+    return Failure(cause, remedy=remedy.lstrip(), exit_code=NOT_FOUND)
 
 
 def _kind_of_work(client: Client, text: str) -> str:

@@ -5,10 +5,9 @@ from __future__ import annotations
 import click
 
 from jobd.cli.base.complete import DEFINITION
-from jobd.cli.base.failure import NOT_FOUND, Failure
 from jobd.cli.base.remarks import say_changed
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.verbs.definitions import find_definition
+from jobd.cli.verbs.definitions import one_definition
 from jobd.client.endpoints import Ops
 
 
@@ -23,15 +22,12 @@ def new_defaults(session: Session, names: tuple[str, ...]) -> None:
     lists such work. Write a hook as hook/NAME.
     """
     # A wrong name is found before anything has changed.
-    for id_ in [_id_of(session, name) for name in names]:
+    ids = [
+        name
+        if name.startswith("hook/")
+        else one_definition(session.client, "new-defaults", name).id
+        for name in names
+    ]
+    for id_ in ids:
         session.client.call(Ops.give_new_defaults(body={"id": id_}))
         say_changed(id_, "updated", ": it has the new defaults")
-
-
-def _id_of(session: Session, name: str) -> str:
-    if name.startswith("hook/"):
-        return name
-    if definition := find_definition(session.client, "get", name):
-        return definition.id
-    remedy = "`jobctl status` lists the definitions that have earlier defaults."
-    raise Failure(f"there is no definition {name}", remedy=remedy, exit_code=NOT_FOUND)

@@ -168,6 +168,10 @@ def test_a_run_finishes_with_its_defaults(served, jobctl):
 
 def test_a_missing_definition_is_named(served, jobctl):
     assert "there is no hook absent" in jobctl("new-defaults", "hook/absent", code=66).both
+    assert (
+        "there is no saved job, schedule or pipeline a" in jobctl("new-defaults", "a", code=66).err
+    )
+    assert "job/a is a job, not a saved job" in jobctl("new-defaults", "job/a", code=66).err
 
 
 def test_an_app_keeps_its_defaults_until_it_is_deployed_again():
