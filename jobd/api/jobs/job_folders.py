@@ -130,6 +130,8 @@ async def _find(
             key, has_failed = keys.attempt(job_id, index, summary.n), summary.outcome != "succeeded"
             if not only_uncollected or (has_failed and is_uncollected(state, key, spec, None)):
                 attempts[key] = summary
+    if only_uncollected and not attempts:  # no node needs to be up
+        return [], []
     nodes = {summary.node for summary in attempts.values()}
     holders = saved(state, job_id)
     if not nodes <= (staying := service.staying()):  # their folders may have been evacuated

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from actors import limits
 from actors.core.text.sizes import size_text
 from actors.errors import JobdError, NotFound
 from actors.model.ids import is_id
@@ -21,6 +22,7 @@ from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.job_options import with_slashes
 from jobd.client.endpoints import Ops
+from jobd.client.flow import all_items
 from jobd.client.retry import without_waiting
 
 if TYPE_CHECKING:
@@ -100,7 +102,7 @@ def delete_workspace(
             exit_code=USAGE,
         )
     local = LocalWorkspace(Path() if is_id(which) else Path(which))
-    workspace_id = which if is_id(which) else _id_of(local)
+    workspace_id = which if is_id(which) else _id_of(session.client, local, asks=asks)
     if paths:
         body = {"paths": paths, "checkpoint": checkpoint}
         _delete_paths(session.client, workspace_id, body, asks=asks)
@@ -108,17 +110,30 @@ def delete_workspace(
         _delete_whole(session.client, workspace_id, local, asks=asks)
 
 
-def _id_of(local: LocalWorkspace) -> str:
+def _id_of(client: Client, local: LocalWorkspace, *, asks: bool) -> str:
     if (mark := local.mark()) is None:
-        cause = f"this machine knows of no workspace for {local.folder}"
-        remedy = "If `jobctl workspace list` shows one, name its id instead of the folder."
-        raise Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
+        return _id_by_path(client, local, asks=asks)
     if not local.is_own(mark):
         raise Failure(
             f"this folder is a copy of {mark.folder} or has moved, and names that workspace",
             remedy=f"If you mean that workspace, name its id instead of the folder: {mark.id}",
         )
     return mark.id
+
+
+def _id_by_path(client: Client, local: LocalWorkspace, *, asks: bool) -> str:
+    """Another machine may have a folder of the same path, so that match needs an answer."""
+    listed = client.run(all_items(Ops.list_workspaces(limit=limits.LIST_ITEMS)))
+    ids: list[str] = [found["id"] for found in listed if found["folder"] == local.name]
+    if not ids:
+        remedy = "If `jobctl workspace list` shows one, name its id instead of the folder."
+        raise Failure(f"{local.folder} has no workspace", remedy=remedy, exit_code=NOT_FOUND)
+    fact = f"this folder names no workspace, but its path has workspace {' and '.join(ids)}"
+    if len(ids) > 1 or not asks:
+        remedy = "To delete files there, name the workspace's id instead of the folder."
+        raise Failure(fact, remedy=remedy, exit_code=NOT_FOUND)
+    note(fact)
+    return ids[0]
 
 
 def _delete_paths(client: Client, workspace_id: str, body: dict[str, Any], *, asks: bool) -> None:

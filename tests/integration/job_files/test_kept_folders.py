@@ -101,6 +101,17 @@ def test_quick_failures_leave_the_models_of_long_trainings_alone(tmp_path):
         node.end()
 
 
+def test_a_download_from_the_voter_is_complete_while_the_pc_is_off(voter_and_worker, tmp_path):
+    voter, worker = voter_and_worker
+    (folder := tmp_path / "laptop").mkdir()
+    keys = {"artifacts": ["model"], "checkpoint": {"folder": True}, "placement": {"node": "pc"}}
+    job_id = voter.ended(voter.submit(shell="echo w >model; : >other", **keys))["id"]
+    until(lambda: len(voter.job(job_id)["kept"][0]["nodes"]) == 2, 60)
+    worker.end()
+    said = Laptop(voter, folder)("job", "download", job_id, code=0).err
+    assert (folder / "model").read_text() == "w\n" and "warning" not in said, said
+
+
 def test_a_model_that_a_full_worker_cannot_collect_downloads_intact(voter_and_worker, tmp_path):
     voter, worker = voter_and_worker
     (folder := tmp_path / "laptop").mkdir()

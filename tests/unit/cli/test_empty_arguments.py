@@ -163,6 +163,17 @@ def test_a_whole_workspace_needs_an_answer_or_all(served, jobctl):
     assert not is_there()
 
 
+def test_a_folder_that_has_lost_its_mark_finds_its_workspace(served, jobctl, tmp_path):
+    served.api("PUT", f"/workspaces/{WORKSPACE}", {"folder": str(tmp_path)})
+    served.api("PUT", f"/workspaces/{served.node.new_id()}", {"folder": "/elsewhere"})
+    # Another machine may have a folder with the same path, so only an answer or the id deletes.
+    assert WORKSPACE in jobctl("workspace", "delete", tmp_path, "--all", code=66).err
+    with answering(True):
+        jobctl("workspace", "delete", tmp_path, code=0)
+    assert served.api("GET", f"/workspaces/{WORKSPACE}").status == 404
+    assert "has no workspace" in jobctl("workspace", "delete", tmp_path, "--all", code=66).err
+
+
 @pytest.mark.slow
 def test_an_empty_part_of_a_path_leads_to_no_other_route(served):
     unknown = served.api("DELETE", "/no/such/route").json["detail"].split()[:3]

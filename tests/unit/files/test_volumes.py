@@ -24,7 +24,7 @@ def spec_with(**keys):
 @pytest.mark.parametrize(
     ("keys", "problem"),
     [
-        ({"volumes": ["./a:data"]}, "only a container can mount a path"),
+        ({"volumes": ["./a:data"]}, "a command can use its node's absolute paths"),
         ({"volumes": ["a:/data"]}, "inside the working directory"),
         ({"volumes": ["a:b/../.."]}, "inside the working directory"),
         ({"volumes": ["a:./"]}, "inside the working directory"),

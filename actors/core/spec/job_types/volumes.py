@@ -12,7 +12,10 @@ from actors.core.supervisor.volume import volume_of
 from actors.limits import FILE_SOURCES
 
 _NAME: Final = text(
-    r"[A-Za-z0-9][A-Za-z0-9_.-]*", "a volume's name (only a container can mount a path)", most=128
+    r"[A-Za-z0-9][A-Za-z0-9_.-]*",
+    "a volume's name (only a container can mount a path; a command can use its node's absolute "
+    "paths directly)",
+    most=128,
 )
 _TARGET: Final = text(
     r"(?!(.*/)?\.\.(/|$))(?![./]*$)[^/].*",

@@ -17,10 +17,12 @@ from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.client.endpoints import Ops
 
 _LINES: Final = 40  # a launcher prints its own error after that of your script
-# The errors of Python, of pip on Debian, of shells and of make.
-_LACK: Final = re.compile(
-    r"(Error|python[\d.]*): No module named|externally-managed-environment|: (command )?not found$"
-    r"|^make.*: \S+: (No such file or directory|Command not found)$",
+# The errors of Python, and of pip on Debian.
+_LACK: Final = re.compile(r"(Error|python[\d.]*): No module named|externally-managed-environment")
+# The errors of shells and of make, with the name of the program.
+_NO_PROGRAM: Final = re.compile(
+    r"([^\s:]+): (?:command )?not found$"
+    r"|^make.*: (\S+): (?:No such file or directory|Command not found)$",
     re.MULTILINE,
 )
 _PLACES: Final = (".venv/bin", ".venv/Scripts", "venv/bin", "venv/Scripts", os.getenv("PATH", ""))
@@ -42,7 +44,10 @@ def missing_packages_advice(
     if not typed or job["type"] != "command":
         return None
     spec, file = job["spec"], requirements_file(Path())
-    if not (_lacks_program(spec) if job["reason"] == "spawn" else _LACK.search(log)):
+    programs = [by_shell or by_make for by_shell, by_make in _NO_PROGRAM.findall(log)]
+    if job["reason"] == "spawn":
+        programs = spec["argv"][:1]
+    if not (_LACK.search(log) or any(_comes_with_packages(each, spec) for each in programs)):
         return None
     if file is None:
         has_project = LOCAL_PROJECTS in spec.get("environment", ())
@@ -65,9 +70,8 @@ def end_of_log(client: Client, job_id: str) -> str:
     return "\n".join(each.get("text", "") for each in page["items"])
 
 
-def _lacks_program(spec: dict[str, Any]) -> bool:
-    """Return whether Python or a package would bring the program that couldn't be started."""
-    program = spec["argv"][0]
+def _comes_with_packages(program: str, spec: dict[str, Any]) -> bool:
+    """Return whether Python or a package would bring a program that couldn't be started."""
     is_python = re.fullmatch(r"python[\d.]*|pip3?|uv", program) is not None
     has_project = "dependencies" in spec.get("backend", {})
     return is_python or (has_project and not {"/", " "} & {*program}) or _is_in_environment(program)
