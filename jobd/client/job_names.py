@@ -26,7 +26,6 @@ class Named(NamedTuple):
 
     jobs: list[Job]
     others: list[Job]
-    has_more: bool  # whether older jobs may have the name too
     is_partial: bool  # whether the history's jobs are missing
 
     @property
@@ -83,7 +82,7 @@ def jobs_named(
     jobs = _prefer_exact_name(_prefer_nearest(found, folders), name)
     ids = {job["id"] for job in jobs}
     others = [job for job in page["items"] if job["id"] not in ids]
-    return Named(jobs, others, bool(page["next_cursor"]), bool(page.get("partial")))
+    return Named(jobs, others, bool(page.get("partial")))
 
 
 def _page_of(name: str, folders: list[str], *, whole: bool, scripts: bool) -> Flow[dict[str, Any]]:

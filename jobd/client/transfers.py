@@ -102,7 +102,7 @@ def pull_dataset(
 
 def _send(call: Call, uploads: bool, source: Source) -> str:
     prepared = prepare(source)
-    for omission in prepared.omissions():
+    for omission in prepared.omissions(is_dry_run=not uploads):
         mention(f"{source.written}: {omission}")
     if private := prepared.left_out.get(CREDENTIALS):  # a program has no start line that names them
         text = f"files that may contain credentials are not sent: {some_of(private)}"

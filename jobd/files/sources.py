@@ -26,7 +26,7 @@ from actors.model.build import DOCKERFILE, DOCKERIGNORE, dockerfile_in_set
 from actors.model.notice import Notice
 from jobd.files.cache_files import is_news
 from jobd.files.choosing.build_context import BuildChoices, select_context
-from jobd.files.choosing.ignore import JOBDIGNORE, is_never_needed
+from jobd.files.choosing.ignore import IGNORED, JOBDIGNORE, is_never_needed
 from jobd.files.choosing.selection import Selection, select_folder, select_modules
 from jobd.files.digest_cache import DigestFile
 from jobd.files.downloads.sent_sets import remember
@@ -76,11 +76,13 @@ class Prepared(NamedTuple):
     notices: list[Notice]
     times: bytes = b""  # encoded
 
-    def omissions(self) -> Iterator[str]:
-        """Name the paths that were left out, except for those that nobody expects in a job."""
+    def omissions(self, *, is_dry_run: bool = False) -> Iterator[str]:
+        """Name the left-out paths that you may expect in a job. A dry run adds the ignored ones."""
         # Docker would send `.git`, and `RUN git describe` needs it.
         expected = (".git",) if self._has_new_dockerfile() else ()
         for reason, paths in sorted(self.left_out.items()):
+            if reason == IGNORED and not is_dry_run:
+                continue
             if notable := [
                 e for e in paths if PurePath(e).name in expected or not is_never_needed(e)
             ]:

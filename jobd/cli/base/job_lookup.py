@@ -165,7 +165,7 @@ def _chosen(
 def _say_choice(
     session: Session, name: str, need: Need, places: Sequence[str | Path], named: Named, job: Job
 ) -> None:
-    """Name the chosen job. Only a terminal is told that a name simply means its newest job."""
+    """Name the chosen job, unless the name simply means its newest job."""
     folder = folder_of(job) if need == FROM_JOB else named.sent_from(job)
     is_foreign = folder not in ("", *real_paths(places))
     reasons = _reasons(name, need, named, job, folder if is_foreign else "")
@@ -182,9 +182,9 @@ def _say_choice(
     elif _is_one_of_sweep(job, name, need) and need.uses_results:
         remedy = f"To choose among them, run `jobctl job compare {name}`, and give an id"
         warn(Notice("one_job_of_sweep", text, remedy))
-    elif reasons or need == FROM_JOB:
+    elif reasons:
         note(f"jobctl: {text}")
-    elif (named.has_more or len(named.jobs) > 1) and not (need.refuses or need.takes_sweep):
+    elif job["id"] != named.jobs[0]["id"] and not need.refuses:
         remark(f"{text}.")
 
 

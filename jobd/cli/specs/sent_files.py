@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -108,19 +108,20 @@ def _discard(uploads: list[_Upload], paths: Sequence[Path]) -> None:
 
 
 def _report(uploads: list[_Upload], facts: list[str], *, is_dry_run: bool) -> None:
-    """Print a summary on a terminal, and otherwise a line for each source."""
+    """Print a summary on a terminal, and otherwise a line for each source that has any news."""
     if uploads and is_watched() and not is_dry_run:
         omissions = [text for sent in uploads for text in sent.prepared.omissions()]
-        outcome = capitalized(_outcome(uploads, is_dry_run=False))
-        note_files(*(dim(line, err=True) for line in _fitted(outcome, [*facts, *omissions])))
+        if parts := [*_outcome(uploads, is_dry_run=False), *facts, *omissions]:
+            lines = _fitted(capitalized(parts[0]), parts[1:])
+            note_files(*(dim(line, err=True) for line in lines))
         return
     for sent in uploads:
-        outcome = _outcome([sent], is_dry_run=is_dry_run)
-        note_files(f"jobctl: {sent.prepared.source.written}: {outcome}")
-        for omission in sent.prepared.omissions():
-            note_files(f"  {omission}")
+        omitted = sent.prepared.omissions(is_dry_run=is_dry_run)
+        if parts := [*_outcome([sent], is_dry_run=is_dry_run), *omitted]:
+            first = f"jobctl: {sent.prepared.source.written}: {parts[0]}"
+            note_files(first, *(f"  {part}" for part in parts[1:]))
     for fact in facts:
-        note_files(f"  {fact}")
+        note_files(f"jobctl: {fact}")
 
 
 def _fitted(first: str, parts: Sequence[str]) -> list[str]:
@@ -134,16 +135,16 @@ def _fitted(first: str, parts: Sequence[str]) -> list[str]:
     return [first, *others]
 
 
-def _outcome(uploads: list[_Upload], *, is_dry_run: bool) -> str:
+def _outcome(uploads: list[_Upload], *, is_dry_run: bool) -> Iterator[str]:
+    """Say what was sent, unless the cluster had all of it."""
     files, size_bytes = sum(it.files for it in uploads), sum(it.size_bytes for it in uploads)
     amount = files_text(files, size_bytes)
     sent_bytes = sum(sent.sent_bytes for sent in uploads)
     if is_dry_run:
-        return f"would send {amount}"
-    if not files and any(sent.prepared.packed.summary.files for sent in uploads):
-        return "sent no file"
-    if not sent_bytes:
-        return f"the cluster already has {amount}"
-    if sent_bytes < size_bytes:
-        return f"sent {size_text(sent_bytes)} of changes to {amount}"
-    return f"sent {amount}"
+        yield f"would send {amount}"
+    elif not files and any(sent.prepared.packed.summary.files for sent in uploads):
+        yield "sent no file"
+    elif 0 < sent_bytes < size_bytes:
+        yield f"sent {size_text(sent_bytes)} of changes to {amount}"
+    elif sent_bytes:
+        yield f"sent {amount}"

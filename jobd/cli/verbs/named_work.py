@@ -16,7 +16,7 @@ from jobd.cli.base.failure import NOT_FOUND, Failure
 from jobd.cli.base.job_lookup import FINISHED, NEWEST, UNFINISHED, WHOLE_SWEEP, Need, surprise_in
 from jobd.cli.base.namesakes import how_to_stop, mention_definition
 from jobd.cli.base.output import note
-from jobd.cli.base.remarks import is_watched, remark
+from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import LISTED, STATES, Session, Target, only_of
 from jobd.cli.verbs.definitions import ambiguous
@@ -171,8 +171,6 @@ class NamedWork:
             self._note(chosen, other)
         elif self._ended:
             note_repeated(self._name, chosen)
-        elif self._verb == "logs":  # the other verbs show their work's id
-            remark(f"{self._name} means {target.kind} {shown_id(target.name)}.")
 
     def _other_meaning(self, candidate: _Candidate) -> str:
         """Return another definition or a job that the name fits too, or ""."""

@@ -84,7 +84,7 @@ def test_only_changes_are_sent_again(laptop, tmp_path):
         assert (ran.code, ran.out) == (0, text.encode()), ran.err
         said.append(ran.err)
     assert said[0] == "jobctl: .: sent 2 files (5.0 MiB)\n"
-    assert said[1] == "jobctl: .: the cluster already has 2 files (5.0 MiB)\n"
+    assert said[1] == ""
     assert said[2].endswith(" B of changes to 2 files (5.0 MiB)\n")
 
 

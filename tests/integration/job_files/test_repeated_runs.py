@@ -44,7 +44,7 @@ def test_later_runs_replace_their_download_without_a_warning(jobctl, tmp_path, i
     start, _, last = runs[-1].err.partition("Downloaded model/")
     assert ".jobd-replaced" not in start
     if ignored:
-        assert "left out (ignored): model/" in start
+        assert "model/" not in start
         assert "model/net.json is now in .jobd-replaced/" in last.splitlines()[0]
     else:
         assert "starts with an earlier download" in start

@@ -58,10 +58,9 @@ LINES, COLUMNS = 3, 100
 EXTRA_LINES = {
     "real work": r"Installed \d+ packages? .*",
     "a step of a pipeline": r"  ✓ .*",
-    "your files that were left out": r"Left out \(.*",
+    "your files that were left out": r"Left out \((?!ignored).*",
     "rule 5: a download that a job gets": r"The job starts with an earlier download of .*",
     "rule 5: a replaced download": r"The previous download of .* is now in .*",
-    "rule 9: the job that a name means": r"\S+ means job .*",
 }
 # These commands show what you have asked for, so the rule isn't about them.
 QUESTIONS = ("jobctl get ", "jobctl logs ")

@@ -371,11 +371,15 @@ def test_an_ordinary_sending_states_its_facts_without_a_warning(served, jobctl, 
     files = {".gitignore": "data/", "data/a": "", ".env": "", "runs.db": database}
     file = spec_file(files, PROJECT | {"artifacts": ["runs.db"]})
     shown = on_terminal(jobctl, "job", "create", "-f", file)
-    assert "warning" not in shown and "left out (ignored): data/" in shown
+    assert "warning" not in shown and "left out (may contain credentials): .env" in shown
+    assert "data/" not in shown and "already" not in on_terminal(
+        jobctl, "job", "create", "-f", file
+    )
+    assert "left out (ignored): data/" in jobctl("plan", "-f", file, code=0).err
     caplog.set_level("INFO", "jobd.client")
     # A program has no start line, and nobody has asked to leave `.env` out.
     assert submit_in_python(served, caplog, file) == ["private_files_left_out"]
-    assert ".: left out (ignored): data/" in caplog.messages
+    assert "data/" not in caplog.text
     Path(".jobdignore").write_text(".env")
     caplog.clear()
     with reporting_to(log_notice):  # which has shown nothing yet

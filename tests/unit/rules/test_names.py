@@ -275,11 +275,11 @@ def test_a_name_that_fits_two_scripts_changes_neither(desk_for):
     assert desk.ask("cancel").taken == desk.jobs[0].id
 
 
-def test_a_terminal_is_told_which_of_several_jobs_it_sees(desk_for):
+def test_a_name_that_means_its_newest_job_needs_no_word(desk_for):
     desk = desk_for()
     desk.add(HERE)
     desk.add(HERE)
-    assert desk.jobs[1].id[-6:] in on_terminal(desk.jobctl, "logs", "work", code=0)
+    assert on_terminal(desk.jobctl, "logs", "work", code=0) == ""
     assert desk.jobctl("logs", "work", code=0).err == ""
 
 
