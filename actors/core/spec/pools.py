@@ -142,8 +142,8 @@ def _refused_in_pods(written: Values) -> Iterator[tuple[str, str]]:
     if not re.fullmatch(r"[0-9]+(:[0-9]+)?", str(written.get("user") or 0)):
         yield "user", 'a user or group by name: give their numbers, such as "1000:1000"'
     if not all(is_relative(str(each.get("source"))) for each in volumes_of(written)):
-        remedy = "use a relative path for a copy, or add the volume to the pool's pod_template"
-        yield "volumes", f"volumes of a node: {remedy}"
+        remedy = "give a relative path for a copy, or add the volume to the pool's pod_template"
+        yield "volumes", f"volumes: {remedy}"
     files = written.get("files")
     if type(files) is list and any(_at(each, "dataset") for each in files):
         yield "files", "datasets: add a volume with the data to the pool's pod_template"
