@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import json
 import time
+from types import SimpleNamespace
 
 import pytest
 
 from actors.model.codec import SCHEMA
 from actors.model.level import FLOOR
+from jobd.service import install
+from jobd.service.local_node import check_other_members
 from tests.environments.upgrade.releases import unpack
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.storage.released_cluster import NAMES, WORKERS, node_of
@@ -25,6 +28,7 @@ class Stopped:
         unpack(RELEASED / f"cluster-{version}.tar.xz", place)
         noted = json.loads((place / "noted.json").read_text())
         self.place, self.ids, self._all = place, noted["ids"], []
+        self.backups = list(place.glob("backup/*"))
         self._clock = place / "clock"
         self._clock.write_text(str(noted["made_ms"] + _LATER_MS - time.time_ns() // 1_000_000))
         self.nodes = [self.add(node_of(version, place, name)) for name in NAMES]
@@ -140,7 +144,7 @@ def test_a_node_stops_cleanly_at_the_gate(stopped):
 def test_its_backup_is_restored_and_waits_for_its_workers_until_they_are_removed(stopped, request):
     workers = WORKERS[request.node.callspec.params["stopped"]]
     node = stopped.add(NodeProcess(stopped.place / "restored"))
-    jobctl, (backup,) = Jobctl(node.data), stopped.place.glob("backup/*")
+    jobctl, (backup,) = Jobctl(node.data), stopped.backups
     said = jobctl("backup", "restore", str(backup), code=0).both
     assert ("waits for the upgrade of" in said) is bool(workers)
     start(node)
@@ -155,6 +159,17 @@ def test_its_backup_is_restored_and_waits_for_its_workers_until_they_are_removed
     for name in ("delayed", "queued"):
         assert outcome(node, stopped.ids[name]) == ("succeeded", 1, "")
     check_that_no_node_has_failed(stopped)
+
+
+@only("0.8.0")
+def test_the_installer_prints_the_steps_and_does_not_wait_for_a_closed_gate(stopped):
+    node, (backup,) = stopped.add(NodeProcess(stopped.place / "restored")), stopped.backups
+    Jobctl(node.data)("backup", "restore", backup, code=0)
+    systemd = SimpleNamespace(restart=node.launch, is_running=lambda: True, journal_command="")
+    said = []
+    assert install._start(SimpleNamespace(is_system=True), systemd, node.data, said.append) is None
+    assert "`jobctl cluster adopt NODE`" in said[-1]
+    check_other_members(node.data)  # so you can repeat the installation
 
 
 def test_a_node_that_has_become_too_old_says_so_once_and_exits(tmp_path):
