@@ -12,6 +12,7 @@ from jobd.client import Client
 from tests.cluster.cluster import running
 from tests.integration.containers.conftest import ENGINE, UNPRIVILEGED
 from tests.integration.containers.engines import IMAGE
+from tests.integration.containers.variants import outside_ci, variant
 from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import Laptop, Ran
 from tests.unit.files.local_files import write
@@ -57,7 +58,7 @@ def project(node, tmp_path):
     return Project(node, tmp_path)
 
 
-@pytest.fixture(params=["node", "unprivileged_node"])
+@pytest.fixture(params=[variant("node"), "unprivileged_node"])
 def on_any_node(request, tmp_path):
     return Project(request.getfixturevalue(request.param), tmp_path)
 
@@ -123,6 +124,7 @@ def test_a_build_of_the_same_folder_brings_back_no_stale_file(project):
 
 
 @builds
+@outside_ci
 def test_a_file_that_a_job_and_the_build_have_changed_stays_until_you_delete_it(project):
     project.write({"Dockerfile": f"{COPY}RUN cat code >made", "code": "1"})
     project.run(*BUILD, "echo job >made")
@@ -137,7 +139,7 @@ def test_a_file_that_a_job_and_the_build_have_changed_stays_until_you_delete_it(
 EMBED = "mkdir -p index; cat inbox >>index/all; touch index/$(cat inbox); cat index/all"
 
 
-@pytest.mark.parametrize("ignored", ["", "index/"])
+@pytest.mark.parametrize("ignored", [variant(""), "index/"])
 @pytest.mark.parametrize("image", [pytest.param(BUILD, marks=builds), PLAIN])
 def test_each_run_adds_to_the_index_that_you_download(project, image, ignored):
     project.write({"Dockerfile": COPY, ".gitignore": ignored})
@@ -148,6 +150,7 @@ def test_each_run_adds_to_the_index_that_you_download(project, image, ignored):
 
 
 @builds
+@outside_ci
 def test_a_download_causes_no_build(project):
     project.write({"Dockerfile": COPY, "inbox": "a\n"})
     assert "building" in project.start(*BUILD, "--get", "index/", EMBED).err
@@ -155,6 +158,7 @@ def test_a_download_causes_no_build(project):
 
 
 @builds
+@outside_ci
 def test_a_build_may_have_a_folder_of_its_own(project):
     project.write({"image/Dockerfile": f"{COPY}USER 1234", "image/tool": "1\n", "code": "a\n"})
     line = "cat tool code >>log; cat log"
@@ -163,6 +167,7 @@ def test_a_build_may_have_a_folder_of_its_own(project):
     assert project.run("--build", "image", line) == ["1", "a", "2", "b"]
 
 
+@outside_ci
 def test_an_interrupted_container_continues_among_its_files(project):
     project.start("-d", *PLAIN, "echo $JOBD_ATTEMPT >>log; test $JOBD_ATTEMPT = 2 || sleep 600")
     until(lambda: (project.on_node / "files/log").exists())
@@ -216,6 +221,7 @@ def test_each_user_continues_with_the_private_files_of_the_one_before(on_any_nod
     assert project.run("cat $JOBD_CHECKPOINT/log") == list(map(str, range(len(users))))
 
 
+@outside_ci
 def test_a_command_finds_the_files_of_a_container_with_their_times_and_modes(on_any_node):
     project, show = on_any_node, "stat -c '%y %a' out/deep out/deep/log"
     project.run(*as_user("1234"), PRIVATE.format(1))
@@ -236,7 +242,7 @@ def test_you_can_edit_download_and_delete_what_another_user_has_written(on_any_n
     until(lambda: not folder.exists() and not list(folder.parent.glob(".trash/*")))
 
 
-@pytest.mark.parametrize("is_root", [True, False])
+@pytest.mark.parametrize("is_root", [variant(True), False])
 def test_the_files_of_another_user_move_and_stay_writable(engine, tmp_path, is_root):
     with (
         running([tmp_path / "n1"], environment=engine.environment) as cluster,
