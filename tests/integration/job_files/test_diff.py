@@ -17,7 +17,7 @@ STEP = {"type": "command", "cmd": "true", "files": ["src", "bin/run.sh"]}
 )
 def test_each_changed_file_is_named_once(node, tmp_path, noun, keys):
     jobctl, name = Jobctl(node.data, tmp_path), f"compared-{noun}"
-    files = {"src/same": "1", "src/edited": "1", "src/old": "1", "bin/run.sh": "1"}
+    files = {"src/same": noun, "src/edited": "1", "src/old": "1", "bin/run.sh": "1"}
     write(tmp_path, files | {"a.json": json.dumps({"name": name} | keys)})
     assert "3 files" in jobctl("apply", "-f", ".", code=0).err
     assert jobctl("apply", "-f", ".", code=0).err == ""
